@@ -83,8 +83,12 @@ final class ClusterOptions {
 
   /** The quickstart on this machine that these masters belong to, if there is one. */
   Optional<ClusterDirectory> quickstart(ClusterAddress address) throws UserError {
-    return NextStep.quickstart(String.join(",", address.masters()), directory)
-        .filter(found -> !found.isMachine());
+    return local(address).filter(found -> !found.isMachine());
+  }
+
+  /** The directory of this machine's processes that belong to these masters, if there is one. */
+  Optional<ClusterDirectory> local(ClusterAddress address) throws UserError {
+    return NextStep.local(String.join(",", address.masters()), directory);
   }
 
   /** Falls back to stderr, because options nested in options have no command line. */

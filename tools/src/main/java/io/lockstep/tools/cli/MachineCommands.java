@@ -15,7 +15,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.function.Consumer;
@@ -66,14 +65,8 @@ final class MachineCommands {
       return new LocalCluster(of, LocalCluster.launcher(), false, Map.of());
     }
 
-    /** Prints each step with the time since the start. */
     Consumer<String> progress() {
-      long startNs = System.nanoTime();
-      return step -> {
-        double seconds = (System.nanoTime() - startNs) / 1e9;
-        command.commandLine().getErr().printf(Locale.ROOT, "%5.1f s  %s%n", seconds, step);
-        command.commandLine().getErr().flush();
-      };
+      return Steps.printedTo(command.commandLine().getErr());
     }
   }
 

@@ -4,10 +4,16 @@ import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.MasterViews.MasterView;
 import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.machine.Machine;
+import io.lockstep.tools.quickstart.LocalCluster;
+import io.lockstep.tools.quickstart.Masters;
 import io.lockstep.wire.message.RemoveMaster;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.TransferLead;
+import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
@@ -37,14 +43,59 @@ final class MasterAdmin {
 
     @Override
     public Integer call() throws UserError, Outcome {
+      return list(cluster, output);
+    }
+  }
+
+  private static int list(ClusterOptions cluster, OutputOptions output) throws UserError, Outcome {
+    try (AdminConnection connection = cluster.connect()) {
+      List<MasterView> masters = MasterViews.of(connection);
+      Table table = new Table("MASTER", "ADDRESS", "ROLE", "STATE");
+      masters.forEach(
+          each -> table.row(each.master(), each.address(), each.role(), each.stateInWords()));
+      output.print(masters, table);
+      return output.explain(MasterViews.ill(masters));
+    }
+  }
+
+  /** {@code lockstep master add}. Confined to the main thread. */
+  @Command(
+      name = "add",
+      description = {
+        "Starts one more master on this machine. Mounts go on meanwhile.",
+        "It is for a machine that has joined a cluster and has no master, and for a quickstart. A "
+            + "second or fourth master gets its vote together with the next one."
+      },
+      mixinStandardHelpOptions = true,
+      footer = {"", "Example: lockstep master add"})
+  static final class Addition implements Callable<Integer> {
+    @Mixin private ClusterOptions cluster;
+    @Mixin private OutputOptions output;
+
+    @Override
+    public Integer call() throws UserError, IOException, Outcome {
       try (AdminConnection connection = cluster.connect()) {
-        List<MasterView> masters = MasterViews.of(connection);
-        Table table = new Table("MASTER", "ADDRESS", "ROLE", "STATE");
-        masters.forEach(
-            each -> table.row(each.master(), each.address(), each.role(), each.stateInWords()));
-        output.print(masters, table);
-        return output.explain(MasterViews.ill(masters));
+        if (MasterViews.of(connection).size() >= ClusterDirectory.MASTERS_MAX) {
+          throw UserError.failed(
+              "the cluster has %d masters, which is the most; remove one first: lockstep master"
+                  + " remove MASTER",
+              ClusterDirectory.MASTERS_MAX);
+        }
       }
+      ClusterDirectory directory = cluster.local(cluster.find()).orElseThrow(Addition::notJoined);
+      LocalCluster local = new LocalCluster(directory, LocalCluster.launcher(), false, Map.of());
+      if (directory.isMachine()) {
+        new Machine(local, Steps.printedTo(output.err())).addMaster();
+      } else {
+        new Masters(local).add(Steps.printedTo(output.err()));
+      }
+      return list(cluster, output);
+    }
+
+    private static UserError notJoined() {
+      return UserError.failed(
+          "this machine has not joined that cluster; lockstep join TOKEN does that, and lockstep"
+              + " master --join runs a master by hand");
     }
   }
 

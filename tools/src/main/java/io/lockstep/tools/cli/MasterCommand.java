@@ -21,6 +21,7 @@ import picocli.CommandLine.Mixin;
     },
     subcommands = {
       MasterAdmin.Listing.class,
+      MasterAdmin.Addition.class,
       MasterAdmin.Removal.class,
       MasterAdmin.Transfer.class,
       MasterRepairCommand.class

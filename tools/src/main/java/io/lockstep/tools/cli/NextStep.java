@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What to do when a process of a cluster does not run well. For a quickstart on this machine, that
- * is a command. Immutable.
+ * What to do when a process of a cluster does not run well. For a cluster with processes on this
+ * machine, that is a command. Immutable.
  */
 final class NextStep {
   /** For a mount of another machine or user. */
@@ -34,12 +34,19 @@ final class NextStep {
    */
   static String forMaster(ProcessState state, String master, Path directory) throws UserError {
     String command = state == ProcessState.DEAD ? " quickstart" : " quickstart status";
-    return of(command, quickstart(master, directory));
+    return toStart(command, local(master, directory));
   }
 
   /** The next step when storage daemons of the cluster of this master are not well. */
   static String forStorage(String master) throws UserError {
-    return of(" quickstart status", quickstart(master, null));
+    return toStart(" quickstart status", local(master, null));
+  }
+
+  private static String toStart(String ofQuickstart, Optional<ClusterDirectory> local)
+      throws UserError {
+    return local.filter(ClusterDirectory::isMachine).isPresent()
+        ? "next, on each machine concerned: lockstep cluster start"
+        : of(ofQuickstart, local);
   }
 
   private static String of(String command, Optional<ClusterDirectory> quickstart) throws UserError {
@@ -59,7 +66,7 @@ final class NextStep {
               + " umount --force "
               + mount.address();
     }
-    Optional<ClusterDirectory> quickstart = quickstart(master, null);
+    Optional<ClusterDirectory> quickstart = local(master, null);
     boolean own =
         quickstart.isPresent()
             && quickstart.get().mountPoint().equals(Optional.of(Path.of(mount.address())));
@@ -69,18 +76,19 @@ final class NextStep {
   }
 
   /**
-   * The quickstart of this user whose master has that address.
+   * The directory of this user's quickstart or machine whose masters have that address.
    *
    * @param directory of a quickstart that may not be in the list; null = none
    */
-  static Optional<ClusterDirectory> quickstart(String master, Path directory) throws UserError {
+  static Optional<ClusterDirectory> local(String master, Path directory) throws UserError {
     try {
       List<ClusterDirectory> quickstarts = new ArrayList<>(ClusterDirectory.started());
       if (directory != null) {
         quickstarts.add(new ClusterDirectory(directory));
       }
       for (ClusterDirectory each : quickstarts) {
-        if (each.masterPort().kept() != 0 && each.masterAddress().contains(master)) {
+        boolean started = each.isMachine() || each.masterPort().kept() != 0;
+        if (started && each.masterAddress().contains(master)) {
           return Optional.of(each);
         }
       }

@@ -10,10 +10,10 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.function.Consumer;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -79,7 +79,7 @@ final class QuickstartCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws UserError, IOException, Outcome {
-    long startNs = System.nanoTime();
+    Consumer<String> progress = Steps.printedTo(output.err());
     ClusterDirectory directory = where.directory(false);
     if (masters < 0 || masters > ClusterDirectory.MASTERS_MAX || masters == 2 || masters == 4) {
       throw UserError.misuse("--masters is %d, expected 1, 3 or 5", masters);
@@ -89,20 +89,11 @@ final class QuickstartCommand implements Callable<Integer> {
       throw UserError.misuse(
           "--masters is %d, but this quickstart has %d, and keeps them", masters, before);
     }
-    PrintWriter err = output.err();
     LocalCluster cluster = new LocalCluster(directory, LocalCluster.launcher(), false, Map.of());
-    Quickstart quickstart =
-        new Quickstart(
-            cluster,
-            step -> {
-              err.printf(Locale.ROOT, "%5.1f s  %s%n", (System.nanoTime() - startNs) / 1e9, step);
-              err.flush();
-            });
-    quickstart.start(mountPoint(directory), masters);
+    new Quickstart(cluster, progress).start(mountPoint(directory), masters);
     List<LocalProcesses.Row> rows = new LocalProcesses(cluster, step -> {}).status();
     boolean well = rows.stream().allMatch(LocalProcesses.Row::isWell);
-    String ready = well ? "ready" : "started, but not all of it answers";
-    err.printf(Locale.ROOT, "%5.1f s  %s%n", (System.nanoTime() - startNs) / 1e9, ready);
+    progress.accept(well ? "ready" : "started, but not all of it answers");
     int exitCode = ProcessTable.print(output, rows);
     if (well && !output.isJson()) {
       nextThings(output.out(), rows, directory);

@@ -6,6 +6,7 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.config.SecretFile;
 import io.lockstep.tools.process.PrivateDirectory;
 import io.lockstep.tools.quickstart.DemoVolume;
 import io.lockstep.tools.quickstart.LocalCluster;
@@ -89,6 +90,23 @@ public final class Machine {
     try (AdminConnection connection = connect()) {
       DemoVolume.maybeCreate(connection, progress);
     }
+  }
+
+  /** Starts a master on a machine that has joined without one. */
+  public void addMaster() throws IOException, UserError, Outcome {
+    if (!SecretFile.read(directory.secretFile()).holder().may(Role.MASTER)) {
+      throw UserError.failed(
+          "this machine is a client and may run no master; use one that stores data");
+    }
+    String self = MachineFile.read(directory.machineFile()).name();
+    if (cluster.live(ClusterDirectory.MASTER).isPresent() && masters().contains(self)) {
+      throw UserError.failed(
+          "machine %s has a master already, and a second one would be lost with it; run lockstep"
+              + " master add on another machine",
+          self);
+    }
+    PrivateDirectory.make(directory.data(ClusterDirectory.MASTER));
+    start();
   }
 
   private void prepare(MachineFile self, List<String> masters) throws IOException, UserError {

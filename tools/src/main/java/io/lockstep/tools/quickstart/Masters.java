@@ -11,6 +11,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -21,6 +22,8 @@ import java.util.stream.Stream;
  * its caller.
  */
 public final class Masters {
+  private static final long READY_NS = TimeUnit.SECONDS.toNanos(60);
+
   private final LocalCluster cluster;
   private final ClusterDirectory directory;
 
@@ -53,6 +56,14 @@ public final class Masters {
       cluster.startMaster(role, each.getValue(), role.equals(first) ? "" : othersOf(role));
     }
     return directory.masterAddress();
+  }
+
+  /** Starts one more master, and those that do not run. Waits until all are ready. */
+  public void add(Consumer<String> progress) throws IOException, UserError {
+    start(Math.min(directory.masters().size() + 1, ClusterDirectory.MASTERS_MAX), progress);
+    for (String role : directory.masters()) {
+      cluster.awaitReady(role, READY_NS);
+    }
   }
 
   private int choosePort(String role, boolean alone, Consumer<String> progress)

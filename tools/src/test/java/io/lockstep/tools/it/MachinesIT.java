@@ -175,6 +175,10 @@ class MachinesIT {
     joining = machines.succeed(1, "cluster", "token").trim();
     machines.succeed(4, joinWords());
     machines.succeed(3, "cluster", "leave");
+    assertThat(machines.lockstep(1, "master", "add").err()).contains("has a master already");
+    assertThat(machines.succeed(4, "master", "add"))
+        .contains(Machines.address(4))
+        .doesNotContain("no vote");
     assertThat(machines.succeed(1, "volume", "check", "demo")).contains("EQUAL");
     assertThat(machines.succeed(1, "storage", "list")).doesNotContain(Machines.address(3));
     assertThat(demo(2).resolve("greeting")).hasContent("hello");
