@@ -68,6 +68,8 @@
       two thirds of their work. A long run of `verify` takes both.
     -->
     <test.compiler>-XX:TieredStopAtLevel=1</test.compiler>
+    <!-- Tests with this tag are for long runs only. -DexcludedGroups=none runs them, too. -->
+    <excludedGroups>soak</excludedGroups>
     <!-- Where unit tests keep their files. -->
     <test.files>${java.io.tmpdir}</test.files>
   </properties>

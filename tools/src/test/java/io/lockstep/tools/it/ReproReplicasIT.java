@@ -7,13 +7,13 @@ import io.lockstep.tools.it.TestCluster.Said;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
 /**
  * The reproductions of Longhorn's issues 9953 and 9942, as a user runs them. Longhorn's variants
- * run with {@code -Drepro.longhorn=true}; VerifyInterleavingsTest and RegistryMutantTest have the
- * same mutants.
+ * run in {@code verify --soak}; VerifyInterleavingsTest and RegistryMutantTest have the same
+ * mutants.
  */
 class ReproReplicasIT {
   private static JsonNode repro(int exitCode, String... words) throws Exception {
@@ -42,14 +42,14 @@ class ReproReplicasIT {
   }
 
   @Test
-  @EnabledIfSystemProperty(named = "repro.longhorn", matches = "true")
+  @Tag("soak")
   void longhornBeforeItsFixTakesAwayReplicasInUse() throws Exception {
     JsonNode report = repro(1, "create-verify", "--variant=longhorn-before");
     assertThat(report.path("lost").asLong()).isPositive();
   }
 
   @Test
-  @EnabledIfSystemProperty(named = "repro.longhorn", matches = "true")
+  @Tag("soak")
   void longhornBeforeItsFixNeverComesBack() throws Exception {
     JsonNode report = repro(1, "crash-loop", "--variant=longhorn-before");
     assertThat(report.path("problem").asText()).contains("File exists");

@@ -6,12 +6,12 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.lockstep.tools.it.TestCluster.Said;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
 /**
  * The reproduction of CubeFS's issue 3152, as a user runs it: three masters for each variant. Those
- * of CubeFS run with {@code -Drepro.cubefs=true}; CheckpointInstallTest has the same mutants.
+ * of CubeFS run in {@code verify --soak}; CheckpointInstallTest has the same mutants.
  */
 class ReproSnapshotApplyIT {
   private static JsonNode repro(String variant, int exitCode) throws Exception {
@@ -33,7 +33,7 @@ class ReproSnapshotApplyIT {
   }
 
   @Test
-  @EnabledIfSystemProperty(named = "repro.cubefs", matches = "true")
+  @Tag("soak")
   void cubefsBeforeItsFixDies() throws Exception {
     JsonNode report = repro("cubefs-before", 1);
     assertThat(report.path("crashes").asInt()).isPositive();
@@ -41,7 +41,7 @@ class ReproSnapshotApplyIT {
   }
 
   @Test
-  @EnabledIfSystemProperty(named = "repro.cubefs", matches = "true")
+  @Tag("soak")
   void cubefsAfterItsFixAnswersHalfOfAState() throws Exception {
     assertThat(repro("cubefs-after", 1).path("partialReads").asLong()).isPositive();
   }
