@@ -98,8 +98,9 @@ final class ReplicaReproductions {
       name = "crash-loop",
       description = {
         "A volume that never comes back after a crash, because memory and disk disagree.",
-        "A storage daemon is killed again and again: idle, while programs write, while it is "
-            + "rebuilt, and while it starts. It has the only replica of one volume, and one of "
+        "A storage daemon is killed again and again: idle, while programs write, in a snapshot, "
+            + "while it is rebuilt, and while it starts.",
+        "It has the only replica of one volume, and one of "
             + "three of another. Each round waits until all replicas are in step, and compares "
             + "everything that was fsynced.",
         "Exit code 0: nothing violated; 1: violated, or INCONCLUSIVE; 2: misuse. The "

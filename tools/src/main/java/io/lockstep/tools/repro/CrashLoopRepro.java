@@ -6,7 +6,11 @@ import io.lockstep.tools.check.CheckProgress;
 import io.lockstep.tools.check.Difference;
 import io.lockstep.tools.check.LeaseSession;
 import io.lockstep.tools.check.VolumeCheck;
+import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.wire.message.CreateSnapshot;
+import io.lockstep.wire.message.DeleteSnapshot;
+import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.VolumeRow;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -15,6 +19,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 
@@ -27,6 +32,7 @@ import java.util.function.Consumer;
 public final class CrashLoopRepro {
   private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(20);
   private static final long PAUSE_MAX_NS = TimeUnit.MILLISECONDS.toNanos(300);
+  private static final int TRIES_MAX = 10;
 
   /** What is written while the daemon is away before a rebuild, so that this takes a while. */
   private static final int MISSED_BYTES = 16 << 20;
@@ -44,6 +50,7 @@ public final class CrashLoopRepro {
   private String victim;
   private Path missed;
   private ScratchWriter writer;
+  private int snapshots;
   private long startNs = TimeUnit.SECONDS.toNanos(1);
 
   /**
@@ -83,11 +90,9 @@ public final class CrashLoopRepro {
     List<String> wrong = new ArrayList<>();
     CrashMoment[] moments = CrashMoment.values();
     for (int i = 0; i < options.rounds() && problem.isEmpty() && wrong.isEmpty(); i++) {
-      CrashMoment moment = moments[i % moments.length];
+      last = moments[i % moments.length];
+      killIn(last);
       long before = health.incarnation(victim);
-      // A kill that came too late for its moment was one of an idle daemon.
-      last = killIn(moment, before) ? moment : CrashMoment.IDLE;
-      before = Math.max(before, health.incarnation(victim));
       long beganNs = System.nanoTime();
       cluster.startStorage(victim);
       problem = awaitHealth(beganNs, before);
@@ -116,40 +121,80 @@ public final class CrashLoopRepro {
 
   // ---- the moments
 
-  /** Kills the daemon. Returns false if the moment had passed by then. */
-  private boolean killIn(CrashMoment moment, long incarnation)
-      throws IOException, UserError, Outcome {
+  private void killIn(CrashMoment moment) throws IOException, UserError, Outcome {
     switch (moment) {
       case IDLE -> {
         writer.pause();
         pauseAndKill();
         writer.resume();
-        return true;
       }
       case WRITING -> {
         writer.awaitProgress();
         pauseAndKill();
-        return true;
       }
-      case IN_A_REBUILD -> {
+      case IN_A_SNAPSHOT -> {
+        writer.awaitProgress();
+        replaceSnapshots();
         cluster.kill(victim);
-        writeMissed();
-        cluster.startStorage(victim);
-        ScratchMasters.await(
-            victim + " is being rebuilt", () -> health.isRebuilding(victim, incarnation));
-        cluster.kill(victim);
-        return true;
       }
-      case IN_RECOVERY -> {
-        cluster.kill(victim);
-        cluster.startStorage(victim);
-        LockSupport.parkNanos((long) (random.nextDouble() * startNs));
-        boolean early = !cluster.isReady(victim);
-        cluster.kill(victim);
-        return early;
+      case IN_A_REBUILD -> killInRebuild();
+      case IN_RECOVERY -> killInRecovery();
+    }
+  }
+
+  /** If the rebuild ended before it was seen, causes another one. */
+  private void killInRebuild() throws IOException, UserError, Outcome {
+    AtomicBoolean seen = new AtomicBoolean();
+    for (int tries = 0; !seen.get(); tries++) {
+      if (tries == TRIES_MAX) {
+        throw UserError.failed("INCONCLUSIVE: %d rebuilds ended before they were seen", tries);
+      }
+      long before = health.incarnation(victim);
+      cluster.kill(victim);
+      writeMissed();
+      cluster.startStorage(victim);
+      ScratchMasters.await(
+          victim + " is being rebuilt",
+          () -> {
+            seen.set(health.isRebuilding(victim, before));
+            return seen.get() || health.problem(victim, before).isEmpty();
+          });
+    }
+    cluster.kill(victim);
+  }
+
+  /** If the daemon was ready before the kill, starts it again and kills it sooner. */
+  private void killInRecovery() throws IOException, UserError {
+    long afterNs = (long) (random.nextDouble() * startNs);
+    do {
+      cluster.kill(victim);
+      cluster.startStorage(victim);
+      LockSupport.parkNanos(afterNs);
+      afterNs /= 2;
+    } while (cluster.isReady(victim) && afterNs > 0);
+    cluster.kill(victim);
+  }
+
+  /** Makes a snapshot of each volume, and deletes the one before. */
+  private void replaceSnapshots() throws Outcome {
+    snapshots++;
+    for (String volume : List.of("three", "one")) {
+      CreateSnapshot.Builder create =
+          CreateSnapshot.newBuilder()
+              .setVolume(volume)
+              .setName("s" + snapshots)
+              .setRequestId(AdminConnection.newRequestId());
+      ask(Request.newBuilder().setCreateSnapshot(create));
+      if (snapshots > 1) {
+        DeleteSnapshot.Builder delete =
+            DeleteSnapshot.newBuilder().setVolume(volume).setName("s" + (snapshots - 1));
+        ask(Request.newBuilder().setDeleteSnapshot(delete));
       }
     }
-    throw new AssertionError(moment);
+  }
+
+  private void ask(Request.Builder request) throws Outcome {
+    cluster.connection().ask(request.build(), ScratchDirectory.READY_NS);
   }
 
   private void pauseAndKill() throws IOException, UserError {

@@ -8,6 +8,8 @@ public enum CrashMoment {
   IDLE,
   /** Programs write and fsync. */
   WRITING,
+  /** A snapshot was made just now: the files are kept for it, and the one before is deleted. */
+  IN_A_SNAPSHOT,
   /** It is back, and receives what it missed. */
   IN_A_REBUILD,
   /** It was started just now, and is not ready yet. */
