@@ -22,6 +22,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.ToDoubleFunction;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -29,6 +30,7 @@ import org.junit.jupiter.api.Test;
  * kinds of connections take turns, so that all meet the same load of the machine. {@code
  * -Drounds=20} makes the medians steadier.
  */
+@Tag("soak")
 class TlsCostTest {
   private static final int ROUNDS = Integer.getInteger("rounds", 3);
   private static final long ROUND_NS = TimeUnit.MILLISECONDS.toNanos(200);
