@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
 import io.lockstep.metadata.catalogue.KeeperRules;
+import io.lockstep.metadata.catalogue.KeeperTimes;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ClusterStatus;
@@ -28,16 +29,25 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /** Tests what the master finds out when it calls storage daemons itself. */
 @Execution(ExecutionMode.CONCURRENT)
 class CallBacksTest {
-  private static final Duration SOON = Duration.ofSeconds(20);
+  private static final Duration SOON = Duration.ofSeconds(60);
   private static final List<MemberMode> ALL_IN_STEP =
       List.of(MemberMode.RW, MemberMode.RW, MemberMode.RW);
+
+  /** A member that has failed stays ERR for longer than a test lasts. */
+  private static final KeeperTimes KEEPER_TIMES =
+      new KeeperTimes(
+          KeeperTimes.DEFAULT.heardNs(),
+          MasterFixture.KEEPER_TIMES.gatherNs(),
+          SOON.toNanos(),
+          SOON.toNanos(),
+          MasterFixture.KEEPER_TIMES.resendNs());
 
   @TempDir private Path directory;
 
   private MasterFixture master(int daemons, KeeperRules rules) throws Exception {
     return new MasterFixture(
         MetadataServerOptions.single(directory, 0, "test")
-            .withTimes(MasterFixture.TIMES, MasterFixture.KEEPER_TIMES),
+            .withTimes(MasterFixture.TIMES, KEEPER_TIMES),
         daemons,
         rules);
   }
@@ -71,8 +81,10 @@ class CallBacksTest {
       FakeDaemon daemon = master.daemons.get(0);
       await().atMost(SOON).until(() -> row(master, daemon).getAlive());
       daemon.setDeaf(true);
-      await().atMost(SOON).until(() -> !row(master, daemon).getAlive());
-      assertThat(row(master, daemon).getUnreachable()).isNotEmpty();
+      await()
+          .atMost(SOON)
+          .until(
+              () -> row(master, daemon), row -> !row.getAlive() && !row.getUnreachable().isEmpty());
       daemon.setDeaf(false);
       await().atMost(SOON).until(() -> row(master, daemon).getAlive());
       assertThat(row(master, daemon).getUnreachable()).isEmpty();

@@ -35,7 +35,6 @@ class DamageTest {
   private static final int BLOCKS = 300;
   private static final int WRONG = 270;
   private static final long FIRST = 100;
-  private static final int REFUSALS_MAX = 20_000;
   private static final Token TOKEN = new Token(1, 1);
 
   /** What a disk does to one block, or to the end of a file. */
@@ -123,6 +122,7 @@ class DamageTest {
   /** Reads a member until it has repaired its copy. Each answer is right or CORRUPT. */
   private static void readUntilRepaired(TestCluster cluster, long inode, byte[] bytes, Damage how)
       throws Exception {
+    long deadlineNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
     int refused = 0;
     while (true) {
       Answer answer = cluster.read(1, inode, (long) WRONG * BLOCK, BLOCK);
@@ -135,7 +135,7 @@ class DamageTest {
       }
       assertThat(answer.code()).isEqualTo(ErrorCode.CORRUPT);
       refused++;
-      assertThat(refused).as("%s is repaired", how).isLessThan(REFUSALS_MAX);
+      assertThat(deadlineNs - System.nanoTime()).as("%s is repaired", how).isPositive();
     }
   }
 

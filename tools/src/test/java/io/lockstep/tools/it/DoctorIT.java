@@ -14,6 +14,9 @@ import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
@@ -41,35 +44,31 @@ class DoctorIT extends ClusterCase {
     there = cluster.mount(TestCluster.MOUNT + "-2", VOLUME);
   }
 
-  /** Returns what is found about a process, program or file; null if nothing is. */
-  private static JsonNode about(String what) throws Exception {
+  /** Returns what is found about a process, program or file. */
+  private static List<JsonNode> about(String what) throws Exception {
     Said said = cluster.lockstep("doctor", "--output=json");
     JsonNode found = said.json();
     assertThat(said.exitCode()).as(said.err()).isEqualTo(found.isEmpty() ? 0 : 1);
-    for (JsonNode each : found) {
-      if (each.path("about").asText().startsWith(what)) {
-        return each;
-      }
-    }
-    return null;
+    return found
+        .valueStream()
+        .filter(each -> each.path("about").asText().startsWith(what))
+        .toList();
   }
 
-  /** Waits for the finding, and checks state, cause and next step. */
+  /** Waits for a finding with this state, cause and next step. */
   private static void finds(String about, String state, String why, String next) {
-    JsonNode[] found = new JsonNode[1];
-    cluster.eventually(
-        about + " " + state,
-        40,
-        () -> {
-          found[0] = about(about);
-          return found[0] != null && found[0].path("state").asText().contains(state);
-        });
-    assertThat(found[0].path("why").asText()).contains(why);
-    assertThat(found[0].path("next").asText()).contains(next);
+    Predicate<JsonNode> expected =
+        found ->
+            found.path("state").asText().contains(state)
+                && found.path("why").asText().contains(why)
+                && found.path("next").asText().contains(next);
+    Awaitility.await(String.join(", ", about, state, why, next))
+        .atMost(40, TimeUnit.SECONDS)
+        .untilAsserted(() -> assertThat(about(about)).anyMatch(expected));
   }
 
   private static void isWell(String about) {
-    cluster.eventually(about + " is well", 60, () -> about(about) == null);
+    cluster.eventually(about + " is well", 60, () -> about(about).isEmpty());
   }
 
   private static String resume(String role) throws IOException {

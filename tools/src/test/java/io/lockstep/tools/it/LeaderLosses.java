@@ -45,7 +45,7 @@ final class LeaderLosses {
       long nextNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(EVERY_SECONDS);
       String leader = lose(kind);
       cluster.eventually(
-          "the next loss is due", EVERY_SECONDS, () -> System.nanoTime() - nextNs >= 0);
+          "the next loss is due", CHANGE_SECONDS, () -> System.nanoTime() - nextNs >= 0);
       long stallMs = load.longestMs();
       stallsMs.add(stallMs);
       System.out.println("  " + kind + " of " + leader + ": longest operation " + stallMs + " ms");
@@ -108,7 +108,7 @@ final class LeaderLosses {
     Path data = cluster.directory().data(leader);
     TestCluster.shell(
         "log=$(find \"$1\" -name 'log_*' | sort | head -1);"
-            + " printf x | dd of=\"$log\" bs=1 seek=20 conv=notrunc status=none",
+            + " printf xxxx | dd of=\"$log\" bs=1 seek=20 conv=notrunc status=none",
         data);
     Said said = cluster.ask("master", "repair", "--data=" + data);
     if (said.exitCode() != 0 || !said.out().contains("/damaged-")) {

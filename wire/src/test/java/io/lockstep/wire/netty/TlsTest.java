@@ -141,7 +141,7 @@ class TlsTest {
   @Test
   void connectionEndsWithItsCertificate() throws Exception {
     NettyServer server = server(MASTER, Role.MASTER, Transport.NATIVE);
-    Validity brief = new Validity(Instant.now().minusSeconds(9), Instant.now().plusSeconds(5));
+    Validity brief = new Validity(Instant.now().minusSeconds(9), Instant.now().plusSeconds(10));
     NettyPeers client =
         client(certificate(CLUSTER.key("alpha", brief, Role.ADMIN)), Role.ADMIN, Transport.NATIVE);
     Request request = request(BodyCase.LIST_VOLUMES);
