@@ -8,14 +8,21 @@ import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Packs operations into log entries. If no entry is under way, an operation is proposed at once.
  * Operations that arrive while an entry is under way wait, and form the next entry together. One
  * entry costs one sync of the log and one batch of the store, however many operations it carries.
- * Confined to the commit agent, but for {@link #submit}.
+ *
+ * <p>An entry takes only a few changes of names from each session, so that a session which floods
+ * the log does not make others wait for all of its changes. Its further changes keep their order,
+ * and are logged as if they had arrived later.
+ *
+ * <p>Confined to the commit agent, but for {@link #submit}.
  */
 public final class GroupCommit {
   /** Receives the result of an operation, exactly once, on any thread. */
@@ -24,6 +31,9 @@ public final class GroupCommit {
   }
 
   private static final int OPERATIONS_MAX = 512;
+
+  /** Changes of names that one session may have in one entry. */
+  static final int SHARE_MAX = 16;
 
   /**
    * An entry stays below 1 MiB with all that is added to its operations. After a kill, Ratis cannot
@@ -92,12 +102,7 @@ public final class GroupCommit {
     LogEntry.Builder entry = LogEntry.newBuilder().setVersion(1);
     List<Done> dones = new ArrayList<>();
     long nowNs = agent.clock().wallTimeNs();
-    int bytes = 0;
-    while (!waiting.isEmpty()
-        && dones.size() < OPERATIONS_MAX
-        && (bytes == 0 || bytes + waiting.peek().sizeBytes() <= ENTRY_BYTES_MAX)) {
-      Waiting next = waiting.remove();
-      bytes += next.sizeBytes();
+    for (Waiting next : takeForEntry()) {
       entry.addOperations(next.operation().setWallTimeNs(nowNs));
       dones.add(next.done());
     }
@@ -121,6 +126,28 @@ public final class GroupCommit {
             dones.forEach(done -> done.onDone(Replies.failure(code, message)));
           }
         });
+  }
+
+  private List<Waiting> takeForEntry() {
+    List<Waiting> taken = new ArrayList<>();
+    ArrayDeque<Waiting> passed = new ArrayDeque<>();
+    Map<Long, Integer> shares = new HashMap<>();
+    int bytes = 0;
+    while (!waiting.isEmpty()
+        && taken.size() < OPERATIONS_MAX
+        && bytes + waiting.peek().sizeBytes() <= ENTRY_BYTES_MAX) {
+      Waiting next = waiting.remove();
+      // The master's own operations have no session, and nothing overtakes them.
+      long session = next.operation().hasMutation() ? next.operation().getSession() : 0;
+      if (session != 0 && shares.merge(session, 1, Integer::sum) > SHARE_MAX) {
+        passed.add(next);
+      } else {
+        bytes += next.sizeBytes();
+        taken.add(next);
+      }
+    }
+    passed.descendingIterator().forEachRemaining(waiting::addFirst);
+    return taken;
   }
 
   private void landed() {

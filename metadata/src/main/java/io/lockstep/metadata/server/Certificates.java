@@ -94,6 +94,7 @@ final class Certificates {
 
   private void run(Step step, Responder responder) {
     threads.execute(
+        responder.peer().session(),
         () -> {
           try {
             step.run();

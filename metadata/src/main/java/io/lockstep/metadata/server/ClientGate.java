@@ -91,6 +91,7 @@ final class ClientGate implements RequestHandler {
     } else {
       payload.release(); // No request of a client to a master has one.
       threads.execute(
+          request.getSession(),
           () -> {
             if (volumes.isInside(named, volume)) {
               next.onRequest(request, Payload.EMPTY, responder);

@@ -4,7 +4,6 @@ import io.lockstep.core.Agent;
 import io.lockstep.core.AgentThread;
 import io.lockstep.core.Clock;
 import java.util.concurrent.ArrayBlockingQueue;
-import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -14,15 +13,25 @@ import java.util.concurrent.atomic.AtomicInteger;
  *
  * @param control decides everything except names
  * @param commit packs operations into log entries
- * @param queries runs queries; throws RejectedExecutionException when too many wait
+ * @param queries runs queries
  * @param onStart starts the threads
  * @param onClose stops the threads
  */
 public record MasterAgents(
-    Agent control, Agent commit, Executor queries, Runnable onStart, Runnable onClose) {
+    Agent control, Agent commit, Pool queries, Runnable onStart, Runnable onClose) {
   private static final int INBOX_MAX = 16_384;
   private static final int QUERIES_WAITING_MAX = 4096;
   private static final long CLOSE_SECONDS = 5;
+
+  /** Threads that all sessions share. */
+  public interface Pool {
+    /**
+     * Runs a task, or throws RejectedExecutionException if too many wait.
+     *
+     * @param session for which the task works; 0 = none
+     */
+    void execute(long session, Runnable task);
+  }
 
   /** Creates the threads of production. */
   static MasterAgents threads(Clock clock, int queryThreads, AgentThread.FailureHandler failures) {
@@ -32,7 +41,7 @@ public record MasterAgents(
     return new MasterAgents(
         control,
         commit,
-        queries,
+        new FairPool(queries, QUERIES_WAITING_MAX)::execute,
         () -> {
           control.start();
           commit.start();

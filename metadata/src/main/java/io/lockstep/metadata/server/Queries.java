@@ -77,6 +77,7 @@ final class Queries {
   void onQuery(Request request, Responder responder) {
     if (SnapshotReads.serves(request)) {
       threads.execute(
+          request.getSession(),
           () -> responder.reply(read(request)),
           code -> responder.fail(code, "the master cannot answer this now"));
       return;
@@ -97,7 +98,9 @@ final class Queries {
 
   private void execute(Work work) {
     threads.execute(
-        () -> answer(work), code -> work.fail(code, "the master cannot answer this now"));
+        work.request.getSession(),
+        () -> answer(work),
+        code -> work.fail(code, "the master cannot answer this now"));
   }
 
   private void answer(Work work) {
@@ -176,6 +179,7 @@ final class Queries {
   /** See {@link Master#readForLease}. */
   void readForLease(long session, long inode, boolean exclusive, Consumer<Master.Inode> then) {
     threads.execute(
+        session,
         () -> {
           Attributes attributes;
           Set<Long> covering;

@@ -1,7 +1,6 @@
 package io.lockstep.metadata.server;
 
 import io.lockstep.core.ErrorCode;
-import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -11,11 +10,14 @@ import java.util.function.Consumer;
  *
  * @param onFailure gets what a task throws
  */
-record QueryThreads(Executor pool, BiConsumer<String, Throwable> onFailure) {
-  /** Runs a task. {@code failed} gets a code if there is no room, or the task throws. */
-  void execute(Runnable task, Consumer<ErrorCode> failed) {
+record QueryThreads(MasterAgents.Pool pool, BiConsumer<String, Throwable> onFailure) {
+  /**
+   * Runs a task for a session. {@code failed} gets a code if there is no room, or the task throws.
+   */
+  void execute(long session, Runnable task, Consumer<ErrorCode> failed) {
     try {
       pool.execute(
+          session,
           () -> {
             try {
               task.run();

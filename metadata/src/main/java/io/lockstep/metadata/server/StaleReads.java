@@ -42,6 +42,7 @@ final class StaleReads {
   /** Called on any thread. */
   void onRequest(Request request, Responder responder) {
     threads.execute(
+        request.getSession(),
         () -> responder.reply(read(request)),
         code -> responder.fail(code, "this master cannot answer this now"));
   }

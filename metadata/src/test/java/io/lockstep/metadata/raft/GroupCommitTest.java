@@ -54,6 +54,33 @@ class GroupCommitTest {
     assertThat(entries).isEmpty();
   }
 
+  @Test
+  void sessionThatFloodsKeepsItsOrderAndDelaysNoOther() {
+    for (int sequence = 1; sequence <= 1000; sequence++) {
+      submitChange(1, sequence);
+    }
+    submitChange(2, 1);
+    agent.settle();
+    assertThat(entries.get(0).getOperationsList())
+        .hasSize(GroupCommit.SHARE_MAX + 1)
+        .anyMatch(operation -> operation.getSession() == 2);
+    while (executed < entries.size()) {
+      executeNext();
+    }
+    assertThat(entries)
+        .flatExtracting(LogEntry::getOperationsList)
+        .filteredOn(operation -> operation.getSession() == 1)
+        .extracting(LogOperation::getSequence)
+        .hasSize(1000)
+        .isSorted();
+  }
+
+  private void submitChange(long session, long sequence) {
+    LogOperation.Builder change =
+        LogOperation.newBuilder().setMutation(Request.getDefaultInstance());
+    commit.submit(change.setSession(session).setSequence(sequence), reply -> {});
+  }
+
   // ---- the log
 
   private final List<ReplicatedLog.Handler> handlers = new ArrayList<>();

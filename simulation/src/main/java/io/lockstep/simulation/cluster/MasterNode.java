@@ -82,7 +82,7 @@ public final class MasterNode {
         new MasterAgents(
             host.newAgent("control"),
             host.newAgent("commit"),
-            queries::execute,
+            (session, task) -> queries.execute(task),
             () -> {},
             () -> {});
     MetadataServerOptions options =

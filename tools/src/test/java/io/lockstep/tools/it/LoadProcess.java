@@ -72,19 +72,9 @@ final class LoadProcess implements Closeable {
       List<String> before, ClusterAddress cluster, List<Path> mounts, long seed)
       throws IOException {
     List<String> command = new ArrayList<>(before);
+    command.addAll(TestCluster.java(FaultLoadMain.class));
     command.addAll(
         List.of(
-            Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-            "-ea",
-            "-Xmx384m",
-            "-XX:+UseSerialGC",
-            "-XX:TieredStopAtLevel=1",
-            "-Dslf4j.provider=io.lockstep.tools.process.LogToStderr",
-            "-Dslf4j.internal.verbosity=WARN",
-            "-Dio.netty.machineId=02:00:00:00:00:01",
-            "-cp",
-            System.getProperty("java.class.path"),
-            FaultLoadMain.class.getName(),
             Long.toString(seed),
             String.join(",", cluster.masters()),
             cluster.secretFile().toString()));

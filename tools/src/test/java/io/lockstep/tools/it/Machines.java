@@ -93,16 +93,8 @@ final class Machines implements AutoCloseable {
    */
   AutoCloseable slowDown(int number, int delayMs) throws Exception {
     List<String> relay = new ArrayList<>(on(number));
-    relay.addAll(
-        List.of(
-            Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-            "-Xmx64m",
-            "-XX:+UseSerialGC",
-            "-cp",
-            System.getProperty("java.class.path"),
-            SlowRelay.class.getName(),
-            "" + delayMs,
-            address(number)));
+    relay.addAll(TestCluster.java(SlowRelay.class));
+    relay.addAll(List.of("" + delayMs, address(number)));
     PORTS.forEach(port -> relay.add("" + port));
     Process process =
         new ProcessBuilder(relay).redirectError(ProcessBuilder.Redirect.INHERIT).start();

@@ -172,6 +172,22 @@ final class TestCluster implements AutoCloseable {
     throw new IllegalStateException("no launcher above " + Path.of("").toAbsolutePath());
   }
 
+  /** Returns the command that runs a class of these tests in a process of its own. */
+  static List<String> java(Class<?> main) {
+    return List.of(
+        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+        "-ea",
+        "-Xmx384m",
+        "-XX:+UseSerialGC",
+        "-XX:TieredStopAtLevel=1",
+        "-Dslf4j.provider=io.lockstep.tools.process.LogToStderr",
+        "-Dslf4j.internal.verbosity=WARN",
+        "-Dio.netty.machineId=02:00:00:00:00:01",
+        "-cp",
+        System.getProperty("java.class.path"),
+        main.getName());
+  }
+
   /** Makes every process run what Maven has just packaged, so that the launcher builds nothing. */
   static Map<String, String> environment() {
     return Map.of("LOCKSTEP_DIST", Product.DIRECTORY);
@@ -230,13 +246,12 @@ final class TestCluster implements AutoCloseable {
     }
   }
 
-  /** Returns the role of the leading master. */
-  String leader() throws Exception {
-    String leader = leaderOrNone();
-    if (leader.isEmpty()) {
-      throw new IllegalStateException("no master leads");
-    }
-    return leader;
+  /** Waits until a master leads, and returns its role. */
+  String leader() {
+    return Awaitility.await("a master leads")
+        .atMost(30, TimeUnit.SECONDS)
+        .pollDelay(0, TimeUnit.MILLISECONDS)
+        .until(this::leaderOrNone, leader -> !leader.isEmpty());
   }
 
   /** Returns the role of the leading master, or an empty string while none leads. */

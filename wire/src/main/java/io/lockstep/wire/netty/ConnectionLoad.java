@@ -1,9 +1,5 @@
 package io.lockstep.wire.netty;
 
-import io.lockstep.core.Limits;
-import io.lockstep.wire.Payload;
-import io.lockstep.wire.message.Request;
-
 /**
  * Counts the unfinished work of one connection: requests that are being executed, and answers that
  * the socket has not taken.
@@ -15,6 +11,12 @@ import io.lockstep.wire.message.Request;
  * <p>Confined to the event loop of its connection, but for what it shares with the others.
  */
 final class ConnectionLoad {
+  /**
+   * Unfinished reads of one connection. These keep a server's threads busy. More would only wait in
+   * its queues, in front of the requests of other clients.
+   */
+  static final int READS_MAX = 8;
+
   private final ServerLimits limits;
   private final SharedLoad.Place place;
   private boolean closed;
@@ -25,21 +27,11 @@ final class ConnectionLoad {
   /** Answers that the socket has not taken. */
   private int unwritten;
 
+  private int reads;
+
   ConnectionLoad(ServerLimits limits, SharedLoad.Place place) {
     this.limits = limits;
     this.place = place;
-  }
-
-  /** The bytes of a request, and the most that its answer can have. */
-  static long reservation(Request request, Payload payload) {
-    int answer =
-        switch (request.getBodyCase()) {
-          case READ_OBJECT -> request.getReadObject().getLength();
-          case PULL_OBJECT -> request.getPullObject().getLength();
-          default -> 0;
-        };
-    long answerMax = Math.min(Integer.toUnsignedLong(answer), Limits.PAYLOAD_BYTES_MAX);
-    return request.getSerializedSize() + (long) payload.sizeBytes() + answerMax;
   }
 
   boolean isExecuting() {
@@ -51,13 +43,17 @@ final class ConnectionLoad {
   }
 
   /** Whether there is room for another request that reserves this much. */
-  boolean hasRoom(long reserved) {
-    return isIdle() || place.hasRoom(reserved, limits);
+  boolean hasRoom(Reservation reserved) {
+    if (reserved.isRead() && reads == READS_MAX) {
+      return false;
+    }
+    return isIdle() || place.hasRoom(reserved.bytes(), limits);
   }
 
-  void onExecute(long reserved) {
+  void onExecute(Reservation reserved) {
     executing++;
-    place.add(1, reserved);
+    reads += reserved.isRead() ? 1 : 0;
+    place.add(1, reserved.bytes());
   }
 
   /** The handler has answered; the answer waits for the socket. */
@@ -67,9 +63,10 @@ final class ConnectionLoad {
   }
 
   /** The socket has taken the answer, or the connection is gone. */
-  void onWritten(long reserved) {
+  void onWritten(Reservation reserved) {
     unwritten--;
-    place.add(-1, -reserved);
+    reads -= reserved.isRead() ? 1 : 0;
+    place.add(-1, -reserved.bytes());
     maybeLeave();
   }
 

@@ -63,7 +63,7 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
     CLOSED
   }
 
-  private record Held(Request request, Payload payload, long reserved, long arrivedNs) {}
+  private record Held(Request request, Payload payload, Reservation reserved, long arrivedNs) {}
 
   private final ServerContext context;
   private final FrameDecoder decoder;
@@ -307,9 +307,7 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
   // ---- requests
 
   private void onRequest(Request request, Payload payload) {
-    held.add(
-        new Held(
-            request, payload, ConnectionLoad.reservation(request, payload), System.nanoTime()));
+    held.add(new Held(request, payload, Reservation.of(request, payload), System.nanoTime()));
     pump();
   }
 
@@ -335,7 +333,7 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
   }
 
   private boolean mayRead() {
-    return held.isEmpty() && work.hasRoom(0) && ctx.channel().isWritable();
+    return held.isEmpty() && work.hasRoom(Reservation.NONE) && ctx.channel().isWritable();
   }
 
   private boolean mayTake(Held next) {
@@ -378,7 +376,7 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
   }
 
   @Override
-  public void answer(Reply reply, Payload payload, long reserved) {
+  public void answer(Reply reply, Payload payload, Reservation reserved) {
     if (ctx.executor().inEventLoop()) {
       onAnswer(reply, payload, reserved);
       return;
@@ -390,7 +388,7 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
     }
   }
 
-  private void onAnswer(Reply reply, Payload payload, long reserved) {
+  private void onAnswer(Reply reply, Payload payload, Reservation reserved) {
     work.onAnswer();
     if (state == State.CLOSED) {
       payload.release();

@@ -13,28 +13,28 @@ final class ServerResponder implements Responder {
     /**
      * Sends the answer to a request. Called once per request.
      *
-     * @param reserved the bytes that the request has reserved
+     * @param reserved what the request has reserved
      */
-    void answer(Reply reply, Payload payload, long reserved);
+    void answer(Reply reply, Payload payload, Reservation reserved);
   }
 
   private final Answers answers;
   private final PeerIdentity peer;
   private final long call;
-  private final long reservedBytes;
+  private final Reservation reserved;
   private final AtomicBoolean answered = new AtomicBoolean();
 
-  ServerResponder(Answers answers, PeerIdentity peer, long call, long reservedBytes) {
+  ServerResponder(Answers answers, PeerIdentity peer, long call, Reservation reserved) {
     this.answers = answers;
     this.peer = peer;
     this.call = call;
-    this.reservedBytes = reservedBytes;
+    this.reserved = reserved;
   }
 
   @Override
   public void reply(Reply reply, Payload payload) {
     if (answered.compareAndSet(false, true)) {
-      answers.answer(reply.toBuilder().setCall(call).build(), payload, reservedBytes);
+      answers.answer(reply.toBuilder().setCall(call).build(), payload, reserved);
     } else {
       payload.release();
     }

@@ -406,6 +406,30 @@ class LoadTest {
     assertThat(most.get()).isBetween(clients, 10 + clients);
   }
 
+  @Test
+  void floodOfReadsWaitsInItsConnection() throws Exception {
+    BlockingQueue<Responder> reads = new LinkedBlockingQueue<>();
+    AtomicInteger most = new AtomicInteger();
+    NettyServer server =
+        net.server(
+            (request, payload, responder) -> {
+              payload.release();
+              reads.add(responder);
+              most.accumulateAndGet(reads.size(), Math::max);
+            });
+    Peer peer = net.peer(server);
+    List<CompletableFuture<Reply>> calls = new ArrayList<>();
+    for (int i = 0; i < 200; i++) {
+      calls.add(Calls.async(peer, Loopback.read(1), 60 * Loopback.SECOND));
+    }
+    await().atMost(Duration.ofSeconds(20)).until(() -> most.get() >= ConnectionLoad.READS_MAX);
+    for (int i = 0; i < calls.size(); i++) {
+      reads.poll(20, TimeUnit.SECONDS).ok();
+    }
+    assertThat(calls).allMatch(call -> Replies.isOk(call.join()));
+    assertThat(most).hasValue(ConnectionLoad.READS_MAX);
+  }
+
   /** Without shares, the flood would take all of the 90 places. */
   @Test
   void aFloodOverManyConnectionsLeavesRoomForAnotherSession() throws Exception {

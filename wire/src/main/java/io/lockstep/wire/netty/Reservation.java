@@ -1,0 +1,29 @@
+package io.lockstep.wire.netty;
+
+import io.lockstep.core.Limits;
+import io.lockstep.wire.Payload;
+import io.lockstep.wire.message.Request;
+
+/**
+ * What one request takes of a server's limits until its answer is sent. Immutable.
+ *
+ * @param bytes of the request, and the most that the payload of its answer can have
+ * @param isRead whether it reads a file or lists a directory. Such a request never waits for a
+ *     client, so it ends even while the server takes nothing more from its connection.
+ */
+record Reservation(long bytes, boolean isRead) {
+  static final Reservation NONE = new Reservation(0, false);
+
+  static Reservation of(Request request, Payload payload) {
+    int answer =
+        switch (request.getBodyCase()) {
+          case READ_OBJECT -> request.getReadObject().getLength();
+          case PULL_OBJECT -> request.getPullObject().getLength();
+          default -> 0;
+        };
+    long answerMax = Math.min(Integer.toUnsignedLong(answer), Limits.PAYLOAD_BYTES_MAX);
+    return new Reservation(
+        request.getSerializedSize() + (long) payload.sizeBytes() + answerMax,
+        request.hasReadObject() || request.hasReadDirectory());
+  }
+}
