@@ -188,7 +188,7 @@ final class Diagnosis {
                         row.getKind(),
                         file.apply(row.getInode())),
                     why(row, lockd),
-                    "mend what else is named here; the call fails by itself after 35 s, and the log"
+                    "mend what else is named here; the call fails by itself after 30 s, and the log"
                         + " of the mount says where it waits"))
         .toList();
   }

@@ -1,5 +1,7 @@
 package io.lockstep.tools.cli;
 
+import java.nio.file.Files;
+import java.nio.file.Path;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.fuse.Mount;
 import io.lockstep.fs.fuse.MountFailed;
@@ -137,9 +139,22 @@ final class DoctorCommand implements Callable<Integer> {
     LocalCluster local = new LocalCluster(quickstart, LocalCluster.launcher(), false, Map.of());
     for (LocalProcesses.Row row : new LocalProcesses(local, step -> {}).status()) {
       if (!row.isWell() && !(answers && row.role().equals(ClusterDirectory.MOUNT))) {
-        add(Finding.of(row.role(), row.state(), row.next()));
+        add(explain(row, quickstart));
       }
     }
+  }
+
+  /** A mount is explained here only while no master answers. */
+  private static Finding explain(LocalProcesses.Row row, ClusterDirectory quickstart) {
+    Finding finding = Finding.of(row.role(), row.state(), row.next());
+    if (row.role().equals(ClusterDirectory.MOUNT)) {
+      boolean waits = row.state() == ProcessState.NOT_ANSWERING && !row.next().equals("kill -CONT " + row.pid());
+      return waits ? finding.because("it waits for a master") : finding;
+    }
+    Path data = quickstart.data(row.role());
+    return row.state() == ProcessState.DEAD && Files.notExists(data)
+        ? finding.because("its directory " + data + " is gone")
+        : finding;
   }
 
   private void examineCluster(AdminConnection connection) throws UserError, Outcome, IOException {

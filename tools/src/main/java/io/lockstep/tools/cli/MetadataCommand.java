@@ -88,6 +88,9 @@ final class MetadataCommand extends CommandGroup {
           backup.write(System.out, bytes -> {});
         } else {
           write(backup, Path.of(file).toAbsolutePath());
+          PrintWriter out = command.commandLine().getOut();
+          out.println(file + " has the names of all volumes; keep it secret, on another machine");
+          out.flush();
         }
       }
       return 0;
@@ -175,7 +178,9 @@ final class MetadataCommand extends CommandGroup {
         PrintWriter out = command.commandLine().getOut();
         out.printf(
             Locale.ROOT,
-            "%s has the names of %s, for cluster %016x: now start the master%n",
+            "%s has the names of %s, for cluster %016x: now start the master%n"
+ + "(lockstep quickstart or lockstep cluster start, if one of them ran it before).%n"
+ + "Files that were created since then will be in lost+found of their volume.%n",
             data,
             restore.taken(),
             cluster);

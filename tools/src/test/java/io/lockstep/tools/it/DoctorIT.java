@@ -112,6 +112,10 @@ class DoctorIT extends ClusterCase {
     String storage = TestCluster.storage(2);
     cluster.kill(storage);
     finds(storage, "is dead", "killed", "lockstep quickstart --dir " + cluster.top());
+    Path data = cluster.directory().data(storage);
+    Path aside = Files.move(data, data.resolveSibling("aside"));
+    finds(storage, "is dead", data + " is gone", "lockstep quickstart --dir " + cluster.top());
+    Files.move(aside, data);
     cluster.startStorage(2);
     cluster.ready(storage);
     isWell(storage);
