@@ -8,6 +8,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
+import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
+import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LeaderState;
@@ -24,7 +26,7 @@ import org.slf4j.LoggerFactory;
  * already deleted the entries that the other master needs, it asks that master to install a
  * checkpoint instead.
  *
- * <p>Confined to the thread that Ratis starts for it.
+ * <p>Confined to the thread that Ratis starts for it, but for {@link #supersede}.
  */
 final class PeerAppender extends LogAppenderBase {
   private static final Logger LOG = LoggerFactory.getLogger(PeerAppender.class);
@@ -38,9 +40,27 @@ final class PeerAppender extends LogAppenderBase {
   private boolean reachable = true;
   private long refusedAt = -1;
   private int refusals;
+  private volatile boolean superseded;
 
   PeerAppender(RaftServer.Division server, LeaderState leader, FollowerInfo follower) {
     super(server, leader, follower);
+  }
+
+  /**
+   * Gives way to a newer appender for the same master. A leader that is elected while a master
+   * gains or loses its vote gets two from Ratis 3.3, one for each role, and would then fail on the
+   * double name at every election. Ratis counts the answers to the newer one. This one sends
+   * nothing, and takes a name outside of the group, so that Ratis drops it when the change is
+   * complete.
+   */
+  void supersede() {
+    superseded = true;
+  }
+
+  @Override
+  public RaftPeerId getFollowerId() {
+    RaftPeerId id = getFollower().getId();
+    return superseded ? RaftPeerId.valueOf(id + " (superseded)") : id;
   }
 
   @Override
@@ -55,7 +75,7 @@ final class PeerAppender extends LogAppenderBase {
 
   @Override
   public void run() throws InterruptedException, IOException {
-    while (isRunning()) {
+    while (isRunning() && !superseded) {
       boolean pause = shouldSendAppendEntries() && !trySend();
       if (isRunning() && (pause || !hasAppendEntries())) {
         long waitMs = pause ? PAUSE_MS : getHeartbeatWaitTimeMs();
@@ -95,7 +115,7 @@ final class PeerAppender extends LogAppenderBase {
     boolean heartbeat = request.getEntriesCount() == 0;
     Timestamp sent = Timestamp.currentTime();
     getFollower().updateLastRpcSendTime(heartbeat);
-    AppendEntriesReplyProto reply = getServerRpc().appendEntries(request);
+    AppendEntriesReplyProto reply = getServerRpc().appendEntries(asFollowerNeedsIt(request));
     getFollower().updateLastRpcResponseTime();
     getFollower().updateLastRespondedAppendEntriesSendTime(sent);
     getLeaderState().onFollowerCommitIndex(getFollower(), reply.getFollowerCommit());
@@ -117,6 +137,17 @@ final class PeerAppender extends LogAppenderBase {
     }
     getLeaderState().onAppendEntriesReply(this, reply);
     return moved;
+  }
+
+  /**
+   * Keeps a new master "initializing" until it has a vote. Otherwise Ratis starts its election
+   * timer: when the leader is silent, it finds that it has no vote, takes itself for removed, and
+   * stops.
+   */
+  private AppendEntriesRequestProto asFollowerNeedsIt(AppendEntriesRequestProto request) {
+    boolean votes =
+        getServer().getRaftConf().getPeer(getFollowerId(), RaftPeerRole.FOLLOWER) != null;
+    return votes ? request : request.toBuilder().setInitializing(true).build();
   }
 
   /**

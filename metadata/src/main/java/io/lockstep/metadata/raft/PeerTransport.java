@@ -41,12 +41,15 @@ import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.rpc.RpcType;
+import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerRpc;
 import org.apache.ratis.server.ServerFactory;
 import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.leader.LogAppender;
+import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.util.LifeCycle;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -84,6 +87,7 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
   private final LeaderLease lease;
   private final Votes votes;
   private final Map<RaftPeerId, String> addresses = new ConcurrentHashMap<>();
+  private final Map<RaftPeerId, PeerAppender> appenders = new ConcurrentHashMap<>();
   private final ThreadPoolExecutor incoming;
   private volatile String ownAddress = "";
   private final AtomicLong orders = new AtomicLong();
@@ -158,7 +162,12 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
       RaftServer.Division division, LeaderState state, FollowerInfo follower) {
     // This master was elected just now, or a master joins.
     lease.begin(clock.nowNs());
-    return new PeerAppender(division, state, follower);
+    PeerAppender appender = new PeerAppender(division, state, follower);
+    PeerAppender former = appenders.put(follower.getId(), appender);
+    if (former != null) {
+      former.supersede();
+    }
+    return appender;
   }
 
   /** Null: this process has one port, which is not Ratis' business. */
@@ -349,6 +358,7 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
 
   private RaftFrame vote(RaftServer ratis, RaftFrame asked) throws IOException {
     RequestVoteRequestProto request = RequestVoteRequestProto.parseFrom(asked.message());
+    maybeEndInitializing(ratis, request.getServerRequest());
     if (request.getPreVote()) {
       return RaftFrame.of(Kind.REQUEST_VOTE, ratis.requestVote(request).toByteArray());
     }
@@ -359,6 +369,31 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
       return RaftFrame.of(Kind.REQUEST_VOTE, ratis.requestVote(request).toByteArray());
     } finally {
       votes.endVote();
+    }
+  }
+
+  /**
+   * Lets a new master vote for the only voter that it knows of. If that one asks for votes, it has
+   * stopped leading while the group grew to three, and cannot lead again without this vote. But
+   * Ratis refuses all votes until a leader has ended the state "initializing". So Ratis gets here
+   * the empty append that the leader could not send. It changes neither term nor log.
+   */
+  private static void maybeEndInitializing(RaftServer ratis, RaftRpcRequestProto from)
+      throws IOException {
+    RaftServer.Division division =
+        ratis.getDivision(RaftGroupId.valueOf(from.getRaftGroupId().getId()));
+    RaftConfiguration group = division.getRaftConf();
+    Collection<RaftPeer> voters =
+        group.getPreviousPeers().isEmpty() ? group.getCurrentPeers() : group.getPreviousPeers();
+    if (division.getInfo().getLifeCycleState() == LifeCycle.State.STARTING
+        && voters.size() == 1
+        && voters.iterator().next().getId().toByteString().equals(from.getRequestorId())) {
+      ratis.appendEntries(
+          AppendEntriesRequestProto.newBuilder()
+              .setServerRequest(from)
+              .setLeaderTerm(division.getInfo().getCurrentTerm())
+              .setLeaderCommit(RaftLog.INVALID_LOG_INDEX)
+              .build());
     }
   }
 

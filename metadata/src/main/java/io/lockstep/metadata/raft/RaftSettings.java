@@ -43,6 +43,9 @@ final class RaftSettings {
         p, alone ? millis(100) : nanos(ELECTION_NS));
     RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(
         p, alone ? millis(200) : nanos(ELECTION_MAX_NS));
+    // A leader that has lost its majority may be the only one that can be elected. Ratis would keep
+    // it out for 10 s.
+    RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(p, nanos(ELECTION_NS));
     // From one master to three in one step.
     RaftServerConfigKeys.LeaderElection.setMemberMajorityAdd(p, true);
 

@@ -1,7 +1,5 @@
 package io.lockstep.tools.cli;
 
-import java.nio.file.Files;
-import java.nio.file.Path;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.fuse.Mount;
 import io.lockstep.fs.fuse.MountFailed;
@@ -28,6 +26,8 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -148,7 +148,9 @@ final class DoctorCommand implements Callable<Integer> {
   private static Finding explain(LocalProcesses.Row row, ClusterDirectory quickstart) {
     Finding finding = Finding.of(row.role(), row.state(), row.next());
     if (row.role().equals(ClusterDirectory.MOUNT)) {
-      boolean waits = row.state() == ProcessState.NOT_ANSWERING && !row.next().equals("kill -CONT " + row.pid());
+      boolean waits =
+          row.state() == ProcessState.NOT_ANSWERING
+              && !row.next().equals("kill -CONT " + row.pid());
       return waits ? finding.because("it waits for a master") : finding;
     }
     Path data = quickstart.data(row.role());

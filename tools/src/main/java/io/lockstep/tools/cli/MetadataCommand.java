@@ -179,8 +179,8 @@ final class MetadataCommand extends CommandGroup {
         out.printf(
             Locale.ROOT,
             "%s has the names of %s, for cluster %016x: now start the master%n"
- + "(lockstep quickstart or lockstep cluster start, if one of them ran it before).%n"
- + "Files that were created since then will be in lost+found of their volume.%n",
+                + "(lockstep quickstart or lockstep cluster start, if one of them ran it before).%n"
+                + "Files that were created since then will be in lost+found of their volume.%n",
             data,
             restore.taken(),
             cluster);

@@ -1,0 +1,150 @@
+package io.lockstep.metadata.raft;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.SystemClock;
+import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.metadata.store.MasterDirectory;
+import io.lockstep.wire.Calls;
+import io.lockstep.wire.LocalPeer;
+import io.lockstep.wire.Payload;
+import io.lockstep.wire.Peer;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.JoinMasters;
+import io.lockstep.wire.message.LogEntry;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Real logs grow from one master to three, while the network fails at the worst moments. */
+class GrowingGroupTest {
+  private static final Duration SOON = Duration.ofSeconds(60);
+
+  /** Longer than any master waits for its leader. */
+  private static final Duration SILENCE = Duration.ofNanos(4 * RaftSettings.ELECTION_NS);
+
+  @TempDir private Path directory;
+  private final Map<String, MasterRaft> masters = new ConcurrentHashMap<>();
+  private final List<String> stopped = new CopyOnWriteArrayList<>();
+  private volatile BooleanSupplier isCut = () -> false;
+  private MasterRaft first;
+
+  @BeforeEach
+  void secondMasterFollowsWithoutAVote() throws IOException {
+    first = start("m1");
+    await().atMost(SOON).until(first::leads);
+    MasterRaft second = start("m2");
+    await().atMost(SOON).until(() -> Replies.isOk(join("m2").get()));
+    await().atMost(SOON).until(() -> second.masterAddresses().size() == 2);
+  }
+
+  @AfterEach
+  void stop() throws IOException {
+    for (MasterRaft master : masters.values()) {
+      master.close();
+    }
+  }
+
+  @Test
+  void masterWithoutAVoteWaitsForItsLeader() throws IOException {
+    // Only the leader that has added it knows that it is new.
+    MasterRaft second = masters.get("m2:1");
+    long before = first.appliedIndex();
+    first.close();
+    first = start("m1");
+    await().atMost(SOON).until(() -> first.leads() && second.appliedIndex() > before);
+    isCut = () -> true;
+    await()
+        .during(SILENCE)
+        .atMost(SILENCE.multipliedBy(5))
+        .untilAsserted(() -> assertThat(stopped).isEmpty());
+  }
+
+  @Test
+  void leaderIsElectedAgainIfTheOthersNeverHeardOfTheirVotes() throws IOException {
+    start("m3");
+    isCut = () -> first.masterAddresses().size() == 3;
+    // The request ends when the leader gives up, or fails earlier and is repeated.
+    await().atMost(SOON).until(() -> !Replies.isOk(join("m3").get()) && !first.leads());
+    long before = first.appliedIndex();
+    isCut = () -> false;
+    await().atMost(SOON).until(() -> allExecuteEntriesAfter(before));
+    assertThat(masters.values()).allMatch(master -> master.masterAddresses().size() == 3);
+  }
+
+  /** On a busy machine, a new master may stop before it hears of its vote. It is started again. */
+  private boolean allExecuteEntriesAfter(long index) throws IOException {
+    for (String name : stopped) {
+      masters.get(name + ":1").close();
+      stopped.removeAll(List.of(name));
+      start(name);
+    }
+    return masters.values().stream().allMatch(master -> master.appliedIndex() > index);
+  }
+
+  private CompletableFuture<Reply> join(String name) {
+    JoinMasters.Builder joins = JoinMasters.newBuilder().setMaster(name).setAddress(name + ":1");
+    Request request = Request.newBuilder().setJoinMasters(joins).build();
+    return Calls.async(new LocalPeer(first.masters()), request, SOON.toNanos());
+  }
+
+  private MasterRaft start(String name) throws IOException {
+    MasterRaft master =
+        MasterRaft.open(
+            MasterDirectory.open(directory.resolve(name), 7, name),
+            new RaftOptions(RaftOptions.SNAPSHOT_ENTRIES, !name.equals("m1")),
+            this::peer,
+            SystemClock.INSTANCE,
+            new Stops(name, stopped));
+    masters.put(name + ":1", master);
+    master.announce(name + ":1");
+    master.start();
+    return master;
+  }
+
+  private Peer peer(String address) {
+    if (!isCut.getAsBoolean()) {
+      return new LocalPeer(masters.get(address).masters());
+    }
+    return (request, payload, timeoutNs, onReply) -> {
+      payload.release();
+      onReply.onReply(Replies.failure(ErrorCode.DISCONNECTED, "cut"), Payload.EMPTY);
+    };
+  }
+
+  /** Notes that a master has stopped. Nobody proposes entries. */
+  private record Stops(String name, List<String> stopped) implements RaftEvents {
+    @Override
+    public List<Reply> apply(KvTransaction state, LogEntry entry, long index) {
+      return List.of();
+    }
+
+    @Override
+    public void onApplied(LogEntry entry, List<Reply> replies, long index) {}
+
+    @Override
+    public void onLeading() {}
+
+    @Override
+    public void onFollowing() {}
+
+    @Override
+    public void onFailure(String what, Throwable failure) {
+      stopped.add(name);
+    }
+  }
+}
