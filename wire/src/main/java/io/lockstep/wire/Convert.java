@@ -8,6 +8,8 @@ import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
+import io.lockstep.core.Totals;
+import io.lockstep.wire.message.Activity;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.SetConfigMessage;
@@ -116,5 +118,28 @@ public final class Convert {
               .setAddress(addresses.getOrDefault(m.daemon(), "")));
     }
     return message.build();
+  }
+
+  public static Activity message(Totals totals, long atNs) {
+    return Activity.newBuilder()
+        .setAtNs(atNs)
+        .addAllBuckets(totals.buckets())
+        .setTotalNs(totals.totalNs())
+        .setFailed(totals.failed())
+        .setReadBytes(totals.readBytes())
+        .setWrittenBytes(totals.writtenBytes())
+        .build();
+  }
+
+  /** A message with another number of buckets counts as no operations. */
+  public static Totals totals(Activity activity) {
+    return activity.getBucketsCount() != Totals.BUCKETS
+        ? Totals.NONE
+        : new Totals(
+            activity.getBucketsList(),
+            activity.getTotalNs(),
+            activity.getFailed(),
+            activity.getReadBytes(),
+            activity.getWrittenBytes());
   }
 }

@@ -361,6 +361,7 @@ final class FuseOperations {
             kernelSizes.told(node, offset + count);
           }
           t.replied(fuse.fuse_reply_buf(request, t.memory().dataAddress(), count));
+          vfs.operations().onRead(count);
         });
   }
 
@@ -386,6 +387,7 @@ final class FuseOperations {
                     LinuxFlags.isSync(flags));
             t.replied(fuse.fuse_reply_write(request, size));
             written = true;
+            vfs.operations().onWritten(size);
           } finally {
             // For an append, the kernel assumes another offset than the one that was written.
             kernelSizes.writeEnded(node, written && !append ? offset + size : 0);

@@ -1,11 +1,12 @@
 package io.lockstep.fs.vfs;
 
+import io.lockstep.core.Tally;
+import io.lockstep.core.Totals;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.atomic.LongAdder;
 
 /**
  * Records the operations under way, and counts those that have ended. Each thread that serves
@@ -59,19 +60,6 @@ public final class OperationLog {
   public record InFlight(
       Thread thread, int pid, Kind kind, long inode, long startNs, String phase) {}
 
-  /**
-   * How often a kind ended and how long all of them took together.
-   *
-   * @param failed how many of them ended with an error
-   */
-  public record Count(Kind kind, long ended, long failed, long totalNs) {}
-
-  private static final class Tally {
-    private final LongAdder ended = new LongAdder();
-    private final LongAdder failed = new LongAdder();
-    private final LongAdder totalNs = new LongAdder();
-  }
-
   /** The current operation of one thread, which alone writes it. */
   public final class Slot {
     private final Thread thread;
@@ -96,11 +84,7 @@ public final class OperationLog {
     public void end(boolean ok, long nowNs) {
       Tally tally = tallies.get(kind);
       kind = null;
-      tally.ended.increment();
-      tally.totalNs.add(nowNs - startNs);
-      if (!ok) {
-        tally.failed.increment();
-      }
+      tally.onEnded(nowNs - startNs, ok);
     }
   }
 
@@ -156,15 +140,16 @@ public final class OperationLog {
     return all;
   }
 
-  /** The counts of all kinds that have occurred. */
-  public List<Count> counts() {
-    List<Count> all = new ArrayList<>();
-    tallies.forEach(
-        (kind, tally) -> {
-          if (tally.ended.sum() > 0) {
-            all.add(new Count(kind, tally.ended.sum(), tally.failed.sum(), tally.totalNs.sum()));
-          }
-        });
-    return all;
+  public void onRead(long bytes) {
+    tallies.get(Kind.READ).onRead(bytes);
+  }
+
+  public void onWritten(long bytes) {
+    tallies.get(Kind.WRITE).onWritten(bytes);
+  }
+
+  /** The operations that have ended, by the name of their kind, like {@code getattr}. */
+  public Map<String, Totals> totals() {
+    return Tally.totals(tallies);
   }
 }

@@ -39,7 +39,7 @@ public final class MemoryMount {
         }
       }
       if (options.contains("count")) {
-        memory.vfs().operations().counts().forEach(System.out::println);
+        memory.vfs().operations().totals().entrySet().forEach(System.out::println);
       }
     } catch (MountFailed e) {
       System.out.println(e.getMessage());

@@ -103,6 +103,11 @@ final class Registration {
     stopped = true;
   }
 
+  /** Whether the daemon is registered, and its last heartbeat has not failed. */
+  boolean isHeard() {
+    return known && heartbeats.count == 0;
+  }
+
   private void register() {
     if (stopped || registering) {
       return;

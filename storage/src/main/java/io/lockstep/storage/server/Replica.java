@@ -7,6 +7,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.wire.Convert;
+import io.lockstep.wire.RequestTallies;
 import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.PendingMark;
@@ -72,6 +73,9 @@ final class Replica {
   final LongAdder bytes = new LongAdder();
 
   final LongAdder healedBytes = new LongAdder();
+
+  /** Reads, writes and syncs. */
+  final RequestTallies requests = new RequestTallies();
 
   /** Used by the control agent only. */
   final ScrubState scrub;

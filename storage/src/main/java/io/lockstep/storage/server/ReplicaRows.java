@@ -1,7 +1,11 @@
 package io.lockstep.storage.server;
 
+import io.lockstep.core.Totals;
 import io.lockstep.storage.registry.ReplicaRecord;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.message.ListActivityReply;
 import io.lockstep.wire.message.ReplicaRow;
+import io.lockstep.wire.message.Reply;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -29,6 +33,16 @@ final class ReplicaRows {
     }
     replicas.failures().forEach((set, reason) -> rows.add(failed(set, reason)));
     return rows;
+  }
+
+  /** The answer to {@code ListActivity}. */
+  static Reply activity(DaemonContext context) {
+    ListActivityReply.Builder rows = ListActivityReply.newBuilder();
+    for (Replica replica : context.replicas().values()) {
+      Totals totals = Totals.sum(replica.requests.totals().values());
+      rows.putRows(replica.set, Convert.message(totals, context.nowNs()));
+    }
+    return Reply.newBuilder().setListActivity(rows).build();
   }
 
   private static ReplicaRow failed(long set, String reason) {

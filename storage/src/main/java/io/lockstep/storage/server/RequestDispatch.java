@@ -4,6 +4,8 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.server.RequestOperation.Call;
 import io.lockstep.wire.Convert;
+import io.lockstep.wire.Payload;
+import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.ClearDirty;
 import io.lockstep.wire.message.ClearPending;
 import io.lockstep.wire.message.DeleteObjects;
@@ -13,6 +15,7 @@ import io.lockstep.wire.message.ListObjects;
 import io.lockstep.wire.message.ObjectContext;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.Request.BodyCase;
 import io.lockstep.wire.message.SyncObjects;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicLong;
@@ -47,9 +50,21 @@ final class RequestDispatch {
     this.listings = listings;
   }
 
-  long timeoutNs(Request request) {
+  private static long timeoutNs(Request request) {
     int timeoutMs = request.getTimeoutMs();
     return timeoutMs <= 0 ? DEFAULT_TIMEOUT_NS : timeoutMs * 1_000_000L;
+  }
+
+  /** Begins a request. Reads, writes and syncs are counted when they are answered. */
+  Call begin(Request request, Replica replica, Payload payload, Responder responder) {
+    BodyCase kind = request.getBodyCase();
+    Responder counted =
+        switch (kind) {
+          case READ_OBJECT, WRITE_OBJECT, SYNC_OBJECTS ->
+              replica.requests.counting(kind, payload, responder, context.control().clock());
+          default -> responder;
+        };
+    return new Call(replica, payload, counted, context.nowNs() + timeoutNs(request));
   }
 
   /** Returns null if the request is not about objects. */

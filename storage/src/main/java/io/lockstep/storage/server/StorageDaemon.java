@@ -228,6 +228,12 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     return context.control().clock();
   }
 
+  /** What the daemon is doing. Call it on the control agent. */
+  public StorageReport report() {
+    boolean heard = registration != null && registration.isHeard();
+    return StorageReport.of(context, heard, ReplicaRows.of(context, replicas, heals));
+  }
+
   /** Counters by name. */
   public Map<String, Long> counters() {
     return context.counters().snapshot();
@@ -346,6 +352,8 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
                       Reply.newBuilder()
                           .setScrubReplicas(scrubber.answer(request.getScrubReplicas()))
                           .build()));
+      case LIST_ACTIVITY ->
+          control(payload, responder, () -> responder.reply(ReplicaRows.activity(context)));
       case LIST_QUARANTINE -> {
         payload.release();
         if (!context.onIo(() -> replicas.listQuarantine(responder))) {
@@ -398,8 +406,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
           ErrorCode.ACCESS_DENIED, "the certificate of this client does not allow this here");
       return;
     }
-    long deadlineNs = context.nowNs() + dispatch.timeoutNs(request);
-    RequestOperation.Call call = new RequestOperation.Call(replica, payload, responder, deadlineNs);
+    RequestOperation.Call call = dispatch.begin(request, replica, payload, responder);
     if (!scope.hasEpoch()) {
       dispatch.run(request, call);
       return;

@@ -43,6 +43,12 @@ final class DaemonOptions {
       description = "the cluster's secret, or a key with its certificate; mode 0600")
   private Path secretFile;
 
+  @Option(
+      names = "--metrics",
+      paramLabel = "[HOST:]PORT",
+      description = "serve /metrics and /health there (default: nowhere; HOST: 127.0.0.1)")
+  private String metrics;
+
   @Mixin private ProcessOptions process;
 
   boolean stopWithStdin() {
@@ -56,6 +62,7 @@ final class DaemonOptions {
         .override("host", host)
         .override("address", address)
         .override("port", port)
+        .override("metrics", metrics)
         .override("secret-file", secretFile)
         .override("ready-file", process.readyFile())
         .override("log-file", process.logFile());

@@ -111,6 +111,7 @@ final class MachineCommands {
     @Spec private CommandSpec spec;
     @Mixin private MachineOption where;
     @Mixin private SelfOptions self;
+    @Mixin private MetricsOption metrics;
 
     @Option(
         names = "--listen",
@@ -122,6 +123,7 @@ final class MachineCommands {
     @Override
     public Integer call() throws UserError, IOException, Outcome {
       Machine machine = where.machine(where.directory());
+      metrics.keepIn(where.directory());
       machine.init(self.file(listen));
       print(spec, machine.token(2, Duration.ofDays(1)));
       return 0;
@@ -186,6 +188,7 @@ final class MachineCommands {
     @Mixin private MachineOption where;
     @Mixin private SelfOptions self;
     @Mixin private OutputOptions output;
+    @Mixin private MetricsOption metrics;
 
     @Parameters(paramLabel = "TOKEN", description = "from the first machine")
     private String token;
@@ -211,6 +214,7 @@ final class MachineCommands {
       JoinToken parsed = TokenText.parse(token);
       String address = listen == null ? OwnAddress.towards(parsed.getMastersList()) : listen;
       ClusterDirectory directory = where.directory();
+      metrics.keepIn(directory);
       where.machine(directory).join(parsed, self.file(address), masters);
       if (!parsed.getName().isEmpty()) {
         output.err().println("this machine may mount volumes now: lockstep mount VOLUME DIR");
@@ -234,6 +238,7 @@ final class MachineCommands {
   static final class Start implements Callable<Integer> {
     @Mixin private MachineOption where;
     @Mixin private OutputOptions output;
+    @Mixin private MetricsOption metrics;
 
     @Option(
         names = "--listen",
@@ -251,6 +256,7 @@ final class MachineCommands {
     public Integer call() throws UserError, IOException, Outcome {
       ClusterDirectory directory = where.joined();
       Machine machine = where.machine(directory);
+      metrics.keepIn(directory);
       machine.move(
           listen, masters == null ? List.of() : ClusterAddress.addresses("--masters", masters));
       machine.start();

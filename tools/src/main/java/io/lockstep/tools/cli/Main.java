@@ -55,6 +55,7 @@ public final class Main implements Callable<Integer> {
     COMMANDS.put("join", MachineCommands.Join.class);
     COMMANDS.put("metadata", MetadataCommand.class);
     COMMANDS.put("doctor", DoctorCommand.class);
+    COMMANDS.put("top", TopCommand.class);
     COMMANDS.put("heal", HealCommand.class);
     COMMANDS.put("scrub", ScrubCommand.class);
     COMMANDS.put("lock", LockCommand.class);

@@ -35,6 +35,7 @@ import picocli.CommandLine.Spec;
 final class QuickstartCommand implements Callable<Integer> {
   @Mixin private DirectoryOption where;
   @Mixin private OutputOptions output;
+  @Mixin private MetricsOption metrics;
 
   @Option(names = "--mount", paramLabel = "DIR", description = "mount there (default: ~/lockstep)")
   private Path mountPoint;
@@ -89,6 +90,7 @@ final class QuickstartCommand implements Callable<Integer> {
       throw UserError.misuse(
           "--masters is %d, but this quickstart has %d, and keeps them", masters, before);
     }
+    metrics.keepIn(directory);
     PrintWriter err = output.err();
     LocalCluster cluster = new LocalCluster(directory, LocalCluster.launcher(), false, Map.of());
     Quickstart quickstart =

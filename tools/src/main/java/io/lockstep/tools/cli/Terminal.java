@@ -4,12 +4,18 @@ import java.io.PrintWriter;
 import java.util.Locale;
 import java.util.function.Consumer;
 
-/** Tells whether stderr is a terminal. Only the launcher can find out, not Java 17. Immutable. */
+/**
+ * Tells whether output goes to a terminal. Only the launcher can find out, not Java 17. Immutable.
+ */
 final class Terminal {
   private Terminal() {}
 
   static boolean isStderr() {
     return "1".equals(System.getenv("LOCKSTEP_TERMINAL"));
+  }
+
+  static boolean isStdout() {
+    return "1".equals(System.getenv("LOCKSTEP_TERMINAL_OUT"));
   }
 
   /** Prints each step of a long command with the time since now, if somebody watches. */

@@ -27,6 +27,7 @@ import java.util.stream.Stream;
  *   master/           data of the master; master-2/ ... if there are several
  *   run/              records, ready files, locks
  *   log/              one file per process, rotated
+ *   metrics           the first port for metrics, if the processes serve them
  *
  *   mount-point       quickstart: where the volume is mounted
  *   master-port       quickstart: where the master listens; master-2-port ... if there are several
@@ -51,7 +52,8 @@ public record ClusterDirectory(Path top) {
   /** The most masters of one cluster. */
   public static final int MASTERS_MAX = 5;
 
-  private static final Set<String> FILES = Set.of("secret", "mount-point", "machine", "masters");
+  private static final Set<String> FILES =
+      Set.of("secret", "mount-point", "machine", "masters", "metrics");
   public static final String STORAGE = "storage";
 
   public ClusterDirectory {

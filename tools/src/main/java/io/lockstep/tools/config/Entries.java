@@ -100,6 +100,20 @@ public final class Entries {
     }
   }
 
+  /** Where to listen, or null if the key is absent. A port alone means the loopback address. */
+  public HostPort listenAddress(String key) throws UserError {
+    Object value = take(key);
+    if (value == null) {
+      return null;
+    }
+    String text = value.toString();
+    HostPort address = HostPort.parse(text.contains(":") ? text : "127.0.0.1:" + text);
+    if (address == null) {
+      throw refuse(key, value, "[HOST:]PORT with a port from 1 to 65535");
+    }
+    return address;
+  }
+
   /** Like {@link #addresses}, but none if the key is absent. */
   public List<String> optionalAddresses(String key) throws UserError {
     return values.containsKey(key) ? addresses(key) : List.of();

@@ -2,6 +2,7 @@ package io.lockstep.tools.config;
 
 import io.lockstep.metadata.raft.RaftOptions;
 import io.lockstep.tools.UserError;
+import io.lockstep.wire.HostPort;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -17,6 +18,7 @@ import java.util.List;
  * @param name of this master, if the directory is new; empty = the name of the directory
  * @param logEntries after so many log entries, older ones are deleted
  * @param secretFile the file with the cluster's secret
+ * @param metrics where to serve metrics, or null
  * @param readyFile written when the master is ready, or null
  * @param logFile the log, or null for stderr
  */
@@ -30,6 +32,7 @@ public record MasterSettings(
     String name,
     int logEntries,
     Path secretFile,
+    HostPort metrics,
     Path readyFile,
     Path logFile) {
 
@@ -50,6 +53,7 @@ public record MasterSettings(
             entries.text("name", "", StorageSettings.WORD, StorageSettings.WORD_EXPECTED),
             entries.integer("log-entries", RaftOptions.SNAPSHOT_ENTRIES, 1, Integer.MAX_VALUE),
             entries.requiredPath("secret-file"),
+            entries.listenAddress("metrics"),
             entries.path("ready-file"),
             entries.path("log-file"));
     entries.refuseOthers();

@@ -2,6 +2,7 @@ package io.lockstep.tools.config;
 
 import io.lockstep.storage.server.Upkeep;
 import io.lockstep.tools.UserError;
+import io.lockstep.wire.HostPort;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.regex.Pattern;
@@ -19,6 +20,7 @@ import java.util.regex.Pattern;
  * @param machine two replicas of a file are never on one machine; empty = the host, if that is not
  *     a loopback address
  * @param upkeep scrub and quarantine
+ * @param metrics where to serve metrics, or null
  * @param readyFile written when the daemon is ready, or null
  * @param logFile the log, or null for stderr
  */
@@ -32,6 +34,7 @@ public record StorageSettings(
     String name,
     String machine,
     Upkeep upkeep,
+    HostPort metrics,
     Path readyFile,
     Path logFile) {
   private static final int DAYS_MAX = 3650;
@@ -60,6 +63,7 @@ public record StorageSettings(
                 entries.integer("scrub-days", Upkeep.SCRUB_DAYS, 0, DAYS_MAX),
                 entries.integer("scrub-mib", Upkeep.SCRUB_MIB, 1, MIB_MAX),
                 entries.integer("quarantine-days", Upkeep.QUARANTINE_DAYS, 0, DAYS_MAX)),
+            entries.listenAddress("metrics"),
             entries.path("ready-file"),
             entries.path("log-file"));
     entries.refuseOthers();

@@ -13,13 +13,18 @@ import io.lockstep.metadata.server.MetadataServer;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.MasterSettings;
 import io.lockstep.tools.config.SecretFile;
+import io.lockstep.tools.metrics.CountingHandler;
+import io.lockstep.tools.metrics.MasterSampler;
+import io.lockstep.tools.metrics.MountActivity;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.RequestRouter;
+import io.lockstep.wire.RequestTallies;
 import io.lockstep.wire.identity.Holder;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.master.MasterClient;
 import io.lockstep.wire.message.AuthorityRecord;
 import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request.BodyCase;
 import io.lockstep.wire.netty.ClientOptions;
 import io.lockstep.wire.netty.Credentials;
 import io.lockstep.wire.netty.Identity;
@@ -30,6 +35,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -70,6 +76,7 @@ public final class MasterProcess {
     Listener.Place place = new Listener.Place(settings.host(), settings.address(), settings.port());
     place.check(secret);
     ProcessLog.toFile(settings.logFile());
+    MetricsPort metrics = MetricsPort.open(settings.metrics(), lifetime);
     AgentThread agent =
         lifetime.closes(
             new AgentThread("lockd", SystemClock.INSTANCE, INBOX_MAX, Fatal.INSTANCE).start());
@@ -87,23 +94,22 @@ public final class MasterProcess {
     NettyPeers connections =
         lifetime.closes(new NettyPeers(ClientOptions.plain(identity, credentials, Fatal.INSTANCE)));
     peers.set(connections);
+    MountActivity mounts = new MountActivity(SystemClock.INSTANCE);
     RequestRouter router =
         RequestRouter.builder()
             .route(lockd.observing(metadata), MetadataServer.CLIENT_KINDS)
             .route(lockd, LockdServer.CLIENT_KINDS)
+            .route(mounts, Set.of(BodyCase.LIST_ACTIVITY))
             .build();
-    Listener listener =
-        Listener.start(
-            place,
-            settings.data(),
-            credentials,
-            identity,
-            new LeaderGate(metadata.confining(router), metadata::hasLease));
+    LeaderGate gate = new LeaderGate(metadata.confining(router), metadata::hasLease);
+    CountingHandler counted = new CountingHandler(gate, new RequestTallies(), mounts);
+    Listener listener = Listener.start(place, settings.data(), credentials, identity, counted);
     NettyServer server = lifetime.closes(listener.server());
     metadata.announce(listener.address());
     new MasterCopy(peers, joining.options().master(), listener.address()).refuse(joining.known());
     joining.leave(listener.address());
     metadata.start();
+    metrics.watch(new MasterSampler(gate, counted.requests(), agent));
     if (credentials instanceof Credentials.Certificate) {
       Revocations revocations = new Revocations(server);
       agent.schedule(0, () -> revocations.watch(agent, metadata::revoked));

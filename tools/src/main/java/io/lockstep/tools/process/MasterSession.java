@@ -4,7 +4,9 @@ import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
+import io.lockstep.core.Totals;
 import io.lockstep.fs.vfs.MasterPort;
+import io.lockstep.fs.vfs.OperationLog;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
@@ -19,6 +21,7 @@ import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SetEpoch;
 import java.util.Collection;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -53,6 +56,7 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
   private volatile SessionEvents listener;
   private volatile Consumer<SessionReply> onReopened;
   private volatile Supplier<? extends Collection<Long>> openInodes = List::of;
+  private volatile Supplier<Optional<Totals>> activity = Optional::empty;
 
   MasterSession(List<String> masters, PeerDirectory peers, Agent agent, OpenSession request) {
     this.masters = List.copyOf(masters);
@@ -66,6 +70,7 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
     MasterClient client = new MasterClient(masters, peers, agent, Times.DEFAULT, new Random());
     client.addListener(new Events(client));
     client.setOpenInodes(() -> openInodes.get());
+    client.setActivity(() -> activity.get());
     return client;
   }
 
@@ -139,6 +144,11 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
   public Reply mutate(Request.Builder mutation, long timeoutNs) throws Outcome {
     count(mutation.getBodyCase());
     return current.mutate(mutation, timeoutNs);
+  }
+
+  /** Sends these totals with each renewal, for {@code lockstep top}. */
+  void report(OperationLog operations) {
+    activity = () -> Optional.of(Totals.sum(operations.totals().values()));
   }
 
   private void count(Request.BodyCase kind) {

@@ -5,6 +5,8 @@ import io.lockstep.fs.fuse.MountFailed;
 import io.lockstep.fs.fuse.MountOptions;
 import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.config.Entries;
+import io.lockstep.wire.HostPort;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,9 +20,11 @@ import java.util.concurrent.TimeUnit;
  *
  * @param mount where and how to mount
  * @param client how the mount buffers writes and keeps leases
+ * @param metrics where to serve metrics, or null
  */
-public record MountFlags(MountOptions mount, ReplicationOptions client) {
+public record MountFlags(MountOptions mount, ReplicationOptions client, HostPort metrics) {
   private static final String LEASE_IDLE = "lease-idle=";
+  private static final String METRICS = "metrics=";
 
   /** How late names and attributes may be with cache=loose. open(2) sees changes at once. */
   private static final double LOOSE_SECONDS = 1;
@@ -56,6 +60,7 @@ public record MountFlags(MountOptions mount, ReplicationOptions client) {
 
   private static final String KNOWN =
       "ro, rw, allow_other, nonempty, cache=coherent|loose, writeback=on|off, lease-idle=SECONDS, "
+          + "metrics=[HOST:]PORT, "
           + String.join(", ", KERNEL.stream().sorted().toList())
           + ", and those of fstab";
 
@@ -63,6 +68,7 @@ public record MountFlags(MountOptions mount, ReplicationOptions client) {
     MountOptions mount = MountOptions.at(mountPoint);
     ReplicationOptions client = ReplicationOptions.DEFAULT;
     List<String> kernel = new ArrayList<>();
+    Entries values = new Entries("mount option", Map.of());
     for (String option : options) {
       switch (option) {
         case "ro" -> mount = mount.withReadOnly(true);
@@ -76,6 +82,10 @@ public record MountFlags(MountOptions mount, ReplicationOptions client) {
         default -> {
           if (option.startsWith(LEASE_IDLE)) {
             client = client.withLeaseIdleNs(secondsNs(option.substring(LEASE_IDLE.length())));
+            continue;
+          }
+          if (option.startsWith(METRICS)) {
+            values.override("metrics", option.substring(METRICS.length()));
             continue;
           }
           if (ANYBODY.containsKey(option)) {
@@ -95,7 +105,7 @@ public record MountFlags(MountOptions mount, ReplicationOptions client) {
         }
       }
     }
-    return new MountFlags(mount.withKernelOptions(kernel), client);
+    return new MountFlags(mount.withKernelOptions(kernel), client, values.listenAddress("metrics"));
   }
 
   private static long secondsNs(String text) throws UserError {

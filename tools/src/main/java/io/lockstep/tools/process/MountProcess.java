@@ -21,6 +21,7 @@ import io.lockstep.replication.pages.WaitingRequests;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.MountSettings;
 import io.lockstep.tools.config.SecretFile;
+import io.lockstep.tools.metrics.MountSampler;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.ReadyFile;
 import io.lockstep.wire.Payload;
@@ -132,6 +133,9 @@ public final class MountProcess {
         },
         vfs::openInodes);
     CertificateRenewal.start(agent, session, settings.secretFile(), secret, peers::renew);
+    session.report(vfs.operations());
+    MetricsPort.open(flags.metrics(), lifetime)
+        .watch(new MountSampler(settings.source().volume(), vfs, files, agent));
     lifetime.closes(SlowOperations.watch(vfs, Fatal.INSTANCE));
     mount(vfs, lifetime);
     String address = settings.directory().toString();

@@ -13,6 +13,7 @@ import io.lockstep.storage.store.RocksRows;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.SecretFile;
 import io.lockstep.tools.config.StorageSettings;
+import io.lockstep.tools.metrics.StorageSampler;
 import io.lockstep.wire.master.MasterClient;
 import io.lockstep.wire.netty.ClientOptions;
 import io.lockstep.wire.netty.Credentials;
@@ -59,13 +60,15 @@ public final class StorageProcess {
     Listener.Place place = new Listener.Place(settings.host(), settings.address(), settings.port());
     place.check(secret);
     ProcessLog.toFile(settings.logFile());
+    MetricsPort metrics = MetricsPort.open(settings.metrics(), lifetime);
     LatePeers peers = new LatePeers();
+    StorageAgents agents = StorageAgents.threads(SystemClock.INSTANCE, Fatal.INSTANCE);
     StorageDaemon daemon =
         lifetime.closes(
             StorageDaemon.open(
                 options(settings, rules),
                 peers,
-                StorageAgents.threads(SystemClock.INSTANCE, Fatal.INSTANCE),
+                agents,
                 failure -> onFatal(failure, settings, lifetime),
                 new StorageDaemon.Parts(RocksRows::new, rules.replicas())));
     PrivateDirectory.tighten(settings.data());
@@ -81,6 +84,7 @@ public final class StorageProcess {
     NettyServer server = lifetime.closes(listener.server());
     daemon.whenRevoked(new Revocations(server)::onNames);
     daemon.start(listener.address());
+    metrics.watch(new StorageSampler(daemon, agents));
     while (!daemon.isRegistered()) {
       // Without a master there is nothing else to do. SIGTERM ends the wait.
       LockSupport.parkNanos(POLL_NS);

@@ -2,6 +2,7 @@ package io.lockstep.tools.quickstart;
 
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.cluster.MetricsPorts;
 import io.lockstep.tools.process.PrivateDirectory;
 import io.lockstep.tools.records.ProcessIdentity;
 import io.lockstep.tools.records.ReadyFile;
@@ -139,6 +140,7 @@ public final class LocalCluster {
     command.addAll(words.subList(0, 1));
     command.add("--ready-file=" + directory.readyFile(role));
     command.add("--log-file=" + directory.logFile(role));
+    command.addAll(new MetricsPorts(directory).arguments(role));
     if (endsWithCaller) {
       command.add("--stop-with-stdin");
     }

@@ -62,6 +62,8 @@ class MainTest {
             + " number",
         "lock clear --master x:1 --secret-file s | clear what? give --older-than AGE",
         "lock clear --older-than 5w | \"5w\" is no age, expected one like 500ms",
+        "top --interval 1 | --interval is 1, expected 2 to 3600",
+        "master --data d --secret-file s --metrics here | metrics is \"here\", expected [HOST:]PORT",
         "bench none | none is not a directory",
         "repro | which bug? one of: eager-lock, create-verify, crash-loop, snapshot-apply (see:"
             + " lockstep help repro)",

@@ -57,7 +57,8 @@ class EntriesTest {
       delimiter = '|',
       value = {
         "prot: 1 | unknown key \"prot\" (known: address, data, host, log-file, machine, masters,"
-            + " name, port, quarantine-days, ready-file, scrub-days, scrub-mib, secret-file)",
+            + " metrics, name, port, quarantine-days, ready-file, scrub-days, scrub-mib,"
+            + " secret-file)",
         "port: 65536 | port is \"65536\", expected a whole number from 0 to 65535",
         "port: many | port is \"many\", expected a whole number from 0 to 65535",
         "port: 1.5 | port is \"1.5\", expected a whole number from 0 to 65535",

@@ -1,13 +1,18 @@
 package io.lockstep.tools.it;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.lockstep.tools.it.TestCluster.Said;
+import io.lockstep.wire.HostPort;
+import java.io.IOException;
+import java.net.Socket;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
@@ -24,11 +29,14 @@ class HealIT extends ClusterCase {
   /** Calls to a frozen daemon time out after 4 s, and then its member turns ERR; plus 5 s. */
   private static final long FREEZE_STALL_MS_MAX = 10_000;
 
+  /** No other test uses this loopback address, and the kernel does not hand out these ports. */
+  private static final HostPort METRICS = new HostPort("127.0.17.2", 19_400);
+
   private Path mountPoint;
 
   @BeforeAll
   void start() throws Exception {
-    start("heal", 3);
+    use(TestCluster.startWithMetrics("heal", 3, METRICS.toString()), 3);
     mountPoint = cluster.mount(TestCluster.MOUNT, VOLUME);
   }
 
@@ -42,6 +50,7 @@ class HealIT extends ClusterCase {
       String mode = cluster.mode(victim.path("member").asInt());
       assertThat(mode).as("the killed member while writes went on").isEqualTo("ERR");
       listsWhatItMissed(victim.path("name").asText());
+      metricsAndTopShowTheWork();
       cluster.startStorage(2);
       cluster.ready(TestCluster.storage(2));
       busy.awaitRounds(20);
@@ -70,6 +79,41 @@ class HealIT extends ClusterCase {
     }
     assertThat(tellers).hasSize(2);
     assertThat(named).as(said.out()).isTrue();
+  }
+
+  private static void metricsAndTopShowTheWork() {
+    serves(0, "/metrics", "lockstep_replicas_in_step\\{.*} 2");
+    serves(0, "/health", "200 OK(?s).*leads");
+    serves(1, "/metrics", "lockstep_written_bytes_total\\{set=.*} [1-9]");
+    serves(1, "/health", "1 of 1 replicas are in step");
+    serves(4, "/metrics", "lockstep_operation_seconds_count\\{kind=.write.*} [1-9]");
+    cluster.eventually(
+        "top shows writes on the volume, the mount and two replicas",
+        60,
+        () -> {
+          JsonNode top = cluster.ask("top", "--output=json").json();
+          return top.findValues("writtenBytesPerSecond").stream()
+                  .filter(rate -> rate.asDouble() > 0)
+                  .count()
+              == 4;
+        });
+  }
+
+  /** Waits for a page of the process whose port has this distance from the master's. */
+  private static void serves(int distance, String path, String pattern) {
+    cluster.eventually(
+        path + " has " + pattern,
+        60,
+        () -> {
+          try (Socket socket = new Socket(METRICS.host(), METRICS.port() + distance)) {
+            socket.setSoTimeout(60_000);
+            socket.getOutputStream().write(("GET " + path + " HTTP/1.0\r\n\r\n").getBytes(UTF_8));
+            String page = new String(socket.getInputStream().readAllBytes(), UTF_8);
+            return Pattern.compile(pattern).matcher(page).find();
+          } catch (IOException e) {
+            return false;
+          }
+        });
   }
 
   @Test

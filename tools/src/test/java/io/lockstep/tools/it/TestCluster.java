@@ -6,6 +6,7 @@ import io.lockstep.fs.fuse.Posix;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.Commands;
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.cluster.MetricsPorts;
 import io.lockstep.tools.config.SecretFile;
 import io.lockstep.tools.process.MountPoint;
 import io.lockstep.tools.quickstart.LocalCluster;
@@ -99,7 +100,18 @@ final class TestCluster implements AutoCloseable {
    * of their own.
    */
   static TestCluster startOn(String name, int storages, Set<Integer> small) throws Exception {
+    return start(empty(name), storages, small);
+  }
+
+  /** Starts a cluster whose processes serve metrics, from the address {@code first} on. */
+  static TestCluster startWithMetrics(String name, int storages, String first) throws Exception {
     TestCluster cluster = empty(name);
+    new MetricsPorts(cluster.directory).keep(first);
+    return start(cluster, storages, Set.of());
+  }
+
+  private static TestCluster start(TestCluster cluster, int storages, Set<Integer> small)
+      throws Exception {
     try {
       for (int number : small) {
         cluster.makeSmallDisk(number);

@@ -91,6 +91,7 @@ class JoiningTest {
             1,
             directory.resolve("secret"),
             null,
+            null,
             null);
     Joining joining = Joining.of(settings, InstallRules.PRODUCTION);
     MasterDirectory.open(settings.data(), joining.options().cluster(), joining.options().master())

@@ -4,6 +4,7 @@ import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
+import io.lockstep.core.Totals;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
@@ -21,6 +22,7 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -68,6 +70,7 @@ public final class MasterClient implements Peer, AutoCloseable {
   private final List<SessionEvents> listeners = new CopyOnWriteArrayList<>();
 
   private volatile Supplier<? extends Collection<Long>> openInodes = List::of;
+  private volatile Supplier<Optional<Totals>> activity = Optional::empty;
   private volatile SessionRenewal renewal;
   private volatile long session;
   private volatile boolean ended;
@@ -110,6 +113,14 @@ public final class MasterClient implements Peer, AutoCloseable {
     openInodes = inodes;
   }
 
+  /**
+   * Sets what each renewal tells the leader about the work of this client. The agent calls {@code
+   * totals}.
+   */
+  public void setActivity(Supplier<Optional<Totals>> totals) {
+    activity = totals;
+  }
+
   /** The id of the session; 0 = none was opened yet. */
   public long session() {
     return session;
@@ -132,7 +143,12 @@ public final class MasterClient implements Peer, AutoCloseable {
   public void onOpened(SessionReply opened) {
     SessionRenewal begun =
         new SessionRenewal(
-            way, times, opened.getSession(), () -> openInodes.get(), new RenewalListener());
+            way,
+            times,
+            opened.getSession(),
+            () -> openInodes.get(),
+            () -> activity.get(),
+            new RenewalListener());
     renewal = begun;
     session = opened.getSession();
     enter(begun::start);

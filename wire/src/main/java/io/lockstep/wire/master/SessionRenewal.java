@@ -2,6 +2,8 @@ package io.lockstep.wire.master;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Times;
+import io.lockstep.core.Totals;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.RenewSession;
 import io.lockstep.wire.message.RenewSessionReply;
@@ -11,6 +13,7 @@ import java.util.ArrayDeque;
 import java.util.Collection;
 import java.util.Deque;
 import java.util.Iterator;
+import java.util.Optional;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -41,6 +44,7 @@ final class SessionRenewal {
   private final Times times;
   private final long session;
   private final Supplier<? extends Collection<Long>> openInodes;
+  private final Supplier<Optional<Totals>> activity;
   private final Listener listener;
   private final Backoff backoff;
 
@@ -57,11 +61,13 @@ final class SessionRenewal {
       Times times,
       long session,
       Supplier<? extends Collection<Long>> openInodes,
+      Supplier<Optional<Totals>> activity,
       Listener listener) {
     this.way = way;
     this.times = times;
     this.session = session;
     this.openInodes = openInodes;
+    this.activity = activity;
     this.listener = listener;
     this.backoff = way.newBackoff();
   }
@@ -79,7 +85,9 @@ final class SessionRenewal {
 
   private void send() {
     RenewSession body = toTell.isEmpty() ? RenewSession.getDefaultInstance() : toTell.peek();
-    Request request = Request.newBuilder().setSession(session).setRenewSession(body).build();
+    RenewSession.Builder renewal = body.toBuilder();
+    activity.get().ifPresent(totals -> renewal.setActivity(Convert.message(totals, way.nowNs())));
+    Request request = Request.newBuilder().setSession(session).setRenewSession(renewal).build();
     String address = way.leader().current();
     long sentNs = way.nowNs();
     // The connection may be dead: a try must not outlive the next ones by much.

@@ -1,0 +1,88 @@
+package io.lockstep.tools.cli;
+
+import io.lockstep.core.Outcome;
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.cluster.Probe;
+import io.lockstep.wire.Calls;
+import io.lockstep.wire.message.Activity;
+import io.lockstep.wire.message.ClusterStatusReply;
+import io.lockstep.wire.message.DaemonRow;
+import io.lockstep.wire.message.ListActivity;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code lockstep top}. Confined to the main thread. */
+@Command(
+    name = "top",
+    description = {
+      "Shows what each volume, mount and replica is doing now.",
+      "Operations and bytes per second, the times within which half (P50) and 99 of 100 (P99)"
+          + " operations ended, and how far heals are. On a terminal it goes on until Ctrl-C. In a"
+          + " pipe, or as JSON, it prints one sample."
+    },
+    mixinStandardHelpOptions = true,
+    footer = {"", "Example: lockstep top --interval 5"})
+final class TopCommand implements Callable<Integer> {
+  private static final String CLEAR_SCREEN = "\033[H\033[J";
+  private static final Request LIST =
+      Request.newBuilder().setListActivity(ListActivity.getDefaultInstance()).build();
+
+  /** Mounts report once a second, so a shorter sample could miss them. */
+  private static final int INTERVAL_S_MIN = 2;
+
+  private static final int INTERVAL_S_MAX = 3600;
+
+  @Mixin private ClusterOptions cluster;
+  @Mixin private OutputOptions output;
+
+  @Option(
+      names = "--interval",
+      paramLabel = "SECONDS",
+      defaultValue = "2",
+      description = "how long a sample lasts (default: ${DEFAULT-VALUE})")
+  private int intervalS;
+
+  @Override
+  public Integer call() throws UserError, Outcome, InterruptedException {
+    Bounds.within("--interval", intervalS, INTERVAL_S_MIN, INTERVAL_S_MAX);
+    boolean live = Terminal.isStdout() && !output.isJson();
+    try (AdminConnection connection = cluster.connect()) {
+      TopView.Reading before = read(connection);
+      do {
+        TimeUnit.SECONDS.sleep(intervalS);
+        TopView.Reading after = read(connection);
+        TopView view = TopView.between(before, after);
+        output.out().print(live ? CLEAR_SCREEN : "");
+        output.print(view, view.tables());
+        before = after;
+      } while (live);
+    }
+    return 0;
+  }
+
+  private static TopView.Reading read(AdminConnection connection) throws Outcome {
+    ClusterStatusReply status = connection.status(ClusterOptions.ASK_NS);
+    Map<String, CompletableFuture<Reply>> asked = new HashMap<>();
+    for (DaemonRow daemon : status.getDaemonsList()) {
+      if (daemon.getAlive()) {
+        String address = daemon.getAddress();
+        asked.put(address, Calls.async(connection.peer(address), LIST, Probe.ANSWER_NS));
+      }
+    }
+    Reply mounts = connection.ask(LIST, ClusterOptions.ASK_NS);
+    Map<String, Map<Long, Activity>> replicas = new HashMap<>();
+    // A daemon that does not answer has no rows in its reply.
+    asked.forEach(
+        (address, reply) -> replicas.put(address, reply.join().getListActivity().getRowsMap()));
+    return new TopView.Reading(status, mounts.getListActivity().getRowsMap(), replicas);
+  }
+}

@@ -1,0 +1,62 @@
+package io.lockstep.tools.cluster;
+
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.config.Entries;
+import io.lockstep.wire.HostPort;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Where the processes of a directory serve metrics. Each role has a fixed distance from the first
+ * port, so no port moves when masters are added. Immutable.
+ */
+public record MetricsPorts(ClusterDirectory directory) {
+  private static final List<String> ROLES =
+      List.of(
+          "master",
+          "storage-1",
+          "storage-2",
+          "storage-3",
+          "mount",
+          "master-2",
+          "master-3",
+          "master-4",
+          "master-5");
+  private static final int FIRST_MAX = 65_536 - ROLES.size();
+
+  /**
+   * Keeps the choice for all processes that start from now on.
+   *
+   * @param first [HOST:]PORT, or "off"
+   */
+  public void keep(String first) throws IOException, UserError {
+    if (first.equals("off")) {
+      Files.deleteIfExists(file());
+      return;
+    }
+    HostPort address = new Entries("--metrics", Map.of("address", first)).listenAddress("address");
+    if (address.port() > FIRST_MAX) {
+      throw UserError.misuse("--metrics: port is %d, expected 1 to %d", address.port(), FIRST_MAX);
+    }
+    Files.createDirectories(directory.top());
+    Files.writeString(file(), address + "\n");
+  }
+
+  /** The arguments that make the process of this role serve metrics; none if it shall not. */
+  public List<String> arguments(String role) throws IOException {
+    int distance = role.equals(ClusterDirectory.STORAGE) ? 1 : ROLES.indexOf(role);
+    HostPort first = Files.exists(file()) ? HostPort.parse(Files.readString(file()).trim()) : null;
+    if (first == null || distance < 0) {
+      return List.of();
+    }
+    String setting = "metrics=" + new HostPort(first.host(), first.port() + distance);
+    return role.equals(ClusterDirectory.MOUNT) ? List.of("-o", setting) : List.of("--" + setting);
+  }
+
+  private Path file() {
+    return directory.top().resolve("metrics");
+  }
+}

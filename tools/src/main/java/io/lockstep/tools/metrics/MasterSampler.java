@@ -1,0 +1,123 @@
+package io.lockstep.tools.metrics;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.Agent;
+import io.lockstep.core.MemberMode;
+import io.lockstep.wire.Payload;
+import io.lockstep.wire.PeerIdentity;
+import io.lockstep.wire.RequestHandler;
+import io.lockstep.wire.RequestTallies;
+import io.lockstep.wire.Responder;
+import io.lockstep.wire.message.ClusterStatus;
+import io.lockstep.wire.message.ClusterStatusReply;
+import io.lockstep.wire.message.DaemonRow;
+import io.lockstep.wire.message.InstallRow;
+import io.lockstep.wire.message.ListMasters;
+import io.lockstep.wire.message.ListMastersReply;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetConfigMessage;
+import io.lockstep.wire.message.VolumeRow;
+import io.prometheus.metrics.model.snapshots.Labels;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Samples a master. Its operations are the requests that it receives. The leader adds what it knows
+ * of the cluster. Immutable.
+ *
+ * @param master answers as it would answer a command
+ */
+public record MasterSampler(RequestHandler master, RequestTallies requests, Agent lockd)
+    implements Sampler {
+  private static final Request MASTERS =
+      Request.newBuilder().setListMasters(ListMasters.getDefaultInstance()).build();
+  private static final Request STATUS =
+      Request.newBuilder().setClusterStatus(ClusterStatus.getDefaultInstance()).build();
+
+  @Override
+  public CompletableFuture<Sample> sample() {
+    return ask(MASTERS)
+        .thenCombineAsync(
+            ask(STATUS),
+            (masters, status) -> take(masters.getListMasters(), status),
+            lockd::deliver);
+  }
+
+  private CompletableFuture<Reply> ask(Request request) {
+    CompletableFuture<Reply> answer = new CompletableFuture<>();
+    master.onRequest(
+        request,
+        Payload.EMPTY,
+        new Responder() {
+          @Override
+          public void reply(Reply reply, Payload payload) {
+            payload.release();
+            answer.complete(reply);
+          }
+
+          @Override
+          public PeerIdentity peer() {
+            return PeerIdentity.client("this process", 0, 0, push -> false);
+          }
+        });
+    return answer;
+  }
+
+  private Sample take(ListMastersReply masters, Reply status) {
+    Sample sample = new Sample(health(masters, status));
+    sample.putOperations(Labels.EMPTY, requests.totals());
+    sample.put(Metric.MASTER_LEADS, Labels.EMPTY, status.hasClusterStatus());
+    sample.put(Metric.MASTER_APPLIED_INDEX, Labels.EMPTY, masters.getApplied());
+    if (status.hasClusterStatus()) {
+      putCluster(sample, status.getClusterStatus());
+    }
+    return sample;
+  }
+
+  private static void putCluster(Sample sample, ClusterStatusReply status) {
+    sample.put(Metric.SESSIONS, Labels.EMPTY, status.getSessionsCount());
+    Set<ByteString> alive = new HashSet<>();
+    for (DaemonRow daemon : status.getDaemonsList()) {
+      sample.put(Metric.STORAGE_ALIVE, Labels.of("storage", daemon.getName()), daemon.getAlive());
+      if (daemon.getAlive()) {
+        alive.add(daemon.getDaemon());
+      }
+    }
+    for (VolumeRow volume : status.getVolumesList()) {
+      Labels labels = Labels.of("volume", volume.getName());
+      sample.put(Metric.VOLUME_BYTES, labels, volume.getBytes());
+      sample.put(Metric.VOLUME_INODES, labels, volume.getInodes());
+      for (SetConfigMessage set : volume.getSetsList()) {
+        Labels ofSet = labels.add("set", Long.toString(set.getSet()));
+        long inStep =
+            set.getMembersList().stream()
+                .filter(member -> member.getMode() == MemberMode.RW.number())
+                .filter(member -> alive.contains(member.getDaemon()))
+                .count();
+        sample.put(Metric.REPLICAS, ofSet, volume.getReplicas());
+        sample.put(Metric.REPLICAS_IN_STEP, ofSet, set.getOpen() ? inStep : 0);
+      }
+    }
+  }
+
+  static Health health(ListMastersReply masters, Reply status) {
+    if (status.hasClusterStatus()) {
+      return Health.ok("leads, at log entry " + masters.getApplied());
+    }
+    if (masters.hasInstall()) {
+      InstallRow install = masters.getInstall();
+      return Health.healing(
+          String.format(
+              "%d of %d bytes are copied from another master",
+              install.getDoneBytes(), install.getTotalBytes()));
+    }
+    boolean follows =
+        masters.getMastersList().stream()
+            .anyMatch(row -> row.getLeads() && !row.getMaster().equals(masters.getSelf()));
+    return follows
+        ? Health.ok("follows, at log entry " + masters.getApplied())
+        : Health.waiting("no leader is known: " + status.getMessage());
+  }
+}

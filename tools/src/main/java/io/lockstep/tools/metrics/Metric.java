@@ -1,0 +1,51 @@
+package io.lockstep.tools.metrics;
+
+import java.util.Locale;
+
+/** The metrics of Lockstep. docs/monitoring.md lists them with their labels. Immutable. */
+enum Metric {
+  HEALTHY(Type.GAUGE, "1 if /health answers with status 200, else 0."),
+  SAMPLE_AGE_SECONDS(Type.GAUGE, "How old the other numbers are."),
+  OPERATION_SECONDS(Type.HISTOGRAM, "How long operations took."),
+  OPERATION_ERRORS(
+      Type.COUNTER, "Operations that ended with an error, also a harmless one such as ENOENT."),
+  READ_BYTES(Type.COUNTER, "Bytes of files that were read."),
+  WRITTEN_BYTES(Type.COUNTER, "Bytes of files that were written."),
+  EVENTS(Type.COUNTER, "Internal events, such as recalls of leases and corrupt blocks."),
+  OPERATIONS_UNDER_WAY(Type.GAUGE, "Operations that have begun and not ended."),
+  OLDEST_OPERATION_SECONDS(Type.GAUGE, "The age of the oldest operation under way."),
+  DISK_CAPACITY_BYTES(Type.GAUGE, "The size of the disk."),
+  DISK_FREE_BYTES(Type.GAUGE, "The space that mounts may still fill."),
+  REPLICA_PENDING_OBJECTS(Type.GAUGE, "Files of which another replica has missed a change."),
+  REPLICA_LOST_BLOCKS(Type.GAUGE, "Damaged blocks that the last scrub could not repair."),
+  HEAL_REMAINING_OBJECTS(Type.GAUGE, "Files that the running heal has found and not yet healed."),
+  HEALED_BYTES(Type.COUNTER, "Bytes that heals have copied to this replica."),
+  MASTER_LEADS(Type.GAUGE, "1 if this master leads, else 0."),
+  MASTER_APPLIED_INDEX(Type.GAUGE, "The last log entry that this master has executed."),
+  SESSIONS(Type.GAUGE, "Open sessions: one for each mount."),
+  STORAGE_ALIVE(Type.GAUGE, "1 if the leader hears the storage daemon, else 0."),
+  VOLUME_BYTES(Type.GAUGE, "The size of the files of the volume."),
+  VOLUME_INODES(Type.GAUGE, "Files and directories of the volume."),
+  REPLICAS(Type.GAUGE, "The replicas that the set should have."),
+  REPLICAS_IN_STEP(
+      Type.GAUGE, "The replicas of the set that are in step and whose daemon is heard.");
+
+  enum Type {
+    GAUGE,
+    COUNTER,
+    HISTOGRAM
+  }
+
+  final Type type;
+  final String help;
+
+  Metric(Type type, String help) {
+    this.type = type;
+    this.help = help;
+  }
+
+  /** The name for Prometheus, which adds {@code _total} to that of a counter. */
+  String exportedName() {
+    return "lockstep_" + name().toLowerCase(Locale.ROOT);
+  }
+}

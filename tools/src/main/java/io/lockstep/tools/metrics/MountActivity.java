@@ -1,0 +1,73 @@
+package io.lockstep.tools.metrics;
+
+import io.lockstep.core.Clock;
+import io.lockstep.core.Times;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.Payload;
+import io.lockstep.wire.PeerIdentity;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.RequestHandler;
+import io.lockstep.wire.Responder;
+import io.lockstep.wire.message.Activity;
+import io.lockstep.wire.message.ListActivityReply;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * Keeps the totals that mounts send with their renewals, and lists them for {@code lockstep top}.
+ * They are in memory only: a new leader has them after a second. Guarded by its concurrent map.
+ */
+public final class MountActivity implements RequestHandler {
+  private record Report(Activity activity, long heardNs) {}
+
+  private final Map<Long, Report> bySession = new ConcurrentHashMap<>();
+  private final Clock clock;
+
+  public MountActivity(Clock clock) {
+    this.clock = clock;
+  }
+
+  /**
+   * Returns the responder for a request. The totals in a renewal are kept only if the master
+   * accepts it, which proves that the session is open and belongs to the sender.
+   */
+  Responder watching(Request request, Responder responder) {
+    if (!request.getRenewSession().hasActivity()) {
+      return responder;
+    }
+    return new Responder() {
+      @Override
+      public void reply(Reply reply, Payload payload) {
+        if (Replies.isOk(reply)) {
+          keep(request.getSession(), request.getRenewSession().getActivity());
+        }
+        responder.reply(reply, payload);
+      }
+
+      @Override
+      public PeerIdentity peer() {
+        return responder.peer();
+      }
+    };
+  }
+
+  private void keep(long session, Activity sent) {
+    long nowNs = clock.nowNs();
+    // The copy has a bounded size, whatever the mount has sent.
+    Activity copy = Convert.message(Convert.totals(sent), sent.getAtNs());
+    if (bySession.put(session, new Report(copy, nowNs)) == null) {
+      bySession.values().removeIf(old -> nowNs - old.heardNs() > Times.DEFAULT.leaseLifeNs());
+    }
+  }
+
+  /** Answers {@code ListActivity}. */
+  @Override
+  public void onRequest(Request request, Payload payload, Responder responder) {
+    payload.release();
+    ListActivityReply.Builder rows = ListActivityReply.newBuilder();
+    bySession.forEach((session, report) -> rows.putRows(session, report.activity()));
+    responder.reply(Reply.newBuilder().setListActivity(rows).build());
+  }
+}

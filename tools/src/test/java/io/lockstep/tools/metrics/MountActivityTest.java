@@ -1,0 +1,75 @@
+package io.lockstep.tools.metrics;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.Clock;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Times;
+import io.lockstep.core.Totals;
+import io.lockstep.wire.Payload;
+import io.lockstep.wire.PeerIdentity;
+import io.lockstep.wire.Responder;
+import io.lockstep.wire.message.Activity;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import java.util.Collections;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class MountActivityTest implements Responder {
+  private long nowNs;
+  private Reply last;
+  private final MountActivity mounts =
+      new MountActivity(
+          new Clock() {
+            @Override
+            public long nowNs() {
+              return nowNs;
+            }
+
+            @Override
+            public long wallTimeNs() {
+              return nowNs;
+            }
+          });
+
+  @Override
+  public void reply(Reply reply, Payload payload) {
+    last = reply;
+  }
+
+  @Override
+  public PeerIdentity peer() {
+    throw new UnsupportedOperationException();
+  }
+
+  private Responder renew(long session, int buckets) {
+    Request.Builder request = Request.newBuilder().setSession(session);
+    request
+        .getRenewSessionBuilder()
+        .getActivityBuilder()
+        .addAllBuckets(Collections.nCopies(buckets, 1L));
+    return mounts.watching(request.build(), this);
+  }
+
+  private Map<Long, Activity> rows() {
+    mounts.onRequest(Request.getDefaultInstance(), Payload.EMPTY, this);
+    return last.getListActivity().getRowsMap();
+  }
+
+  @Test
+  void refusedRenewalIsNotKept() {
+    renew(1, Totals.BUCKETS).ok();
+    renew(2, Totals.BUCKETS).fail(ErrorCode.ACCESS_DENIED, "of another client");
+    assertThat(rows()).containsOnlyKeys(1L);
+  }
+
+  @Test
+  void neitherEndedSessionsNorLargeReportsFillTheMemory() {
+    renew(1, Totals.BUCKETS).ok();
+    nowNs += Times.DEFAULT.leaseLifeNs() + 1;
+    renew(2, 10_000).ok();
+    assertThat(rows()).containsOnlyKeys(2L);
+    assertThat(rows().get(2L).getBucketsCount()).isEqualTo(Totals.BUCKETS);
+  }
+}
