@@ -130,18 +130,26 @@ is_in_dist() {
 # as they do while it is there: starts that map the archive take half the CPU. Without enough notes, or with another one at it,
 # nothing is done.
 make_archive() {
-  local dist=$1 archive=$1/lockstep-$java_major.jsa notes=$1/classes-$java_major lists list
+  local dist=$1 archive=$1/lockstep-$java_major.jsa notes=$1/classes-$java_major lists
   lists=("$notes"/*.lst)
   ((${#lists[@]} >= 4)) && [[ ! -e $archive ]] || return 0
   exec 7>"$dist/archive.lock"
   flock -n 7 || return 0
-  # The last line of a process that still runs may be cut.
-  for list in "${lists[@]}"; do sed '$d' "$list"; done | awk '!/^#/ && !seen[$0]++' >"$notes/all"
-  # Only G1 can put objects into the archive, and with them the module system as it is after the start; every collector takes them.
-  if "$java" -Xshare:dump -XX:+UseG1GC -XX:SharedClassListFile="$notes/all" -XX:SharedArchiveFile="$archive.new" \
-    -cp "$dist/lib/lockstep.jar" >"$dist/archive.log" 2>&1; then mv -f "$archive.new" "$archive"; fi
+  noted_classes "${lists[@]}" >"$notes/all"
+  dump_archive "$dist" "$notes/all" || true
   rm -rf "$notes"
   exec 7>&-
+}
+
+# Prints each class of these lists once. The last line of a process that still runs may be cut.
+noted_classes() { sed -s '$d' "$@" | awk '!/^#/ && !seen[$0]++'; }
+
+# dump_archive PRODUCT CLASS-LIST
+dump_archive() {
+  local archive=$1/lockstep-$java_major.jsa
+  # Only G1 can put objects into the archive, and with them the module system as it is after the start; every collector takes them.
+  "$java" -Xshare:dump -XX:+UseG1GC -XX:SharedClassListFile="$2" -XX:SharedArchiveFile="$archive.$$" \
+    -cp "$1/lib/lockstep.jar" >"$1/archive.log" 2>&1 && mv -f "$archive.$$" "$archive"
 }
 
 # Libraries that would be unpacked into /tmp at each start, and stay there after a kill.

@@ -29,6 +29,7 @@ import picocli.CommandLine.Mixin;
       MachineCommands.Init.class,
       MachineCommands.Invitation.class,
       MachineCommands.Start.class,
+      MachineCommands.Run.class,
       MachineCommands.Stop.class,
       MachineCommands.Leave.class
     },

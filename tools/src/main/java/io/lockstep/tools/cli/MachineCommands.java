@@ -19,6 +19,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.function.Consumer;
+import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -262,6 +263,30 @@ final class MachineCommands {
       machine.start();
       return ProcessTable.print(
           output, new LocalProcesses(where.cluster(directory), step -> {}).status());
+    }
+  }
+
+  /** {@code lockstep cluster run}. Confined to the main thread. */
+  @Command(
+      name = "run",
+      description = {
+        "Runs one process of this machine in the foreground, until SIGTERM.",
+        "The units for systemd use it in place of cluster start."
+      },
+      mixinStandardHelpOptions = true,
+      footer = {"", "Example: lockstep cluster run storage"})
+  static final class Run implements Callable<Integer> {
+    @Mixin private MachineOption where;
+
+    @Parameters(paramLabel = "ROLE", description = "master or storage")
+    private String role;
+
+    @Override
+    public Integer call() throws UserError, IOException, Outcome, InterruptedException {
+      String[] options = where.machine(where.joined()).adopt(role).toArray(String[]::new);
+      return role.equals(ClusterDirectory.MASTER)
+          ? CommandLine.populateCommand(new MasterCommand(), options).call()
+          : CommandLine.populateCommand(new StorageCommand(), options).call();
     }
   }
 

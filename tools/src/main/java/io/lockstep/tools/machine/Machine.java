@@ -130,6 +130,24 @@ public final class Machine {
     directory.becomeLatest();
   }
 
+  /**
+   * Makes the calling process the master or the storage daemon of this machine, so that other
+   * commands find it. Returns the options that it must run with.
+   */
+  public List<String> adopt(String role) throws IOException, UserError {
+    MachineFile self = MachineFile.read(directory.machineFile());
+    if (!directory.roles().contains(role)) {
+      throw UserError.misuse(
+          "this machine has no \"%s\", expected %s", role, String.join(" or ", directory.roles()));
+    }
+    List<String> words =
+        role.equals(ClusterDirectory.MASTER) ? masterWords(self, 0) : storageWords(self);
+    List<String> options = new ArrayList<>(words.subList(1, words.size()));
+    options.addAll(cluster.adopt(role));
+    directory.becomeLatest();
+    return options;
+  }
+
   private List<String> masterWords(MachineFile self, int mastersMax) throws IOException, UserError {
     List<String> words = new ArrayList<>(words("master", ClusterDirectory.MASTER, self));
     words.add("--port=" + self.port());

@@ -8,7 +8,9 @@ import java.nio.file.Path;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Announces that this process is ready, in its log and its ready file if any. Immutable. */
+/**
+ * Announces that this process is ready: in its log, in its ready file, and to systemd. Immutable.
+ */
 final class Ready {
   private static final Logger LOG = LoggerFactory.getLogger(Ready.class);
 
@@ -24,6 +26,10 @@ final class Ready {
     ReadyFile ready = new ReadyFile(role, ProcessIdentity.current(), address, startMs, mount);
     LOG.info("{} {} is ready at {} after {} ms", role, Version.TEXT, address, startMs);
     ready.write(file);
+    String socket = System.getenv("NOTIFY_SOCKET");
+    if (socket != null) {
+      Systemd.notifyReady(socket);
+    }
     return ready;
   }
 }

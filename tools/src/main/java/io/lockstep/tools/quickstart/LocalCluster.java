@@ -128,9 +128,7 @@ public final class LocalCluster {
    * @param words the command and its arguments; the command must accept the options of a daemon
    */
   public void start(String role, List<String> words) throws IOException {
-    PrivateDirectory.make(directory.run());
-    PrivateDirectory.make(directory.errorFile(role).getParent());
-    Files.deleteIfExists(directory.readyFile(role));
+
     List<String> command = new ArrayList<>();
     if (!endsWithCaller) {
       // A session of its own, so that Ctrl-C and hangup of the terminal do not reach it.
@@ -138,9 +136,7 @@ public final class LocalCluster {
     }
     command.add(launcher.toString());
     command.addAll(words.subList(0, 1));
-    command.add("--ready-file=" + directory.readyFile(role));
-    command.add("--log-file=" + directory.logFile(role));
-    command.addAll(new MetricsPorts(directory).arguments(role));
+    command.addAll(prepare(role));
     if (endsWithCaller) {
       command.add("--stop-with-stdin");
     }
@@ -160,6 +156,35 @@ public final class LocalCluster {
     if (started.isPresent()) {
       directory.records().started(role, started.get());
     }
+  }
+
+  /**
+   * Records the calling process as that of this role. Returns the options that it must run with.
+   */
+  public List<String> adopt(String role) throws IOException, UserError {
+    Optional<ProcessIdentity> other = live(role);
+    if (other.isPresent()) {
+      throw UserError.failed(
+          "%s runs already, as process %d; next: lockstep cluster stop --dir %s",
+          role, other.get().pid(), directory.top());
+    }
+    List<String> options = prepare(role);
+    directory.records().started(role, ProcessIdentity.current());
+    return options;
+  }
+
+  /**
+   * Prepares the directory for a new process. Returns the options that name its files and ports.
+   */
+  private List<String> prepare(String role) throws IOException {
+    PrivateDirectory.make(directory.run());
+    PrivateDirectory.make(directory.errorFile(role).getParent());
+    Files.deleteIfExists(directory.readyFile(role));
+    List<String> options = new ArrayList<>();
+    options.add("--ready-file=" + directory.readyFile(role));
+    options.add("--log-file=" + directory.logFile(role));
+    options.addAll(new MetricsPorts(directory).arguments(role));
+    return options;
   }
 
   /** Waits until the process is ready. */

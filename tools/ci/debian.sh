@@ -1,0 +1,36 @@
+# A fresh Debian 12 for the scripts in this directory. Sourced after common.sh, in namespaces of their own for mounts and processes.
+
+# make_debian ROOT PACKAGE,...: makes it unless it is there, and mounts what programs in it need. Sets `root`.
+make_debian() {
+  root=$1
+  local mirror
+  mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Codename: bookworm' 2>/dev/null | grep -m1 /debian/ || echo http://deb.debian.org/debian)
+  if [[ ! -e $root/etc/debian_version ]]; then
+    say "making a Debian 12 in $root from $mirror"
+    debootstrap --variant=minbase --include="$2" bookworm "$root" "$mirror" >"$root.log" 2>&1 ||
+      { tail -5 "$root.log" >&2; die "debootstrap failed"; }
+    rm -f "$root.log"
+  fi
+  [[ ! -e /etc/apt/sources.list.d/debian.sources ]] || cp /etc/apt/sources.list.d/debian.sources "$root/etc/apt/sources.list.d/"
+  [[ ! -e /etc/apt/sources.list.d/debian.sources ]] || : >"$root/etc/apt/sources.list"
+  # A root that is no mount point has no line in the mount table, and Java asks that for the disk of a directory.
+  mount --bind "$root" "$root"
+  cp /etc/resolv.conf "$root/etc/resolv.conf"
+  mount -t proc proc "$root/proc"
+  mount --rbind /dev "$root/dev"
+  mount --rbind /sys "$root/sys"
+  # As an installed Debian or a container has it; fusermount3 reads it for those who are not root.
+  ln -sfn /proc/self/mounts "$root/etc/mtab"
+  # For everybody, as udev makes it on an installed Debian.
+  rm -f "$root/fuse" && mknod -m 666 "$root/fuse" c 10 229 && mount --bind "$root/fuse" "$root/dev/fuse"
+}
+
+# in_root USER COMMAND: as after a login, with nothing of this machine's environment but the proxies.
+in_root() {
+  local user=$1 home=/root; shift
+  [[ $user == root ]] || home=/home/$user
+  # shellcheck disable=SC2086
+  chroot --userspec="$user" "$root" env -i $(env | grep -iE '^(https?|no)_proxy=' || true) \
+    HOME="$home" USER="$user" TERM=dumb PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
+    bash -c "cd $home && $*"
+}
