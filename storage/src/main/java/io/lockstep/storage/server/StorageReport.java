@@ -17,7 +17,7 @@ import java.util.Map;
 public record StorageReport(
     boolean heard, long capacityBytes, long freeBytes, List<OfReplica> replicas) {
   /**
-   * One live replica. Immutable.
+   * A replica that is live, or could not be created. Immutable.
    *
    * @param requests reads, writes and syncs, by kind
    */
@@ -31,6 +31,8 @@ public record StorageReport(
       if (replica != null) {
         boolean inStep = replica.view().mode() == MemberMode.RW && !replica.isLost();
         replicas.add(new OfReplica(row, inStep, replica.requests.totals()));
+      } else if (row.getState().equals("FAILED")) {
+        replicas.add(new OfReplica(row, false, Map.of()));
       }
     }
     DiskSpace space = context.space();

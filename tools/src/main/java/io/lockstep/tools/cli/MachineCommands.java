@@ -124,7 +124,7 @@ final class MachineCommands {
     @Override
     public Integer call() throws UserError, IOException, Outcome {
       Machine machine = where.machine(where.directory());
-      metrics.keepIn(where.directory());
+      metrics.keepIfNew(where.directory());
       machine.init(self.file(listen));
       print(spec, machine.token(2, Duration.ofDays(1)));
       return 0;
@@ -215,7 +215,7 @@ final class MachineCommands {
       JoinToken parsed = TokenText.parse(token);
       String address = listen == null ? OwnAddress.towards(parsed.getMastersList()) : listen;
       ClusterDirectory directory = where.directory();
-      metrics.keepIn(directory);
+      metrics.keepIfNew(directory);
       where.machine(directory).join(parsed, self.file(address), masters);
       if (!parsed.getName().isEmpty()) {
         output.err().println("this machine may mount volumes now: lockstep mount VOLUME DIR");

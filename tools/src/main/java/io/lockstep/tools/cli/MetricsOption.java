@@ -16,6 +16,13 @@ final class MetricsOption {
               + " the others on the next ones (default: as before, at first off; HOST: 127.0.0.1)")
   private String first;
 
+  /** For init and join, which refuse a directory that is in use, and must then change nothing. */
+  void keepIfNew(ClusterDirectory directory) throws IOException, UserError {
+    if (!directory.exists()) {
+      keepIn(directory);
+    }
+  }
+
   void keepIn(ClusterDirectory directory) throws IOException, UserError {
     if (first != null) {
       new MetricsPorts(directory).keep(first);

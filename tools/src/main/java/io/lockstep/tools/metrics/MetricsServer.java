@@ -38,14 +38,20 @@ public final class MetricsServer implements AutoCloseable {
   private final Set<Channel> oldestFirst = new LinkedHashSet<>();
   private final Pages pages = new Pages(System.nanoTime());
   private final HostPort address;
+  private final long connectionS;
 
-  private MetricsServer(HostPort address) {
+  private MetricsServer(HostPort address, long connectionS) {
     this.address = address;
+    this.connectionS = connectionS;
   }
 
   /** Opens the port in the background. {@code /health} says "starting" until {@link #watch}. */
   public static MetricsServer start(HostPort address) {
-    MetricsServer server = new MetricsServer(address);
+    return start(address, CONNECTION_S);
+  }
+
+  static MetricsServer start(HostPort address, long connectionS) {
+    MetricsServer server = new MetricsServer(address, connectionS);
     server.loop.execute(() -> server.bind(true));
     server.loop.scheduleWithFixedDelay(
         () -> server.pages.onTick(System.nanoTime()), 1, 1, TimeUnit.SECONDS);
@@ -89,7 +95,7 @@ public final class MetricsServer implements AutoCloseable {
       oldestFirst.iterator().next().close();
     }
     oldestFirst.add(connection);
-    Future<?> deadline = loop.schedule(() -> connection.close(), CONNECTION_S, TimeUnit.SECONDS);
+    Future<?> deadline = loop.schedule(() -> connection.close(), connectionS, TimeUnit.SECONDS);
     connection
         .closeFuture()
         .addListener(

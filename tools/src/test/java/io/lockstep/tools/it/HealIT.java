@@ -29,8 +29,11 @@ class HealIT extends ClusterCase {
   /** Calls to a frozen daemon time out after 4 s, and then its member turns ERR; plus 5 s. */
   private static final long FREEZE_STALL_MS_MAX = 10_000;
 
-  /** No other test uses this loopback address, and the kernel does not hand out these ports. */
-  private static final HostPort METRICS = new HostPort("127.0.17.2", 19_400);
+  private static final long PID = ProcessHandle.current().pid();
+
+  /** Each run has its own loopback address, and the kernel does not hand out these ports. */
+  private static final HostPort METRICS =
+      new HostPort("127.17." + (PID / 256 % 256) + "." + (PID % 256), 19_400);
 
   private Path mountPoint;
 
@@ -50,7 +53,6 @@ class HealIT extends ClusterCase {
       String mode = cluster.mode(victim.path("member").asInt());
       assertThat(mode).as("the killed member while writes went on").isEqualTo("ERR");
       listsWhatItMissed(victim.path("name").asText());
-      metricsAndTopShowTheWork();
       cluster.startStorage(2);
       cluster.ready(TestCluster.storage(2));
       busy.awaitRounds(20);
@@ -81,21 +83,30 @@ class HealIT extends ClusterCase {
     assertThat(named).as(said.out()).isTrue();
   }
 
-  private static void metricsAndTopShowTheWork() {
-    serves(0, "/metrics", "lockstep_replicas_in_step\\{.*} 2");
+  @Test
+  void metricsAndTopShowTheWork() {
+    try (BusyFiles busy = new BusyFiles(mountPoint, 1, 14)) {
+      busy.awaitRounds(5);
+      awaitMetricsAndTop();
+    }
+    cluster.eventually("all replicas are in step", 60, cluster::isClean);
+  }
+
+  private static void awaitMetricsAndTop() {
+    serves(0, "/metrics", "lockstep_replicas_in_step\\{.*} 3");
     serves(0, "/health", "200 OK(?s).*leads");
     serves(1, "/metrics", "lockstep_written_bytes_total\\{set=.*} [1-9]");
     serves(1, "/health", "1 of 1 replicas are in step");
     serves(4, "/metrics", "lockstep_operation_seconds_count\\{kind=.write.*} [1-9]");
     cluster.eventually(
-        "top shows writes on the volume, the mount and two replicas",
+        "top shows writes on the volume, the mount and three replicas",
         60,
         () -> {
           JsonNode top = cluster.ask("top", "--output=json").json();
           return top.findValues("writtenBytesPerSecond").stream()
                   .filter(rate -> rate.asDouble() > 0)
                   .count()
-              == 4;
+              == 5;
         });
   }
 

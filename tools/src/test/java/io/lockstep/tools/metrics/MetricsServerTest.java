@@ -28,7 +28,7 @@ class MetricsServerTest {
   @BeforeAll
   static void start(@TempDir Path directory) throws Exception {
     port = new PortFile(directory.resolve("port")).choose(HOST);
-    server = MetricsServer.start(new HostPort(HOST, port));
+    server = MetricsServer.start(new HostPort(HOST, port), /* connectionS= */ 3600);
     awaitMetrics();
   }
 
@@ -77,8 +77,7 @@ class MetricsServerTest {
         idle.add(connect());
       }
       assertThat(send("GET /metrics HTTP/1.1\r\n\r\n")).startsWith("HTTP/1.1 200");
-      // Closed before that answer was sent, long before its deadline.
-      idle.get(0).setSoTimeout(2000);
+
       assertThat(idle.get(0).getInputStream().read()).isNegative();
     } finally {
       for (Socket socket : idle) {
