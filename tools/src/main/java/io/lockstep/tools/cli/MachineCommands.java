@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.function.Consumer;
+import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -104,6 +105,7 @@ final class MachineCommands {
     @Spec private CommandSpec spec;
     @Mixin private MachineOption where;
     @Mixin private SelfOptions self;
+    @Mixin private MetricsOption metrics;
 
     @Option(
         names = "--listen",
@@ -115,6 +117,7 @@ final class MachineCommands {
     @Override
     public Integer call() throws UserError, IOException, Outcome {
       Machine machine = where.machine(where.directory());
+      metrics.keepIfNew(where.directory());
       machine.init(self.file(listen));
       print(spec, machine.token(2, Duration.ofDays(1)));
       return 0;
@@ -179,6 +182,7 @@ final class MachineCommands {
     @Mixin private MachineOption where;
     @Mixin private SelfOptions self;
     @Mixin private OutputOptions output;
+    @Mixin private MetricsOption metrics;
 
     @Parameters(paramLabel = "TOKEN", description = "from the first machine")
     private String token;
@@ -204,6 +208,7 @@ final class MachineCommands {
       JoinToken parsed = TokenText.parse(token);
       String address = listen == null ? OwnAddress.towards(parsed.getMastersList()) : listen;
       ClusterDirectory directory = where.directory();
+      metrics.keepIfNew(directory);
       where.machine(directory).join(parsed, self.file(address), masters);
       if (!parsed.getName().isEmpty()) {
         output.err().println("this machine may mount volumes now: lockstep mount VOLUME DIR");
@@ -227,6 +232,7 @@ final class MachineCommands {
   static final class Start implements Callable<Integer> {
     @Mixin private MachineOption where;
     @Mixin private OutputOptions output;
+    @Mixin private MetricsOption metrics;
 
     @Option(
         names = "--listen",
@@ -244,11 +250,36 @@ final class MachineCommands {
     public Integer call() throws UserError, IOException, Outcome {
       ClusterDirectory directory = where.joined();
       Machine machine = where.machine(directory);
+      metrics.keepIn(directory);
       machine.move(
           listen, masters == null ? List.of() : ClusterAddress.addresses("--masters", masters));
       machine.start();
       return ProcessTable.print(
           output, new LocalProcesses(where.cluster(directory), step -> {}).status());
+    }
+  }
+
+  /** {@code lockstep cluster run}. Confined to the main thread. */
+  @Command(
+      name = "run",
+      description = {
+        "Runs one process of this machine in the foreground, until SIGTERM.",
+        "The units for systemd use it in place of cluster start."
+      },
+      mixinStandardHelpOptions = true,
+      footer = {"", "Example: lockstep cluster run storage"})
+  static final class Run implements Callable<Integer> {
+    @Mixin private MachineOption where;
+
+    @Parameters(paramLabel = "ROLE", description = "master or storage")
+    private String role;
+
+    @Override
+    public Integer call() throws UserError, IOException, Outcome, InterruptedException {
+      String[] options = where.machine(where.joined()).adopt(role).toArray(String[]::new);
+      return role.equals(ClusterDirectory.MASTER)
+          ? CommandLine.populateCommand(new MasterCommand(), options).call()
+          : CommandLine.populateCommand(new StorageCommand(), options).call();
     }
   }
 
