@@ -319,6 +319,11 @@ final class Mutants {
               "fs/src/test/java/io/lockstep/fs/vfs/SnapshotTreeTest.java",
               "mutantThatDoesNotAskAgainAfterAReadIsCaught"),
           new ByTest(
+              "I12",
+              "five decisions on when a map is durable and when a shared block is freed",
+              "simulation/src/test/java/io/lockstep/simulation/disk/LayersFuzzTest.java",
+              "everyMutantIsKilled"),
+          new ByTest(
               "locks",
               "nine decisions of the table of file locks",
               "lockd/src/test/java/io/lockstep/lockd/posix/FileLockFuzzTest.java",

@@ -8,7 +8,9 @@ import java.nio.file.Path;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -52,6 +54,15 @@ class SimulationTest {
     // Faults must have happened while applications worked, or the run shows nothing.
     assertThat(faults).isGreaterThan(SEEDS);
     assertThat(operations).isGreaterThan(SEEDS * LONG_OPERATIONS / 2);
+  }
+
+  @Test
+  void snapshotsAndSharedBlocksSurviveLossesOfPower() {
+    Set<Fault> faults = EnumSet.of(Fault.STORAGE_POWER, Fault.BLACKOUT);
+    Simulation simulation =
+        new Simulation(1, OPERATIONS, Variants.production(), Set.of(), faults).withSnapshots();
+    assertThat(simulation.run(note -> {}).problems()).isEmpty();
+    assertThat(simulation.snapshots()).isPositive();
   }
 
   @Test

@@ -123,7 +123,7 @@ class BehavioursTest {
       }
     }
     List<String> expected = new ArrayList<>();
-    for (int i = 1; i <= 11; i++) {
+    for (int i = 1; i <= 12; i++) {
       expected.add("I" + i);
     }
     for (int i = 1; i <= 16; i++) {

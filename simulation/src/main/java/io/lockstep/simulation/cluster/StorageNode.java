@@ -2,6 +2,7 @@ package io.lockstep.simulation.cluster;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.simulation.disk.SimDisk;
+import io.lockstep.simulation.disk.SimLayerRules;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.SimNetwork;
 import io.lockstep.storage.server.ReplicaRules;
@@ -110,7 +111,9 @@ public final class StorageNode {
                   directory -> variants.rows.apply(disk.openRows()),
                   variants.markRules,
                   variants.healRules,
-                  ReplicaRules.PRODUCTION));
+                  ReplicaRules.PRODUCTION,
+                  // Members must agree though some share what others copy.
+                  new SimLayerRules(number % 2 == 0 ? 1 : 0)));
     } catch (Outcome e) {
       exit("cannot start: " + e.getMessage());
       return;

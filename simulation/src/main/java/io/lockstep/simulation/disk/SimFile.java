@@ -1,5 +1,6 @@
 package io.lockstep.simulation.disk;
 
+import io.lockstep.core.Range;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -14,6 +15,9 @@ import java.util.Random;
  */
 final class SimFile implements SimFileSystem.Node {
   private static final int PAGE_BYTES = 4096;
+
+  /** The bytes of a range that was returned to the disk. */
+  static final byte SPOILED = -1;
 
   /** A write, or a truncation (no bytes). Immutable. */
   private static final class Change {
@@ -120,6 +124,14 @@ final class SimFile implements SimFileSystem.Node {
     unsynced.clear();
     current = durable.clone();
     locked = false;
+  }
+
+  /** Overwrites a range at once, durably, and whatever faults the disk has. */
+  void spoil(Range range) {
+    for (byte[] bytes : List.of(current, durable)) {
+      int end = (int) Math.min(range.end(), bytes.length);
+      Arrays.fill(bytes, (int) Math.min(range.offset(), end), end, SPOILED);
+    }
   }
 
   boolean flipBit(Random random) {

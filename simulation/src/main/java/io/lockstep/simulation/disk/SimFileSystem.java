@@ -184,7 +184,7 @@ final class SimFileSystem extends FileSystem {
   boolean flipBit(Random random) {
     List<SimFile> objects = new ArrayList<>();
     for (Map.Entry<String, Node> each : names.entrySet()) {
-      if (each.getKey().contains("/objects/")
+      if ((each.getKey().contains("/objects/") || each.getKey().contains("/layers/"))
           && each.getValue() instanceof SimFile file
           && file.size() > 0) {
         objects.add(file);

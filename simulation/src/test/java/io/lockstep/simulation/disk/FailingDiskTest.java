@@ -8,6 +8,8 @@ import io.lockstep.core.Outcome;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.VirtualTime;
 import io.lockstep.storage.store.BufferPool;
+import io.lockstep.storage.store.LayerRules;
+import io.lockstep.storage.store.Layers;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.ObjectTable;
 import io.lockstep.storage.store.ReplicaDb;
@@ -39,7 +41,13 @@ class FailingDiskTest {
     ReplicaDirectory directories = new ReplicaDirectory(disk.root(), new UUID(1, 2));
     directories.ensure(7, 1, 0);
     ObjectTable table =
-        new ObjectTable(db, directories, new BufferPool(), 4, new ObjectTable.Counters());
+        new ObjectTable(
+            db,
+            directories,
+            new Layers(db, directories, LayerRules.PRODUCTION),
+            new BufferPool(),
+            4,
+            new ObjectTable.Counters());
     object = table.object(new ObjectKey(7, 3));
     object.write(0, new ByteBuffer[] {ByteBuffer.allocate(BYTES).put(0, (byte) 1)});
   }

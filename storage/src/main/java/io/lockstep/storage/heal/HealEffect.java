@@ -1,5 +1,6 @@
 package io.lockstep.storage.heal;
 
+import io.lockstep.core.Range;
 import io.lockstep.core.Token;
 import io.lockstep.storage.marks.DirtyMark;
 import org.jspecify.annotations.Nullable;
@@ -26,8 +27,10 @@ public sealed interface HealEffect {
    *
    * @param sourceDirty a dirty mark of a source. This copy gets it too, unless it was cleared
    *     already
+   * @param continues whether an earlier repair has copied the ranges before this one
    */
-  record Begin(long inode, long task, SourceState source, @Nullable DirtyMark sourceDirty)
+  record Begin(
+      long inode, long task, SourceState source, @Nullable DirtyMark sourceDirty, boolean continues)
       implements HealEffect {}
 
   /** Deletes the local object with this token, as the source has done: {@code onDone}. */
@@ -36,6 +39,9 @@ public sealed interface HealEffect {
   /** Gets the checksums of a range on both sides: {@code onCompared}. */
   record Compare(long inode, long task, int member, long offset, int blocks)
       implements HealEffect {}
+
+  /** Shares the blocks of a range with the source, another local object: {@code onShared}. */
+  record Share(long inode, long task, Range range) implements HealEffect {}
 
   /** Copies the range from the source, except where the rules forbid it: {@code onDone}. */
   record Copy(long inode, long task, int member, long offset, int length) implements HealEffect {}

@@ -10,6 +10,7 @@ import io.lockstep.storage.heal.HealEffect.Compare;
 import io.lockstep.storage.heal.HealEffect.Copy;
 import io.lockstep.storage.heal.HealEffect.DeleteLocal;
 import io.lockstep.storage.heal.HealEffect.Finish;
+import io.lockstep.storage.heal.HealEffect.Share;
 import io.lockstep.storage.heal.HealEffect.StatSource;
 import io.lockstep.storage.heal.HealEffect.SyncLocal;
 import io.lockstep.storage.marks.DirtyMark;
@@ -37,6 +38,9 @@ final class ObjectRepair {
   /** Limit of bytes in one copy. */
   static final int COPY_BYTES_MAX = Limits.PAYLOAD_BYTES_MAX;
 
+  /** Limit of bytes that one step shares. */
+  static final int SHARE_BYTES_MAX = 64 << 20;
+
   private static final int CRC_BYTES = 4;
 
   enum State {
@@ -44,6 +48,8 @@ final class ObjectRepair {
     STAT,
     /** Marks the object locally as being healed. */
     BEGIN,
+    /** Shares the blocks of one range with a local source. */
+    SHARE,
     /** Compares one range. */
     COMPARE,
     /** Copies the differing parts of the range. */
@@ -78,6 +84,7 @@ final class ObjectRepair {
   private long sourceSize;
   private Range range = Range.ALL;
   private long offset;
+  private boolean sharing;
   private boolean deleted;
   private ErrorCode failure = ErrorCode.OK;
   private final ArrayDeque<Range> differing = new ArrayDeque<>();
@@ -115,6 +122,11 @@ final class ObjectRepair {
     offset = part.offset();
   }
 
+  /** The source is another object of this member, so its blocks are shared where possible. */
+  void preferSharing() {
+    sharing = offset >= 0 && offset % Limits.BLOCK_BYTES == 0;
+  }
+
   long inode() {
     return inode;
   }
@@ -148,7 +160,7 @@ final class ObjectRepair {
     }
     sourceSize = found.sizeBytes();
     state = State.BEGIN;
-    return new Begin(inode, task, found, sourceDirty);
+    return new Begin(inode, task, found, sourceDirty, range.offset() > 0);
   }
 
   @Nullable HealEffect onCompared(ErrorCode code, byte[] source, byte[] local) {
@@ -175,6 +187,21 @@ final class ObjectRepair {
     return copyOrCompare();
   }
 
+  /** {@code rest} must still be copied. Null = nothing was shared, so comparing takes over. */
+  @Nullable HealEffect onShared(ErrorCode code, @Nullable List<Range> rest) {
+    Check.that(state == State.SHARE, "blocks of object %x were shared in %s", inode, state);
+    if (!code.isOk()) {
+      return fail(code);
+    }
+    if (rest == null) {
+      sharing = false;
+    } else {
+      rest.forEach(this::addDiffering);
+      offset += SHARE_BYTES_MAX;
+    }
+    return copyOrCompare();
+  }
+
   /** Takes the answer to every other request. */
   @Nullable HealEffect onDone(ErrorCode code) {
     return switch (state) {
@@ -183,7 +210,7 @@ final class ObjectRepair {
       case SYNC, DELETE -> code.isOk() ? beginClearing() : fail(code);
       case CLEAR_PENDING -> code.isOk() ? clearNext() : fail(code);
       case FINISH -> code.isOk() ? end() : fail(code);
-      case STAT, COMPARE, DONE, FAILED ->
+      case STAT, SHARE, COMPARE, DONE, FAILED ->
           throw Check.unreachable("answer %s for object %x in %s", code, inode, state);
     };
   }
@@ -203,8 +230,12 @@ final class ObjectRepair {
   private void addDiffering(long fromBlock, long toBlock) {
     long from = offset + fromBlock * Limits.BLOCK_BYTES;
     long to = Math.min(offset + toBlock * Limits.BLOCK_BYTES, sourceSize);
-    for (long at = from; at < to; at += COPY_BYTES_MAX) {
-      differing.add(new Range(at, Math.min(to, at + COPY_BYTES_MAX)));
+    addDiffering(new Range(from, to));
+  }
+
+  private void addDiffering(Range part) {
+    for (long at = part.offset(); at < part.end(); at += COPY_BYTES_MAX) {
+      differing.add(new Range(at, Math.min(part.end(), at + COPY_BYTES_MAX)));
     }
   }
 
@@ -220,7 +251,12 @@ final class ObjectRepair {
       state = State.COPY;
       return new Copy(inode, task, member(), next.offset(), (int) next.length());
     }
-    if (offset < Math.min(sourceSize, range.end())) {
+    long end = Math.min(sourceSize, range.end());
+    if (offset < end && sharing) {
+      state = State.SHARE;
+      return new Share(inode, task, new Range(offset, Math.min(end, offset + SHARE_BYTES_MAX)));
+    }
+    if (offset < end) {
       state = State.COMPARE;
       return new Compare(inode, task, member(), offset, COMPARE_BLOCKS);
     }

@@ -6,6 +6,7 @@ import io.lockstep.core.Token;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Makes one sealed object equal to a source that the master chose (P1). No client writes it
@@ -33,10 +34,14 @@ public final class Settler {
    * Copies a range of another object of the source.
    *
    * @param range begins at a block
+   * @param local whether the source is this member, so that both objects can share their blocks
    */
-  public static Settler fromOther(long inode, long task, int source, Range range) {
+  public static Settler fromOther(long inode, long task, int source, Range range, boolean local) {
     Settler settler = new Settler(inode, task, source, true);
     settler.repair.limitTo(range);
+    if (local) {
+      settler.repair.preferSharing();
+    }
     return settler;
   }
 
@@ -56,6 +61,11 @@ public final class Settler {
 
   public List<HealEffect> onCompared(ErrorCode code, byte[] source, byte[] local) {
     return effects(repair.onCompared(code, source, local));
+  }
+
+  /** {@code rest} are the parts that must still be copied; null if nothing was shared. */
+  public List<HealEffect> onShared(ErrorCode code, @Nullable List<Range> rest) {
+    return effects(repair.onShared(code, rest));
   }
 
   public List<HealEffect> onDone(ErrorCode code) {

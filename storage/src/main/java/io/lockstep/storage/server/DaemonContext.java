@@ -4,6 +4,7 @@ import io.lockstep.core.Agent;
 import io.lockstep.core.Member;
 import io.lockstep.storage.heal.HealRate;
 import io.lockstep.storage.store.DiskSpace;
+import io.lockstep.storage.store.Layers;
 import io.lockstep.storage.store.ReplicaDb;
 import io.lockstep.storage.store.ReplicaDirectory;
 import io.lockstep.storage.store.StorageDirectory;
@@ -26,6 +27,7 @@ record DaemonContext(
     StorageDirectory data,
     ReplicaDb db,
     ReplicaDirectory directories,
+    Layers layers,
     DiskSpace space,
     Agent control,
     List<DiskAgent> disks,

@@ -284,14 +284,17 @@ final class DiskAgent {
     IOException problem = failure;
     resume(
         new DiskOperation() {
-          /** A failed sync is recorded durably before any listener hears of it. */
+          /**
+           * A failure, or a changed block map, is durable before any listener hears of the sync.
+           */
           @Override
-          boolean onDecide(DiskAgent owner, DbBatch batch) {
-            boolean lost = problem != null && owner.maybeMarkLost(object, batch);
-            if (!lost) {
+          boolean onDecide(DiskAgent owner, DbBatch batch) throws IOException {
+            boolean waits =
+                problem == null ? object.storeMap(sync, batch) : owner.maybeMarkLost(object, batch);
+            if (!waits) {
               owner.onSynced(object, sync, problem);
             }
-            return lost;
+            return waits;
           }
 
           @Override
@@ -301,7 +304,7 @@ final class DiskAgent {
 
           @Override
           void onFailed(ErrorCode code, String message) {
-            onSynced(object, sync, problem);
+            onSynced(object, sync, problem == null ? new IOException(message) : problem);
           }
         });
   }

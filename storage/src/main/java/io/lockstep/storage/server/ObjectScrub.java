@@ -86,14 +86,14 @@ final class ObjectScrub {
             return new Found(false, List.of(), -1);
           }
           object.refresh();
+          List<Long> blocks =
+              object.isDamaged() ? List.of() : object.wrongBlocks(offset, STEP_BLOCKS);
+          // A lost layer shows only when it is read.
           if (object.isDamaged()) {
             return new Found(true, List.of(), -1);
           }
           long end = offset + (long) STEP_BLOCKS * Limits.BLOCK_BYTES;
-          return new Found(
-              false,
-              object.wrongBlocks(offset, STEP_BLOCKS),
-              !oneStep && end < object.sizeBytes() ? end : -1);
+          return new Found(false, blocks, !oneStep && end < object.sizeBytes() ? end : -1);
         },
         (found, code) -> {
           if (found == null) {

@@ -55,7 +55,7 @@ abstract class RepairOperation extends DiskOperation {
   private final Listener listener;
   private StoredObject object;
 
-  private RepairOperation(Owner owner, long inode, Listener listener) {
+  RepairOperation(Owner owner, long inode, Listener listener) {
     this.owner = owner;
     this.inode = inode;
     this.listener = listener;
@@ -166,6 +166,7 @@ abstract class RepairOperation extends DiskOperation {
       long inode,
       SourceState source,
       @Nullable DirtyMark sourceDirty,
+      boolean continues,
       Listener listener) {
     return new RepairOperation(owner, inode, listener) {
       /**
@@ -214,7 +215,11 @@ abstract class RepairOperation extends DiskOperation {
           object().renew();
         }
         object().refresh();
-        object().beginRepair(owner.task());
+        if (continues) {
+          object().continueRepair(owner.task());
+        } else {
+          object().beginRepair(owner.task());
+        }
         HealRules rules = agent.healRules();
         if (owner.settling() || rules.isSuperseded(taken(), source.newest())) {
           object().repair().clearTaken();

@@ -88,6 +88,7 @@ final class RepairSteps {
               begin.inode(),
               begin.source(),
               begin.sourceDirty(),
+              begin.continues(),
               done(begin.task())));
     } else if (effect instanceof HealEffect.DeleteLocal delete) {
       submit(
@@ -115,6 +116,14 @@ final class RepairSteps {
     } else {
       throw Check.unreachable("%s is no step on an object", effect);
     }
+  }
+
+  /** Shares blocks with the source, which is another object of this member. */
+  void share(HealEffect.Share share, BlockSharing.Listener then) {
+    BlockSharing.Listener onControl =
+        (code, rest) -> context.toControl(() -> then.onEnded(code, rest));
+    new BlockSharing(context, owner(share.task()), share, source.inode(share.inode()), onControl)
+        .start();
   }
 
   /** Declares a half repaired object whole, as it is. */

@@ -110,6 +110,7 @@ final class ReplicaKeeper {
       replica.lose(e.getMessage());
       return;
     }
+    context.layers().open(record.set());
     List<ObjectKey> dead = new ArrayList<>();
     context
         .db()

@@ -37,7 +37,8 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
     this.task = task;
     this.settler =
         copiesOther()
-            ? Settler.fromOther(request.getInode(), task, request.getSource(), range(request))
+            ? Settler.fromOther(
+                request.getInode(), task, request.getSource(), range(request), isSource())
             : new Settler(request.getInode(), task, request.getSource());
     this.steps =
         new RepairSteps(
@@ -51,6 +52,10 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
 
   private boolean copiesOther() {
     return request.getFromInode() != 0;
+  }
+
+  private boolean isSource() {
+    return request.getSource() == call.replica().view().member();
   }
 
   private static Range range(SettleObject request) {
@@ -111,7 +116,7 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
   }
 
   private void onSealed() {
-    if (!copiesOther() && request.getSource() == call.replica().view().member()) {
+    if (!copiesOther() && isSource()) {
       steps.keep(
           request.getInode(),
           task,
@@ -128,7 +133,13 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
   }
 
   private void run(List<HealEffect> effects) {
-    effects.forEach(steps::run);
+    for (HealEffect effect : effects) {
+      if (effect instanceof HealEffect.Share share) {
+        steps.share(share, (code, rest) -> run(settler.onShared(code, rest)));
+      } else {
+        steps.run(effect);
+      }
+    }
     if (settler.isEnded()) {
       onEnded();
     }

@@ -11,6 +11,8 @@ import io.lockstep.storage.heal.Healer;
 import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.store.BufferPool;
 import io.lockstep.storage.store.DiskSpace;
+import io.lockstep.storage.store.LayerRules;
+import io.lockstep.storage.store.Layers;
 import io.lockstep.storage.store.ObjectTable;
 import io.lockstep.storage.store.ReplicaDb;
 import io.lockstep.storage.store.ReplicaDirectory;
@@ -94,6 +96,8 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     this.dispatch = new RequestDispatch(context, listings);
     this.staleMarks = new StaleMarks(context);
     this.scrubber = new Scrubber(context, listings);
+    LayerSweeper sweeper = new LayerSweeper(context);
+    context.layers().whenReleased(family -> context.toControl(() -> sweeper.onReleased(family)));
     context
         .disks()
         .forEach(
@@ -126,11 +130,15 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
    * @param rows opens the store of marks
    */
   public record Parts(
-      RowStore.Opener rows, MarkRules markRules, HealRules healRules, ReplicaRules replicaRules) {
+      RowStore.Opener rows,
+      MarkRules markRules,
+      HealRules healRules,
+      ReplicaRules replicaRules,
+      LayerRules layerRules) {
     public static final Parts PRODUCTION = new Parts(RocksRows::new, ReplicaRules.PRODUCTION);
 
     public Parts(RowStore.Opener rows, ReplicaRules replicaRules) {
-      this(rows, MarkRules.DEFAULT, HealRules.DEFAULT, replicaRules);
+      this(rows, MarkRules.DEFAULT, HealRules.DEFAULT, replicaRules, LayerRules.PRODUCTION);
     }
   }
 
@@ -150,6 +158,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     try {
       db = new ReplicaDb(parts.rows().open(options.directory().resolve("db")));
       ReplicaDirectory directories = new ReplicaDirectory(options.directory(), data.daemon());
+      Layers layers = new Layers(db, directories, parts.layerRules());
       DiskSpace space = new DiskSpace(options.directory(), options.reserveBytes());
       DaemonCounters counters = new DaemonCounters();
       Map<Long, Replica> live = new ConcurrentHashMap<>();
@@ -167,7 +176,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
                       new DiskAgent(
                           agent,
                           new ObjectTable(
-                              tools.db(), directories, buffers, filesMax, counters.objects),
+                              tools.db(), directories, layers, buffers, filesMax, counters.objects),
                           tools)));
       DaemonContext context =
           new DaemonContext(
@@ -175,6 +184,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
               data,
               db,
               directories,
+              layers,
               space,
               agents.control(),
               List.copyOf(disks),

@@ -87,14 +87,14 @@ final class BlockChecks {
   }
 
   /** Fails with CORRUPT if a block that is about to be changed in part has a wrong checksum. */
-  void verifyBlock(ObjectFile open, long block, long size) throws IOException, Outcome {
+  void verifyBlock(ObjectBytes open, long block, long size) throws IOException, Outcome {
     if (block * BLOCK < size && sums.isKnown(block)) {
       checkSum(block, readSum(open, block));
     }
   }
 
   /** The blocks of a range that do not match their checksums. Missing bytes count as zeros. */
-  List<Long> wrong(ObjectFile open, long offset, int length) throws IOException, Outcome {
+  List<Long> wrong(ObjectBytes open, long offset, int length) throws IOException, Outcome {
     List<Long> wrong = new ArrayList<>();
     ByteBuffer chunk = buffers.take(length);
     try {
@@ -134,11 +134,11 @@ final class BlockChecks {
   }
 
   /** Computes the checksum of a partly changed block from the file. */
-  void updateFromFile(ObjectFile open, long block) throws IOException, Outcome {
+  void updateFromFile(ObjectBytes open, long block) throws IOException, Outcome {
     sums.put(block, readSum(open, block));
   }
 
-  private int readSum(ObjectFile open, long block) throws IOException {
+  private int readSum(ObjectBytes open, long block) throws IOException {
     ByteBuffer buffer = blockBuffer;
     buffer.clear();
     open.read(buffer, block * BLOCK);

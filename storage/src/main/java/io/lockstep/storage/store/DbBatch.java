@@ -48,6 +48,12 @@ public final class DbBatch implements AutoCloseable {
     rows.deleteRange(DbKeys.ofSums(key, group), DbKeys.behindObject(DbKeys.SUMS, key));
   }
 
+  /** Has the commit of this batch make all earlier commits durable. */
+  void requireSync() {
+    rows.delete(DbKeys.first(DbKeys.NOTHING));
+    sync = true;
+  }
+
   /** Whether the batch has a change that must survive a crash. */
   public boolean isDurable() {
     return sync;

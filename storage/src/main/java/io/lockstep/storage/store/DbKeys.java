@@ -1,6 +1,7 @@
 package io.lockstep.storage.store;
 
 import java.nio.ByteBuffer;
+import java.util.List;
 
 /**
  * The keys of a daemon's RocksDB: one letter, then big-endian numbers, so that keys are ordered by
@@ -14,6 +15,11 @@ import java.nio.ByteBuffer;
  * 'O' u64 set  u64 inode                           marks (MarksFormat)
  * 'M' u64 set  u64 inode                           there are marks: the index of 'O'
  * 'S' u64 set  u64 inode  u32 layer  u32 group     checksums (BlockSums)
+ * 'L' u64 set  u64 inode                           header of a block map (MapFormat)
+ * 'B' u64 set  u64 inode  u32 group                group of a block map (MapFormat)
+ * 'F' u64 set  u64 family  u64 inode               the object is in the family: the index of 'L'
+ * 'N' u64 zero                                     u64: the last series of layer numbers
+ * 'W'                                              never stored: deleted to have the log synced
  * </pre>
  *
  * <p>Immutable.
@@ -26,6 +32,14 @@ final class DbKeys {
   static final byte MARKS = 'O';
   static final byte MARKED = 'M';
   static final byte SUMS = 'S';
+  static final byte LAYERED = 'L';
+  static final byte MAP = 'B';
+  static final byte FAMILY = 'F';
+  static final byte SERIES = 'N';
+  static final byte NOTHING = 'W';
+
+  /** The kinds of rows that objects have. */
+  static final List<Byte> OF_OBJECTS = List.of(MARKS, MARKED, SUMS, LAYERED, MAP, FAMILY);
 
   private static final int HEAD_LAYER = 0;
 
@@ -69,6 +83,23 @@ final class DbKeys {
         .putInt(HEAD_LAYER)
         .putInt(group)
         .array();
+  }
+
+  static byte[] ofMap(ObjectKey key, int group) {
+    return ByteBuffer.allocate(21).put(ofObject(MAP, key)).putInt(group).array();
+  }
+
+  static int mapGroup(byte[] key) {
+    return ByteBuffer.wrap(key).getInt(17);
+  }
+
+  static byte[] ofRelative(Family family, long inode) {
+    ByteBuffer key = ByteBuffer.allocate(25).put(ofSet(FAMILY, family.set()));
+    return key.putLong(family.id()).putLong(inode).array();
+  }
+
+  static long relative(byte[] key) {
+    return ByteBuffer.wrap(key).getLong(17);
   }
 
   static long set(byte[] key) {

@@ -1,10 +1,13 @@
 package io.lockstep.storage.store;
 
 import io.lockstep.core.Limits;
+import io.lockstep.core.Range;
 import io.lockstep.wire.Convert;
 import java.io.IOException;
 import java.nio.file.FileSystems;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import jnr.ffi.LastError;
 import jnr.ffi.LibraryLoader;
 import jnr.ffi.Runtime;
@@ -123,6 +126,27 @@ public final class Holes {
     int fd = libc == null ? -1 : libc.open(path.toString(), READ_WRITE | CLOSE_ON_EXEC);
     if (fd >= 0) {
       libc.fallocate(fd, KEEP_SIZE | PUNCH_HOLE, from, to - from);
+      libc.close(fd);
+    }
+  }
+
+  /** Returns the space of the ranges to the disk. Skips what has none. */
+  static void punchData(Path path, List<Range> ranges) throws IOException {
+    LibC libc = calls(path);
+    int fd = libc == null ? -1 : libc.open(path.toString(), READ_WRITE | CLOSE_ON_EXEC);
+    if (fd < 0) {
+      return;
+    }
+    try {
+      long size = Convert.wholeBlocks(Files.size(path));
+      for (Range range : ranges) {
+        long end = Math.min(size, range.end());
+        long data = next(libc, fd, end, range.offset(), false);
+        if (data != NONE && data < end) {
+          libc.fallocate(fd, KEEP_SIZE | PUNCH_HOLE, range.offset(), end - range.offset());
+        }
+      }
+    } finally {
       libc.close(fd);
     }
   }

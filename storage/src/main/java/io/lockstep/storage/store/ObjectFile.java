@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * An open file, shared by its table and the syncs in progress. It is closed when the last of them
  * releases it. Guarded by its own counter.
  */
-final class ObjectFile {
+final class ObjectFile implements ObjectBytes {
   private final @Nullable RandomAccessFile file;
   private final FileChannel channel;
   private final AtomicInteger holders = new AtomicInteger(1);
@@ -22,6 +22,11 @@ final class ObjectFile {
   private ObjectFile(@Nullable RandomAccessFile file, FileChannel channel) {
     this.file = file;
     this.channel = channel;
+  }
+
+  /** A view of a file that the caller has opened and will close. */
+  static ObjectFile of(FileChannel channel) {
+    return new ObjectFile(null, channel);
   }
 
   /** Opens the file, and creates it if it does not exist. */
@@ -37,24 +42,26 @@ final class ObjectFile {
     return new ObjectFile(file, file.getChannel());
   }
 
-  long size() throws IOException {
+  @Override
+  public long size() throws IOException {
     return channel.size();
   }
 
-  void write(ByteBuffer bytes, long offset) throws IOException {
+  @Override
+  public void write(ByteBuffer bytes, long offset) throws IOException {
     long at = offset;
     while (bytes.hasRemaining()) {
       at += channel.write(bytes, at);
     }
   }
 
-  /** Reads the bytes that are available at once. Returns a negative number at the end. */
-  int readSome(ByteBuffer target, long offset) throws IOException {
+  @Override
+  public int readSome(ByteBuffer target, long offset) throws IOException {
     return channel.read(target, offset);
   }
 
-  /** Reads until the buffer is full or the file ends. */
-  void read(ByteBuffer target, long offset) throws IOException {
+  @Override
+  public void read(ByteBuffer target, long offset) throws IOException {
     long at = offset;
     while (target.hasRemaining()) {
       int count = channel.read(target, at);
@@ -65,8 +72,8 @@ final class ObjectFile {
     }
   }
 
-  /** Truncates the file, or extends it with a hole. */
-  void truncate(long size) throws IOException {
+  @Override
+  public void truncate(long size) throws IOException {
     long before = channel.size();
     if (file != null) {
       file.setLength(size);

@@ -42,6 +42,7 @@ public final class ObjectTable {
 
   private final ReplicaDb db;
   private final ReplicaDirectory directories;
+  private final Layers layers;
   private final BufferPool buffers;
   private final int filesMax;
   private final Counters counters;
@@ -56,11 +57,13 @@ public final class ObjectTable {
   public ObjectTable(
       ReplicaDb db,
       ReplicaDirectory directories,
+      Layers layers,
       BufferPool buffers,
       int filesMax,
       Counters counters) {
     this.db = db;
     this.directories = directories;
+    this.layers = layers;
     this.buffers = buffers;
     this.filesMax = filesMax;
     this.counters = counters;
@@ -110,6 +113,7 @@ public final class ObjectTable {
   }
 
   public void closeAll() {
+    objects.values().forEach(StoredObject::saveMap);
     for (StoredObject object : new ArrayList<>(open)) {
       object.closeFile();
     }
@@ -201,6 +205,10 @@ public final class ObjectTable {
 
   ReplicaDb db() {
     return db;
+  }
+
+  Layers layers() {
+    return layers;
   }
 
   BufferPool buffers() {

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Stores what a daemon knows of its replicas and objects beside the bytes: registry,
- * configurations, marks, checksums.
+ * configurations, marks, checksums, block maps.
  *
  * <p>The first failed write stops the store. What reached the disk is then unknown, so every later
  * write fails, and other members rebuild this one.
@@ -60,6 +60,14 @@ public final class ReplicaDb implements AutoCloseable {
     }
   }
 
+  /** Makes all commits so far durable. */
+  void sync() throws IOException {
+    try (DbBatch batch = batch()) {
+      batch.requireSync();
+      commit(batch);
+    }
+  }
+
   private void checkUsable() throws IOException {
     if (failure != null) {
       throw new IOException("the database failed earlier: " + failure);
@@ -89,6 +97,43 @@ public final class ReplicaDb implements AutoCloseable {
   byte @Nullable [] sums(ObjectKey key, int group) throws IOException, Outcome {
     byte[] value = get(DbKeys.ofSums(key, group));
     return value == null ? null : Checksummed.open(value, "the checksums of object " + key);
+  }
+
+  /** A row of a block map, or null. A damaged one is a failure of the disk under its object. */
+  byte @Nullable [] mapRow(byte[] key) throws IOException {
+    byte[] value = get(key);
+    try {
+      return value == null ? null : Checksummed.open(value, "a row of a block map");
+    } catch (Outcome e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  /** The objects of a set that have a block map. */
+  List<ObjectKey> layered(long set) throws IOException {
+    byte[] from = DbKeys.ofSet(DbKeys.LAYERED, set);
+    return keys(from, DbKeys.behindSet(DbKeys.LAYERED, set), Integer.MAX_VALUE).stream()
+        .map(key -> new ObjectKey(set, DbKeys.inode(key)))
+        .toList();
+  }
+
+  /** The objects of a family. */
+  List<ObjectKey> relatives(Family family) throws IOException {
+    byte[] to = DbKeys.ofRelative(new Family(family.set(), family.id() + 1), 0);
+    return keys(DbKeys.ofRelative(family, 0), to, Integer.MAX_VALUE).stream()
+        .map(key -> new ObjectKey(family.set(), DbKeys.relative(key)))
+        .toList();
+  }
+
+  /** The first keys with {@code from <= key < to}. */
+  List<byte[]> keys(byte[] from, byte[] to, int countMax) throws IOException {
+    List<byte[]> keys = new ArrayList<>();
+    try {
+      rows.scan(from, to, (key, value) -> keys.add(key) && keys.size() < countMax);
+    } catch (Outcome e) {
+      throw new IOException(e.getMessage(), e);
+    }
+    return keys;
   }
 
   private byte @Nullable [] get(byte[] key) throws IOException {
@@ -135,7 +180,7 @@ public final class ReplicaDb implements AutoCloseable {
   /** Removes the replica's record and all rows of its objects; durable on return. */
   public void removeReplica(long set) throws IOException {
     try (DbBatch batch = batch()) {
-      for (byte kind : new byte[] {DbKeys.MARKS, DbKeys.MARKED, DbKeys.SUMS}) {
+      for (byte kind : DbKeys.OF_OBJECTS) {
         batch.rows().deleteRange(DbKeys.ofSet(kind, set), DbKeys.behindSet(kind, set));
       }
       batch.rows().delete(DbKeys.ofSet(DbKeys.RECORD, set));
@@ -209,6 +254,17 @@ public final class ReplicaDb implements AutoCloseable {
     return number(DbKeys.SCRUBBED, set);
   }
 
+  /** Stores the series of layer numbers that this run uses; durable on return. */
+  void putLayerSeries(long series) throws IOException {
+    putNumber(DbKeys.SERIES, 0, series);
+    sync();
+  }
+
+  /** What {@link #putLayerSeries} has stored, or 0. */
+  long layerSeries() throws IOException, Outcome {
+    return number(DbKeys.SERIES, 0);
+  }
+
   private void putNumber(byte kind, long set, long number) throws IOException {
     byte[] value = ByteBuffer.allocate(Long.BYTES).putLong(number).array();
     try (DbBatch batch = batch()) {
@@ -221,7 +277,7 @@ public final class ReplicaDb implements AutoCloseable {
     byte[] value = get(DbKeys.ofSet(kind, set));
     return value == null
         ? 0
-        : ByteBuffer.wrap(Checksummed.open(value, "the progress of a heal or scrub")).getLong();
+        : ByteBuffer.wrap(Checksummed.open(value, "the number in row " + (char) kind)).getLong();
   }
 
   private List<byte[]> values(byte kind) throws IOException, Outcome {

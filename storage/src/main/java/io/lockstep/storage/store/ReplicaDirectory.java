@@ -58,6 +58,22 @@ public final class ReplicaDirectory {
         .resolve(name + LAYER_SUFFIX);
   }
 
+  /** The directory of a replica's frozen layers. It is made with the first of them. */
+  public Path layers(long set) {
+    return directory(set).resolve("layers");
+  }
+
+  /** The entries of a directory whose names are numbers; none if there is no such directory. */
+  static List<Long> numbers(Path directory) throws IOException {
+    if (!Files.isDirectory(directory)) {
+      return List.of();
+    }
+    return DurableFiles.list(directory).stream()
+        .map(entry -> number(entry.getFileName().toString()))
+        .filter(number -> number != null)
+        .toList();
+  }
+
   /**
    * Creates the directory, or reuses one that an earlier try left complete and empty. Anything else
    * with that name is moved to quarantine first.

@@ -8,6 +8,8 @@ import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.marks.Copy;
 import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.store.BlockMap.Run;
+import io.lockstep.storage.store.LayeredFile.LostLayer;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import java.io.IOException;
@@ -23,6 +25,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One object in memory: its marks, its file, its checksums, and which changes are not durable yet.
+ *
+ * <p>An object is plain until it lends or borrows blocks ({@link Loan}). From then on it has a
+ * {@link BlockMap}, and its file is only its head layer.
  *
  * <p>After the first failed write or sync, except on a full disk, the content of the disk is
  * unknown. Every later use then fails with IO_ERROR, until a heal begins the object anew.
@@ -42,8 +47,17 @@ public final class StoredObject {
     private final boolean entry;
     private final long changes;
 
+    /** The map to store afterwards; null if there is none, or it has not changed. */
+    private final @Nullable BlockMap map;
+
     private Sync(
-        @Nullable ObjectFile file, Path directory, boolean times, boolean entry, long changes) {
+        @Nullable ObjectFile file,
+        @Nullable BlockMap map,
+        Path directory,
+        boolean times,
+        boolean entry,
+        long changes) {
+      this.map = map;
       this.file = file;
       this.directory = directory;
       this.times = times;
@@ -70,6 +84,8 @@ public final class StoredObject {
 
   private ObjectMarks marks;
   private @Nullable ObjectFile file;
+  private @Nullable BlockMap map;
+  private @Nullable LostLayer lostLayer;
   private long size;
   private boolean exists;
   private boolean entryUnsynced;
@@ -93,6 +109,7 @@ public final class StoredObject {
         new BlockChecks(
             key, sums, table.buffers(), table.blockBuffer(), block -> table.onCorrupt(key, block));
     this.repair = new RepairState(table::countTaken);
+    this.map = marks.equals(ObjectMarks.NONE) ? null : BlockMap.load(table.db(), key);
     this.exists = Files.exists(path);
     this.size = exists ? Files.size(path) : 0;
     // A tombstone is durable before its file is deleted, so the file may still exist.
@@ -146,10 +163,10 @@ public final class StoredObject {
     return failure != null || (marks.copy() == Copy.LOST && !repair.isRenewed());
   }
 
-  /** Whether the file of a settled record is missing or has another size: damage (P15). */
+  /** Whether a file of a settled record is missing or has another size: damage (P15). */
   public boolean isDamaged() {
     boolean settled = marks.isSettled() && !marks.tombstone() && !isUnsynced() && admitted == 0;
-    return settled && marks.present() && (!exists || size != marks.size());
+    return settled && marks.present() && (!exists || size != marks.size() || lostLayer != null);
   }
 
   /** Notes a change that was admitted and will be executed after the commit. */
@@ -173,6 +190,10 @@ public final class StoredObject {
 
   /** Releases everything that the object holds, because it leaves the memory. */
   void drop() {
+    if (map != null) {
+      // A sync under way must not store rows for a replica that is gone.
+      failure = "it was deleted";
+    }
     closeFile();
     repair.forgetTaken();
     sums.distrust();
@@ -196,6 +217,11 @@ public final class StoredObject {
   public void beginRepair(long task) {
     repair.begin(task);
     sums.distrust();
+  }
+
+  /** The same for a later range of a copy. The checksums of the earlier ranges stay. */
+  public void continueRepair(long task) {
+    repair.begin(task);
   }
 
   /**
@@ -229,9 +255,9 @@ public final class StoredObject {
       return;
     }
     long end = offset + length;
-    ObjectFile open = null;
+    ObjectBytes open = null;
     try {
-      open = file();
+      open = bytes();
       boolean headCut = offset % BLOCK != 0;
       boolean tailCut = end % BLOCK != 0;
       if (headCut) {
@@ -261,7 +287,7 @@ public final class StoredObject {
   }
 
   /** A full disk may have taken a part of the change. Any other failure stops the object. */
-  private Outcome onChangeFailed(IOException e, @Nullable ObjectFile open, long from, long to)
+  private Outcome onChangeFailed(IOException e, @Nullable ObjectBytes open, long from, long to)
       throws Outcome {
     if (open == null || StoreFailure.code(e) != ErrorCode.NO_SPACE) {
       return stop(e);
@@ -279,9 +305,9 @@ public final class StoredObject {
 
   /** Truncates or extends the object. */
   public void truncate(long newSize) throws Outcome {
-    ObjectFile open = null;
+    ObjectBytes open = null;
     try {
-      open = file();
+      open = bytes();
       if (newSize == size) {
         return;
       }
@@ -312,7 +338,7 @@ public final class StoredObject {
     long end = Math.min(to, size);
     ByteBuffer chunk = table.buffers().take(ZERO_CHUNK);
     try {
-      ObjectFile open = file();
+      ObjectBytes open = bytes();
       long at = from;
       while (at < end) {
         int count = (int) Math.min(end - at, ZERO_CHUNK - at % BLOCK);
@@ -321,6 +347,10 @@ public final class StoredObject {
         chunk.flip();
         if (chunk.mismatch(ZEROS.duplicate().limit(chunk.remaining())) >= 0) {
           write(at, new ByteBuffer[] {ZEROS.duplicate().limit(count)});
+          if (map != null) {
+            // Zeros in place of shared blocks would need new space.
+            punch(at, at + count);
+          }
         }
         at += count;
       }
@@ -335,16 +365,28 @@ public final class StoredObject {
    * Returns the whole blocks of [from, to) to the disk, after {@link #zero} has zeroed them. Bytes
    * and checksums do not change.
    */
-  public void punch(long from, long to) {
-    if (exists) {
-      long end = to >= size ? Convert.wholeBlocks(size) : to - to % BLOCK;
-      Holes.punch(table.path(key), Convert.wholeBlocks(from), end);
+  public void punch(long from, long to) throws Outcome {
+    if (!exists) {
+      return;
     }
+    long end = to >= size ? Convert.wholeBlocks(size) : to - to % BLOCK;
+    if (map != null) {
+      try {
+        changes++;
+        map.put(new Run(BlockMap.HOLE, BlockSums.blocks(from), end / BLOCK));
+      } catch (IOException e) {
+        throw stop(e);
+      }
+    }
+    Holes.punch(table.path(key), Convert.wholeBlocks(from), end);
   }
 
   /** The size of the blocks that hold data; that of all blocks if the disk does not tell. */
   public long allocatedBytes() {
     try {
+      if (map != null) {
+        return new LayeredHoles(map, table.layers(), path(), size).dataBytes();
+      }
       return exists ? Holes.dataBytes(table.path(key), size) : 0;
     } catch (IOException e) {
       return Convert.wholeBlocks(size);
@@ -355,6 +397,9 @@ public final class StoredObject {
   public long seek(long offset, boolean hole) throws Outcome {
     checkReadable();
     try {
+      if (map != null) {
+        return new LayeredHoles(map, table.layers(), path(), size).next(offset, hole);
+      }
       return exists ? Holes.next(table.path(key), size, offset, hole) : hole ? offset : Holes.NONE;
     } catch (IOException e) {
       throw new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
@@ -367,7 +412,7 @@ public final class StoredObject {
     try {
       for (long at = 0; at < size; at += chunk.limit()) {
         chunk.clear().limit((int) Math.min(size - at, ZERO_CHUNK));
-        file().read(chunk, at);
+        bytes().read(chunk, at);
         write(at, new ByteBuffer[] {chunk.flip()});
       }
     } catch (IOException e) {
@@ -390,7 +435,7 @@ public final class StoredObject {
     boolean given = false;
     try {
       buffer.limit((int) (Math.min(size, from + whole) - from));
-      file().read(buffer, from);
+      bytes().read(buffer, from);
       if (buffer.hasRemaining()) {
         throw cutOff(from + buffer.position());
       }
@@ -400,6 +445,8 @@ public final class StoredObject {
       buffer.limit((int) Math.min(buffer.limit(), end - from));
       given = true;
       return table.buffers().payload(buffer, buffer);
+    } catch (LostLayer e) {
+      throw onLost(e);
     } catch (IOException e) {
       throw new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
     } finally {
@@ -407,6 +454,12 @@ public final class StoredObject {
         table.buffers().give(buffer);
       }
     }
+  }
+
+  private Outcome onLost(LostLayer layer) {
+    lostLayer = layer;
+    table.onCorrupt(key, 0);
+    return new Outcome(ErrorCode.CORRUPT, "object " + key + ": " + layer.getMessage());
   }
 
   private Outcome cutOff(long end) {
@@ -417,7 +470,10 @@ public final class StoredObject {
 
   // ---- scrub
 
-  /** Compares whole blocks from {@code offset} on with their checksums. Returns the wrong ones. */
+  /**
+   * Compares whole blocks from {@code offset} on with their checksums. Returns the wrong ones. May
+   * also find that the object {@link #isDamaged is damaged}.
+   */
   public List<Long> wrongBlocks(long offset, int blocks) throws Outcome {
     checkUsable();
     if (offset >= size) {
@@ -425,7 +481,13 @@ public final class StoredObject {
     }
     int length = (int) Math.min((long) blocks * BLOCK, size - offset);
     try {
-      return checks.wrong(file(), offset, length);
+      return checks.wrong(bytes(), offset, length);
+    } catch (LostLayer e) {
+      lostLayer = e;
+      if (isDamaged()) {
+        return List.of();
+      }
+      throw new Outcome(ErrorCode.CORRUPT, "object " + key + ": " + e.getMessage());
     } catch (IOException e) {
       throw new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
     }
@@ -441,7 +503,7 @@ public final class StoredObject {
     if (at >= size) {
       return true;
     }
-    ObjectFile open = null;
+    ObjectBytes open = null;
     ByteBuffer whole = ByteBuffer.allocate(BLOCK);
     whole.put(bytes.duplicate()).clear();
     try {
@@ -451,7 +513,7 @@ public final class StoredObject {
       if (checks.isWrong(block, whole)) {
         return false;
       }
-      open = file();
+      open = bytes();
       changes++;
       open.write(whole.clear().limit((int) Math.min(BLOCK, size - at)), at);
       return true;
@@ -470,6 +532,7 @@ public final class StoredObject {
     try {
       Files.createDirectories(table.path(key).getParent());
       DurableFiles.move(other, table.path(key));
+      removeMap();
     } catch (IOException e) {
       throw new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
     }
@@ -511,8 +574,22 @@ public final class StoredObject {
         exists = there;
         size = found;
       }
+      if (map != null) {
+        refreshMap();
+      }
     } catch (IOException e) {
       throw new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
+    }
+  }
+
+  private void refreshMap() throws IOException {
+    BlockMap stored = BlockMap.load(table.db(), key);
+    if (stored == null || !stored.header().equals(map.header())) {
+      closeFile();
+      map = stored;
+    }
+    if (lostLayer != null && lostLayer.isBack()) {
+      lostLayer = null;
     }
   }
 
@@ -521,8 +598,15 @@ public final class StoredObject {
    * The last block is not filled up. Empty if there is no file.
    */
   public byte[] hashDisk(long offset, int blocks) throws Outcome {
+    if (map != null) {
+      // A freeze that failed may have left no head. A heal must not take that for an empty object.
+      checkUsable();
+    }
     try (FileChannel channel = FileChannel.open(table.path(key), StandardOpenOption.READ)) {
-      return checks.hash(channel::read, channel.size(), offset, blocks, false);
+      ObjectBytes found = withLayers(ObjectFile.of(channel));
+      return checks.hash(found::readSome, found.size(), offset, blocks, false);
+    } catch (LostLayer e) {
+      throw onLost(e);
     } catch (NoSuchFileException e) {
       return new byte[0];
     } catch (IOException e) {
@@ -537,7 +621,10 @@ public final class StoredObject {
       return new byte[0];
     }
     try {
-      return checks.hash(file()::readSome, size, offset, blocks, true);
+      return checks.hash(bytes()::readSome, size, offset, blocks, true);
+    } catch (LostLayer e) {
+      // The next heal begins the object anew.
+      throw stop(e);
     } catch (IOException e) {
       throw new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
     }
@@ -553,12 +640,46 @@ public final class StoredObject {
     }
     Path directory = table.path(key).getParent();
     if (!exists) {
-      return new Sync(null, directory, times, true, changes);
+      return new Sync(null, null, directory, times, true, changes);
     }
     try {
-      return new Sync(file().hold(), directory, times, entryUnsynced, changes);
+      if (map != null && isUnsynced()) {
+        new LayeredFile(file(), map, table.layers()).fit();
+      }
+      BlockMap changed = map != null && map.seal() ? map : null;
+      return new Sync(file().hold(), changed, directory, times, entryUnsynced, changes);
     } catch (IOException e) {
       throw stop(e);
+    }
+  }
+
+  /**
+   * Stores where the blocks are that a sync has made durable (I12). Returns true if the batch must
+   * be committed before {@link #onSynced}.
+   */
+  public boolean storeMap(Sync sync, DbBatch batch) throws IOException {
+    if (map == null || sync.map != map || failure != null) {
+      return false;
+    }
+    // Not through the batch: a later operation of the same batch may remove the map.
+    table.layers().store(map);
+    if (table.layers().rules().syncsMap()) {
+      batch.requireSync();
+    }
+    return true;
+  }
+
+  /** Keeps unsynced writes when the daemon stops. For a plain object, the kernel does that. */
+  void saveMap() {
+    // After a seal that is still open, a sync may have failed unnoticed.
+    if (map != null && failure == null && exists && !map.hasSealed() && map.seal()) {
+      try {
+        DurableFiles.sync(path());
+        table.layers().commit(map);
+      } catch (IOException e) {
+        // As after a crash: the object is still marked, and its stored map is whole.
+        failure = IoReason.of(e);
+      }
     }
   }
 
@@ -601,6 +722,7 @@ public final class StoredObject {
     closeFile();
     try {
       Files.deleteIfExists(table.path(key));
+      removeMap();
     } catch (IOException e) {
       throw stop(e);
     }
@@ -610,15 +732,61 @@ public final class StoredObject {
     repair.forgetTaken();
   }
 
+  /** Makes the object plain, after its head was deleted or replaced by a whole file. */
+  private void removeMap() throws IOException {
+    if (map == null) {
+      return;
+    }
+    if (marks.tombstone()) {
+      // After a crash, the next run does this again.
+      table.layers().remove(map);
+    } else {
+      // Neither may the old head come back without its map, nor the map over a new file.
+      DurableFiles.sync(path().getParent());
+      table.layers().remove(map);
+      table.db().sync();
+    }
+    map = null;
+    lostLayer = null;
+  }
+
+  /** Null if the object is plain. */
+  @Nullable BlockMap map() {
+    return map;
+  }
+
+  void setMap(BlockMap now) {
+    map = now;
+  }
+
+  BlockSums sums() {
+    return sums;
+  }
+
+  Path path() {
+    return table.path(key);
+  }
+
   void checkUsable() throws Outcome {
     if (failure != null) {
       throw new Outcome(ErrorCode.IO_ERROR, "object " + key + " stopped: " + failure);
     }
   }
 
+  private ObjectBytes bytes() throws IOException, Outcome {
+    return withLayers(file());
+  }
+
+  private ObjectBytes withLayers(ObjectFile head) {
+    return map == null ? head : new LayeredFile(head, map, table.layers());
+  }
+
   private ObjectFile file() throws IOException, Outcome {
     checkUsable();
     if (file == null) {
+      if (!exists) {
+        removeMap();
+      }
       file = ObjectFile.open(table.path(key));
       if (!exists) {
         exists = true;
@@ -640,7 +808,7 @@ public final class StoredObject {
     }
   }
 
-  private Outcome stop(IOException e) {
+  Outcome stop(IOException e) {
     failure = IoReason.of(e);
     repair.onStopped();
     table.onStopped();

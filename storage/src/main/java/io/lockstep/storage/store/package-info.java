@@ -1,7 +1,7 @@
 /**
  * The disk of a storage daemon: identity and lock of its data directory, the directories of
- * replicas, objects in files with a checksum per block, and marks, registry and checksums in
- * RocksDB.
+ * replicas, objects in files with a checksum per block, and marks, registry, checksums and block
+ * maps in RocksDB.
  *
  * <p>{@link io.lockstep.storage.store.StoredObject} and {@link
  * io.lockstep.storage.store.ObjectTable} are confined to the disk agent of the object; {@link
@@ -14,6 +14,7 @@
  * DIR/db/                    RocksDB
  * DIR/replicas/SET/replica   kind, version, set, volume, daemon
  * DIR/replicas/SET/objects/XX/INODE.0      bytes of the head layer; XX = last byte of INODE
+ * DIR/replicas/SET/layers/FAMILY/LAYER     a former head, whose blocks several objects may share
  * DIR/quarantine/            what a scan or verify removed, each with a file that says why
  * </pre>
  */

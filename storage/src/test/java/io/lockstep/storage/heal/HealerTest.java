@@ -49,7 +49,8 @@ class HealerTest {
         List.of(new Found(10, 0, OWN)),
         List.of(new Found(10, 0, OWN)));
     List<HealEffect> effects = healer.onStat(1, ErrorCode.OK, found(true, false, 0, TOKEN));
-    assertThat(effects).containsExactly(new Begin(10, 1, found(true, false, 0, TOKEN), theirs));
+    assertThat(effects)
+        .containsExactly(new Begin(10, 1, found(true, false, 0, TOKEN), theirs, false));
     healer.onDone(1, ErrorCode.OK);
     effects = healer.onDone(1, ErrorCode.OK);
     assertThat(effects).containsExactly(new Finish(10, 1, OWN, true));
@@ -83,7 +84,8 @@ class HealerTest {
     assertThat(effects).containsExactly(new StatSource(10, 1, 1));
     long size = 3 * Limits.BLOCK_BYTES + 100;
     effects = healer.onStat(1, ErrorCode.OK, found(true, false, size, TOKEN));
-    assertThat(effects).containsExactly(new Begin(10, 1, found(true, false, size, TOKEN), null));
+    assertThat(effects)
+        .containsExactly(new Begin(10, 1, found(true, false, size, TOKEN), null, false));
     effects = healer.onDone(1, ErrorCode.OK);
     assertThat(effects).containsExactly(new Compare(10, 1, 1, 0, ObjectRepair.COMPARE_BLOCKS));
     byte[] source = {0, 0, 0, 1, 0, 0, 0, 2, 0, 0, 0, 3, 0, 0, 0, 4};

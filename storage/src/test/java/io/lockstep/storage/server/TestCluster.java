@@ -10,6 +10,7 @@ import io.lockstep.core.SystemClock;
 import io.lockstep.core.Token;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.MarkRules;
+import io.lockstep.storage.store.LayerRules;
 import io.lockstep.storage.store.RocksRows;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
@@ -91,6 +92,7 @@ final class TestCluster implements AutoCloseable {
   private HealRules healRules = HealRules.DEFAULT;
   private long reserveBytes = 64L << 20;
   private Upkeep upkeep = Upkeep.NONE;
+  private LayerRules layerRules = LayerRules.PRODUCTION;
   private ReplicaRules replicaRules = ReplicaRules.PRODUCTION;
 
   @SuppressWarnings({"unchecked", "rawtypes"})
@@ -119,6 +121,11 @@ final class TestCluster implements AutoCloseable {
 
   TestCluster with(ReplicaRules rules) {
     replicaRules = rules;
+    return this;
+  }
+
+  TestCluster with(LayerRules rules) {
+    layerRules = rules;
     return this;
   }
 
@@ -204,7 +211,8 @@ final class TestCluster implements AutoCloseable {
             peers,
             agents,
             outcome -> failure.compareAndSet(null, outcome),
-            new StorageDaemon.Parts(RocksRows::new, markRules, healRules, replicaRules));
+            new StorageDaemon.Parts(
+                RocksRows::new, markRules, healRules, replicaRules, layerRules));
     daemons[member - 1] = daemon;
     peers.put(address(member), daemon);
     daemon.start(address(member));

@@ -46,7 +46,7 @@ class StoredObjectTest {
   private final ObjectTable.Counters counters = new ObjectTable.Counters();
 
   @BeforeEach
-  void create() throws IOException {
+  void create() throws IOException, Outcome {
     root = temporary.resolve("data");
     Files.createDirectories(root);
     open(root);
@@ -59,13 +59,20 @@ class StoredObjectTest {
     db.close();
   }
 
-  private void open(Path where) throws IOException {
+  private void open(Path where) throws IOException, Outcome {
     db = new ReplicaDb(where.resolve("db"));
     directories = new ReplicaDirectory(where, DAEMON);
-    table = new ObjectTable(db, directories, new BufferPool(), 4, counters);
+    table =
+        new ObjectTable(
+            db,
+            directories,
+            new Layers(db, directories, LayerRules.PRODUCTION),
+            new BufferPool(),
+            4,
+            counters);
   }
 
-  private void reopen(Path where) throws IOException {
+  private void reopen(Path where) throws IOException, Outcome {
     close();
     open(where);
   }

@@ -183,9 +183,11 @@ class SnapshotIT extends ClusterCase {
               }
             },
             "first-writer");
+    // Sharing is quick. A daemon that hangs keeps the copy from ending before the kill.
+    cluster.freeze(TestCluster.storage(2));
     writer.start();
+    assertThat(writer.isAlive()).as("the first write waits when the daemon dies").isTrue();
     cluster.kill(TestCluster.storage(2));
-    assertThat(writer.isAlive()).as("the first write waited when the daemon died").isTrue();
     writer.join(TimeUnit.SECONDS.toMillis(60));
     assertThat(writer.isAlive()).isFalse();
     assertThat(Files.readAllBytes(in(there, "before").resolve("big"))).isEqualTo(old);

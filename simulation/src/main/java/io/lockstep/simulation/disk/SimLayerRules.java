@@ -1,0 +1,32 @@
+package io.lockstep.simulation.disk;
+
+import io.lockstep.core.Range;
+import io.lockstep.storage.store.LayerRules;
+import java.nio.file.Path;
+import java.util.List;
+
+/**
+ * Layers on a simulated disk. Files are small there, so small ones are shared, too. The disk has no
+ * holes, so freed blocks are overwritten: a checker notices if they are read again. Immutable.
+ */
+public class SimLayerRules extends LayerRules {
+  private final int copiedBlocksMax;
+
+  public SimLayerRules(int copiedBlocksMax) {
+    this.copiedBlocksMax = copiedBlocksMax;
+  }
+
+  @Override
+  protected int copiedBlocksMax() {
+    return copiedBlocksMax;
+  }
+
+  @Override
+  protected void free(Path file, List<Range> ranges) {
+    SimFileSystem system = (SimFileSystem) file.getFileSystem();
+    system.disk().onOperation();
+    if (system.node((SimPath) file) instanceof SimFile found) {
+      ranges.forEach(found::spoil);
+    }
+  }
+}

@@ -1,0 +1,434 @@
+package io.lockstep.simulation.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.DurableFiles;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
+import io.lockstep.core.Token;
+import io.lockstep.simulation.world.PowerCut;
+import io.lockstep.simulation.world.SimHost;
+import io.lockstep.simulation.world.VirtualTime;
+import io.lockstep.storage.marks.Copy;
+import io.lockstep.storage.marks.DirtyMark;
+import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.store.BufferPool;
+import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.store.Family;
+import io.lockstep.storage.store.LayerRules;
+import io.lockstep.storage.store.LayerSweep;
+import io.lockstep.storage.store.Layers;
+import io.lockstep.storage.store.Loan;
+import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.ObjectTable;
+import io.lockstep.storage.store.ReplicaDb;
+import io.lockstep.storage.store.ReplicaDirectory;
+import io.lockstep.storage.store.RowStore;
+import io.lockstep.storage.store.StoredObject;
+import io.lockstep.wire.Payload;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
+
+/**
+ * One seeded run of a few objects that share blocks on a simulated disk, beside a model. Syncs,
+ * loans and sweeps are split into their steps, and other operations come between them, as on the
+ * threads of a daemon.
+ */
+final class LayerCase {
+  private static final int BLOCK = Limits.BLOCK_BYTES;
+  private static final long SET = 7;
+  private static final int STEPS = 70;
+  private static final int OBJECTS = 3;
+  private static final int SPAN = 6 * BLOCK;
+  private static final Token TOKEN = new Token(1, 1);
+
+  /** One object, and its sync under way. */
+  private static final class Subject {
+    final ObjectKey key;
+    final BytesModel model = new BytesModel();
+    StoredObject.Sync sync;
+    byte[] syncing;
+
+    Subject(long number) {
+      key = new ObjectKey(SET, number << 8);
+    }
+  }
+
+  private final Random random;
+  private final LayerRules rules;
+  private final BufferPool buffers;
+  private final SimDisk disk;
+  private final ReplicaDirectory directories;
+
+  /** Where the changes are: at the start of the objects, or across two groups of their maps. */
+  private final int origin;
+
+  private final List<Subject> subjects = new ArrayList<>();
+  private final Set<Family> released = new LinkedHashSet<>();
+  private RowStore rows;
+  private ReplicaDb db;
+  private Layers layers;
+  private ObjectTable table;
+  private Loan loan;
+  private Range lentRange;
+  private byte[] lent;
+  private long numbers;
+  private int shares;
+
+  LayerCase(long seed, LayerRules rules, BufferPool buffers) throws IOException {
+    this.random = new Random(seed * 0x9E3779B97F4A7C15L);
+    this.rules = rules;
+    this.buffers = buffers;
+    this.origin = seed % 16 == 0 ? 253 * BLOCK : 0;
+    VirtualTime time = new VirtualTime();
+    this.disk = new SimDisk(time, new SimHost(time, "storage", random), random);
+    Files.createDirectory(disk.root());
+    this.directories = new ReplicaDirectory(disk.root(), new UUID(1, 2));
+    DurableFiles.sync(Files.createDirectories(directories.directory(SET).resolve("objects/00")));
+    while (subjects.size() < OBJECTS) {
+      subjects.add(new Subject(++numbers));
+    }
+  }
+
+  /** How many loans were taken. */
+  int shares() {
+    return shares;
+  }
+
+  /**
+   * Crashes after so many operations of the disk, and now and then afterwards. Returns false if the
+   * run has fewer operations.
+   */
+  boolean run(long crashAfter) throws IOException, Outcome {
+    open();
+    disk.cutAfter(crashAfter);
+    boolean crashed = false;
+    for (int i = 0; i < STEPS; i++) {
+      try {
+        step(subjects.get(random.nextInt(OBJECTS)));
+      } catch (PowerCut e) {
+        crashed = true;
+        recover();
+        disk.cutAfter(random.nextInt(150));
+      }
+      for (Subject subject : subjects) {
+        checkEqual(table, subject);
+      }
+    }
+    disk.heal();
+    checkSpaceReturns();
+    return crashed;
+  }
+
+  private void step(Subject subject) throws IOException, Outcome {
+    switch (random.nextInt(16)) {
+      case 0, 1, 2 -> write(subject, offset(), offset());
+      case 3 -> writeToFullDisk(subject);
+      case 4, 5 -> truncate(subject, random.nextInt(8) == 0 ? 0 : offset());
+      case 6 -> punch(subject, offset(), offset());
+      case 7, 8 -> advanceSync(subject);
+      case 9 -> settle(subject);
+      case 10 -> delete(subject);
+      case 11, 12 -> sweep();
+      default -> {
+        if (loan == null) {
+          lend(subject);
+        } else {
+          borrow(subject);
+        }
+      }
+    }
+  }
+
+  private int offset() {
+    int at = origin + random.nextInt(SPAN);
+    return random.nextBoolean() ? at : at - at % BLOCK;
+  }
+
+  // ---- changes
+
+  private void write(Subject subject, int one, int other) throws IOException, Outcome {
+    int from = Math.min(one, other);
+    int to = Math.max(from + 1, Math.max(one, other));
+    byte[] next = subject.model.next(Math.max(to, subject.model.now().length));
+    Arrays.fill(next, from, to, (byte) (1 + random.nextInt(200)));
+    int split = from + random.nextInt(to - from);
+    ByteBuffer[] parts = {
+      ByteBuffer.wrap(next, from, split - from), ByteBuffer.wrap(next, split, to - split)
+    };
+    dirty(subject).write(from, parts);
+  }
+
+  private void writeToFullDisk(Subject subject) throws IOException, Outcome {
+    disk.capacity(0);
+    try {
+      write(subject, offset(), offset());
+    } catch (Outcome e) {
+      assertThat(e.code()).isEqualTo(ErrorCode.NO_SPACE);
+      subject.model.onInterrupted(read(table, subject));
+    } finally {
+      disk.capacity(Long.MAX_VALUE);
+    }
+  }
+
+  private void truncate(Subject subject, int size) throws IOException, Outcome {
+    subject.model.next(size);
+    dirty(subject).truncate(size);
+  }
+
+  private void punch(Subject subject, int one, int other) throws IOException, Outcome {
+    int from = Math.min(one, other);
+    int to = Math.max(one, other);
+    byte[] next = subject.model.next(subject.model.now().length);
+    Arrays.fill(next, Math.min(from, next.length), Math.min(to, next.length), (byte) 0);
+    dirty(subject).zero(from, to);
+    dirty(subject).punch(from, to);
+  }
+
+  /** A sync under way ends only after the deletion. */
+  private void delete(Subject subject) throws IOException, Outcome {
+    StoredObject object = table.object(subject.key);
+    mark(object, ObjectMarks.DEAD);
+    subjects.set(subjects.indexOf(subject), new Subject(++numbers));
+    object.deleteFile();
+    if (subject.sync != null) {
+      advanceSync(subject);
+    }
+  }
+
+  // ---- marks and syncs
+
+  private StoredObject dirty(Subject subject) throws IOException, Outcome {
+    StoredObject object = table.object(subject.key);
+    if (object.marks().isSettled()) {
+      mark(object, marks(object, true, Copy.WHOLE));
+    }
+    return object;
+  }
+
+  private static ObjectMarks marks(StoredObject object, boolean dirty, Copy copy) {
+    DirtyMark mark = dirty ? new DirtyMark(TOKEN, 1, 0) : null;
+    return new ObjectMarks(
+        TOKEN, mark, new TreeMap<>(), 0, false, copy, object.exists(), object.sizeBytes());
+  }
+
+  private void mark(StoredObject object, ObjectMarks marks) throws IOException {
+    try (DbBatch batch = db.batch()) {
+      if (marks.isSettled()) {
+        object.flushSums(batch);
+      }
+      batch.putMarks(object.key(), marks, !marks.isSettled() || marks.tombstone());
+      db.commit(batch);
+    }
+    object.setMarks(marks);
+  }
+
+  /** Begins a sync, or ends the one under way. */
+  private void advanceSync(Subject subject) throws IOException, Outcome {
+    StoredObject object = table.object(subject.key);
+    if (subject.sync == null) {
+      subject.syncing = subject.model.now();
+      subject.sync = object.beginSync(false);
+      if (subject.sync != null) {
+        subject.sync.run();
+      }
+      return;
+    }
+    try (DbBatch batch = db.batch()) {
+      object.storeMap(subject.sync, batch);
+      if (random.nextBoolean()) {
+        sweep();
+      }
+      db.commit(batch);
+    }
+    object.onSynced(subject.sync, null);
+    subject.sync = null;
+    subject.model.onDurable(subject.syncing);
+  }
+
+  private StoredObject sync(Subject subject) throws IOException, Outcome {
+    StoredObject object = table.object(subject.key);
+    while (subject.sync != null || object.isUnsynced()) {
+      advanceSync(subject);
+    }
+    return object;
+  }
+
+  private void settle(Subject subject) throws IOException, Outcome {
+    StoredObject object = sync(subject);
+    mark(object, marks(object, false, Copy.WHOLE));
+    // E-B5: a table that knows only the disk sees the same.
+    checkEqual(newTable(), subject);
+  }
+
+  // ---- sharing
+
+  private void lend(Subject subject) throws IOException, Outcome {
+    lent = subject.model.now();
+    int from = random.nextInt(3) == 0 ? offset() / BLOCK * BLOCK : 0;
+    int to = random.nextInt(3) == 0 ? offset() / BLOCK * BLOCK : lent.length;
+    lentRange = new Range(from, Math.min(to, lent.length));
+    if (!lentRange.isEmpty()) {
+      loan = Loan.tryOpen(layers, sync(subject), lentRange);
+    }
+  }
+
+  private void borrow(Subject subject) throws IOException, Outcome {
+    truncate(subject, lent.length);
+    StoredObject object = sync(subject);
+    mark(object, marks(object, false, Copy.HALF));
+    int from = (int) lentRange.offset();
+    System.arraycopy(lent, from, subject.model.next(lent.length), from, (int) lentRange.length());
+    boolean given = loan.tryGiveTo(object);
+    shares += given ? 1 : 0;
+    loan.close();
+    for (Range rest : given ? loan.rest() : List.of(lentRange)) {
+      ByteBuffer bytes = ByteBuffer.wrap(lent, (int) rest.offset(), (int) rest.length());
+      object.write(rest.offset(), new ByteBuffer[] {bytes});
+    }
+    loan = null;
+    settle(subject);
+    subject.model.onDurable(subject.model.now());
+  }
+
+  private void sweep() throws IOException {
+    for (Family family : List.copyOf(released)) {
+      if (new LayerSweep(layers, family).step()) {
+        released.remove(family);
+      }
+    }
+  }
+
+  // ---- crashes
+
+  private void open() throws IOException, Outcome {
+    rows = disk.openRows();
+    db = new ReplicaDb(rows);
+    layers = new Layers(db, directories, rules);
+    released.clear();
+    layers.whenReleased(released::add);
+    layers.open(SET);
+    table = newTable();
+  }
+
+  private ObjectTable newTable() {
+    return new ObjectTable(db, directories, layers, buffers, 2, new ObjectTable.Counters());
+  }
+
+  /** Ends the process, with or without the power. The next run may crash while it opens. */
+  private void restart() throws IOException, Outcome {
+    disk.onProcessEnded();
+    if (random.nextInt(3) > 0) {
+      disk.onPowerLost();
+    }
+    disk.cutAfter(random.nextInt(16));
+    try {
+      open();
+    } catch (PowerCut e) {
+      restart();
+    }
+    disk.heal();
+  }
+
+  private void recover() throws IOException, Outcome {
+    loan = null;
+    restart();
+    List<String> once = everything();
+    open();
+    assertThat(everything()).as("after a second open").isEqualTo(once);
+    // A daemon stores a configuration before it serves, which makes the rows that it found durable.
+    rows.write(rows.newBatch(), true);
+    for (Subject subject : List.copyOf(subjects)) {
+      subject.sync = null;
+      StoredObject object = table.object(subject.key);
+      if (object.marks().tombstone()) {
+        delete(subject);
+        continue;
+      }
+      if (object.marks().healing()) {
+        mark(object, marks(object, true, Copy.WHOLE));
+      }
+      subject.model.onInterrupted(read(table, subject));
+    }
+  }
+
+  // ---- checks
+
+  private static byte[] read(ObjectTable from, Subject subject) throws IOException, Outcome {
+    Payload payload = from.object(subject.key).read(0, Integer.MAX_VALUE);
+    byte[] bytes = payload.toByteArray();
+    payload.release();
+    return bytes;
+  }
+
+  private static void checkEqual(ObjectTable in, Subject subject) throws IOException, Outcome {
+    int differs = Arrays.mismatch(read(in, subject), subject.model.now());
+    if (differs >= 0) {
+      throw new AssertionError("object " + subject.key + " differs at byte " + differs);
+    }
+  }
+
+  /** With one object left, no block is in two layers. With none, no layer or map is left. */
+  private void checkSpaceReturns() throws IOException, Outcome {
+    if (loan != null) {
+      loan.close();
+    }
+    Subject last = subjects.get(0);
+    for (int i = 1; i < OBJECTS; i++) {
+      delete(subjects.get(i));
+    }
+    settle(last);
+    sweep();
+    checkEqual(table, last);
+    List<Integer> kept = new ArrayList<>();
+    for (Path file : files(directories.layers(SET))) {
+      byte[] bytes = Files.readAllBytes(file);
+      for (int at = 0; at < bytes.length; at += BLOCK) {
+        if (bytes[at] != SimFile.SPOILED) {
+          kept.add(at);
+        }
+      }
+    }
+    assertThat(kept).doesNotHaveDuplicates().allMatch(at -> at < last.model.now().length);
+    delete(last);
+    sweep();
+    assertThat(everything()).noneMatch(each -> each.matches("row [LBF].*|.*/layers/.*"));
+  }
+
+  /** All files and rows, each with a hash of its content. */
+  private List<String> everything() throws IOException, Outcome {
+    List<String> all = new ArrayList<>();
+    for (Path file : files(directories.directory(SET))) {
+      all.add(file + " " + Arrays.hashCode(Files.readAllBytes(file)));
+    }
+    rows.scan(
+        new byte[] {0},
+        new byte[] {-1},
+        (key, value) ->
+            all.add("row " + (char) key[0] + Arrays.hashCode(key) + " " + Arrays.hashCode(value)));
+    return all;
+  }
+
+  private static List<Path> files(Path top) throws IOException {
+    if (!Files.isDirectory(top)) {
+      return Files.exists(top) ? List.of(top) : List.of();
+    }
+    List<Path> files = new ArrayList<>();
+    for (Path entry : DurableFiles.list(top)) {
+      files.addAll(files(entry));
+    }
+    return files;
+  }
+}

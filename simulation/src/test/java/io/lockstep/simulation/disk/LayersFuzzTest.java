@@ -1,0 +1,117 @@
+package io.lockstep.simulation.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.lockstep.core.Outcome;
+import io.lockstep.storage.store.BufferPool;
+import io.lockstep.storage.store.LayerRules;
+import java.io.IOException;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/**
+ * Tests objects that share blocks against a model, with crashes (I12). {@code -Dseed=N} begins with
+ * that seed, and {@code -Dlayers.seeds=N} runs more.
+ */
+@Timeout(5_400)
+class LayersFuzzTest {
+  private static final long FIRST = Long.getLong("seed", 1);
+  private static final int SEEDS = Integer.getInteger("layers.seeds", 2);
+
+  /** A seed with one first crash costs much less than one with each. */
+  private static final int QUICK_SEEDS = 50 * SEEDS;
+
+  private static final int MUTANT_SEEDS_MAX = 2_000;
+
+  private final BufferPool buffers = new BufferPool();
+  private int shares;
+
+  private boolean run(long seed, long crashAfter, LayerRules rules) {
+    try {
+      LayerCase run = new LayerCase(seed, rules, buffers);
+      boolean crashed = run.run(crashAfter);
+      shares += run.shares();
+      return crashed;
+    } catch (IOException | Outcome | AssertionError e) {
+      throw new AssertionError("seed " + seed + ", crash after " + crashAfter + ": " + e, e);
+    }
+  }
+
+  private static LayerRules rules(long seed) {
+    return new SimLayerRules((int) (seed % 3));
+  }
+
+  @Test
+  void crashAfterEachOperationOfTheDiskLosesNothingThatWasSynced() {
+    int crashes = 0;
+    for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
+      for (int after = 0; run(seed, after, rules(seed)); after++) {
+        crashes++;
+      }
+    }
+    System.out.printf("%d seeds: %d points of a crash, %d loans%n", SEEDS, crashes, shares);
+    assertThat(crashes).isGreaterThan(100 * SEEDS);
+    assertThat(shares).isGreaterThan(crashes);
+  }
+
+  @Test
+  void memoryAndDiskEqualTheModel() {
+    for (long seed = FIRST; seed < FIRST + QUICK_SEEDS; seed++) {
+      run(seed, seed % 200, rules(seed));
+    }
+    assertThat(shares).isGreaterThan(QUICK_SEEDS);
+  }
+
+  @Test
+  void everyMutantIsKilled() {
+    for (LayerRules mutant : mutants()) {
+      assertThatThrownBy(
+              () -> {
+                // Odd seeds have small objects.
+                for (long seed = 1; seed < MUTANT_SEEDS_MAX; seed += 2) {
+                  run(seed, seed % 200, mutant);
+                }
+              },
+              "%s",
+              mutant.getClass().getName())
+          .isInstanceOf(AssertionError.class)
+          .satisfies(killed -> System.out.println("killed by " + killed.getMessage()));
+    }
+  }
+
+  private static List<LayerRules> mutants() {
+    return List.of(
+        new SimLayerRules(0) {
+          @Override
+          protected boolean syncsMap() {
+            return false;
+          }
+        },
+        new SimLayerRules(0) {
+          @Override
+          protected boolean fitsMapToHead() {
+            return false;
+          }
+        },
+        new SimLayerRules(0) {
+          @Override
+          protected boolean finishesFreeze() {
+            return false;
+          }
+        },
+        new SimLayerRules(0) {
+          @Override
+          protected boolean waitsForLoans() {
+            return false;
+          }
+        },
+        new SimLayerRules(0) {
+          @Override
+          protected boolean syncsBeforeFreeing() {
+            return false;
+          }
+        });
+  }
+}

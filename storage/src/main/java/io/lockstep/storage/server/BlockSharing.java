@@ -1,0 +1,107 @@
+package io.lockstep.storage.server;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
+import io.lockstep.storage.heal.HealEffect;
+import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.store.Loan;
+import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.StoredObject;
+import java.io.IOException;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Lets one object share a range with another object of the same replica. The disk agent of the
+ * lender opens a {@link Loan}, and that of the borrower takes it. Each first syncs its object,
+ * once. If either declines, the caller copies the bytes instead. Immutable.
+ */
+final class BlockSharing {
+  /** Called on any thread when the sharing has ended. */
+  interface Listener {
+    /** {@code rest} are the parts that must still be copied; null if nothing was shared. */
+    void onEnded(ErrorCode code, @Nullable List<Range> rest);
+  }
+
+  private final DaemonContext context;
+  private final RepairOperation.Owner owner;
+  private final HealEffect.Share share;
+  private final long lender;
+  private final Listener listener;
+
+  BlockSharing(
+      DaemonContext context,
+      RepairOperation.Owner owner,
+      HealEffect.Share share,
+      long lender,
+      Listener listener) {
+    this.context = context;
+    this.owner = owner;
+    this.share = share;
+    this.lender = lender;
+    this.listener = listener;
+  }
+
+  void start() {
+    context.disk(lender).submit(new Lend());
+  }
+
+  /** Confined to the disk agent of the lender. */
+  private final class Lend extends DiskOperation {
+    private boolean synced;
+
+    @Override
+    boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
+      owner.replica().checkEpoch(owner.epoch());
+      StoredObject object = agent.table().object(new ObjectKey(owner.replica().set, lender));
+      if (!synced && Loan.isWorthIt(context.layers(), object.sizeBytes())) {
+        synced = true;
+        agent.sync(object, (code, message) -> agent.resume(this));
+        return false;
+      }
+      Loan loan =
+          agent.isSyncing(object) ? null : Loan.tryOpen(context.layers(), object, share.range());
+      if (loan == null) {
+        listener.onEnded(ErrorCode.OK, null);
+      } else {
+        context.disk(share.inode()).resume(new Borrow(loan));
+      }
+      return false;
+    }
+
+    @Override
+    void onFailed(ErrorCode code, String message) {
+      listener.onEnded(code, null);
+    }
+  }
+
+  /** Confined to the disk agent of the borrower. */
+  private final class Borrow extends RepairOperation {
+    private final Loan loan;
+    private boolean synced;
+
+    Borrow(Loan loan) {
+      super(BlockSharing.this.owner, share.inode(), (code, sums, object) -> end(loan, code, null));
+      this.loan = loan;
+    }
+
+    @Override
+    boolean onRepair(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
+      checkOwner();
+      if (!synced) {
+        synced = true;
+        agent.sync(object(), (code, message) -> onSynced(agent, code, message));
+        return false;
+      }
+      boolean given = !agent.isSyncing(object()) && loan.tryGiveTo(object());
+      end(loan, ErrorCode.OK, given ? loan.rest() : null);
+      return false;
+    }
+  }
+
+  private void end(Loan loan, ErrorCode code, @Nullable List<Range> rest) {
+    loan.close();
+    listener.onEnded(code, rest);
+  }
+}

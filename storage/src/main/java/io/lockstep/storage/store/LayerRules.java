@@ -1,0 +1,54 @@
+package io.lockstep.storage.store;
+
+import io.lockstep.core.Range;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+
+/**
+ * The decisions about shared blocks (I12) that the simulator and tests change, one at a time.
+ * Immutable.
+ */
+public class LayerRules {
+  public static final LayerRules PRODUCTION = new LayerRules();
+
+  protected LayerRules() {}
+
+  /**
+   * Up to this many blocks of a head are copied instead of shared. So small files stay plain, and a
+   * log that grows slowly does not get a layer for each snapshot.
+   */
+  protected int copiedBlocksMax() {
+    return 64;
+  }
+
+  /** Returns ranges of a file that no map names to the disk. Nobody reads them again. */
+  protected void free(Path file, List<Range> ranges) throws IOException {
+    Holes.punchData(file, ranges);
+  }
+
+  /** Whether a sync of an object waits until its map is durable. */
+  protected boolean syncsMap() {
+    return true;
+  }
+
+  /** Whether a map is cut when a crash has left it longer than its head. */
+  protected boolean fitsMapToHead() {
+    return true;
+  }
+
+  /** Whether a new run finishes a freeze that a crash has interrupted. */
+  protected boolean finishesFreeze() {
+    return true;
+  }
+
+  /** Whether a sweep waits for blocks that are on their way from one map to another. */
+  protected boolean waitsForLoans() {
+    return true;
+  }
+
+  /** Whether a sweep makes the maps that it has read durable before it frees anything. */
+  protected boolean syncsBeforeFreeing() {
+    return true;
+  }
+}

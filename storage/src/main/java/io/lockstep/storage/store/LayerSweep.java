@@ -1,0 +1,128 @@
+package io.lockstep.storage.store;
+
+import io.lockstep.core.DurableFiles;
+import io.lockstep.core.Limits;
+import io.lockstep.core.Range;
+import io.lockstep.storage.store.BlockMap.Run;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+
+/**
+ * Frees the blocks of one family's frozen layers that no map names, range by range. At the end, it
+ * deletes the layers of which no block is left.
+ *
+ * <p>A frozen block enters a map only by a {@link Loan} from another map. So a block that is in no
+ * durable map and in no loan is unused for ever (I12). A sweep therefore needs no lock and no
+ * record of its own, and it may stop anywhere.
+ *
+ * <p>Confined to one thread at a time. A daemon runs one step of one sweep at a time.
+ */
+public final class LayerSweep {
+  /** Blocks in one step: 64 MiB. */
+  private static final int STEP_BLOCKS = 16_384;
+
+  private final Layers layers;
+  private final Family family;
+
+  /** The layers that were frozen at the first step. Later ones are left to the next sweep. */
+  private final Set<Long> frozen = new TreeSet<>();
+
+  private final Set<Long> used = new HashSet<>();
+  private long from;
+
+  public LayerSweep(Layers layers, Family family) {
+    this.layers = layers;
+    this.family = family;
+  }
+
+  public Family family() {
+    return family;
+  }
+
+  /**
+   * Sweeps the next range, unless a loan is in the way. Blocks. Returns true after the last one.
+   */
+  public boolean step() throws IOException {
+    layers.loans().watch(family);
+    List<BlockMap> maps = readMaps();
+    if (from == 0) {
+      frozen.clear();
+      frozen.addAll(ReplicaDirectory.numbers(layers.directory(family)));
+      maps.forEach(map -> frozen.remove(map.head()));
+    }
+    Map<Long, BitSet> named = namedBlocks(maps);
+    if (!layers.loans().wasQuiet(family) && layers.rules().waitsForLoans()) {
+      return false;
+    }
+    if (layers.rules().syncsBeforeFreeing()) {
+      // Otherwise a power cut could bring back an older map.
+      layers.db().sync();
+    }
+    used.addAll(named.keySet());
+    long end = offset(STEP_BLOCKS);
+    boolean last = maps.stream().allMatch(map -> map.header().sizeBytes() <= end);
+    for (long layer : frozen) {
+      Path file = layers.path(family, layer);
+      if (last && !used.contains(layer)) {
+        Files.deleteIfExists(file);
+      } else {
+        BitSet blocks = named.getOrDefault(layer, new BitSet());
+        layers.rules().free(file, gaps(blocks, last ? Long.MAX_VALUE : end));
+      }
+    }
+    if (maps.isEmpty()) {
+      DurableFiles.deleteTree(layers.directory(family));
+    }
+    from += STEP_BLOCKS;
+    return last;
+  }
+
+  private List<BlockMap> readMaps() throws IOException {
+    List<BlockMap> maps = new ArrayList<>();
+    for (ObjectKey key : layers.db().relatives(family)) {
+      BlockMap map = BlockMap.load(layers.db(), key);
+      if (map != null) {
+        maps.add(map);
+      }
+    }
+    return maps;
+  }
+
+  /** For each layer, the blocks of this step that a map names. */
+  private Map<Long, BitSet> namedBlocks(List<BlockMap> maps) throws IOException {
+    Map<Long, BitSet> named = new HashMap<>();
+    for (BlockMap map : maps) {
+      for (Run run : map.runs(from, from + STEP_BLOCKS)) {
+        named
+            .computeIfAbsent(run.layer(), layer -> new BitSet())
+            .set((int) (run.from() - from), (int) (run.to() - from));
+      }
+    }
+    return named;
+  }
+
+  /** The ranges of this step up to {@code end} that have none of the blocks. */
+  private List<Range> gaps(BitSet blocks, long end) {
+    List<Range> gaps = new ArrayList<>();
+    int at = blocks.nextClearBit(0);
+    for (int next = blocks.nextSetBit(at); next >= 0; next = blocks.nextSetBit(at)) {
+      gaps.add(new Range(offset(at), offset(next)));
+      at = blocks.nextClearBit(next);
+    }
+    gaps.add(new Range(offset(at), end));
+    return gaps;
+  }
+
+  private long offset(int index) {
+    return (from + index) * Limits.BLOCK_BYTES;
+  }
+}

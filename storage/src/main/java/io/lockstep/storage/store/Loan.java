@@ -1,0 +1,180 @@
+package io.lockstep.storage.store;
+
+import io.lockstep.core.Limits;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
+import io.lockstep.storage.store.BlockMap.Run;
+import io.lockstep.storage.store.MapFormat.Header;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A range of one object on its way into another one: where its blocks are, and their checksums. No
+ * byte is read. The blocks stay on the disk until the loan is closed, whatever happens to the
+ * lender. Confined to the disk agent of the lender, then to that of the borrower.
+ */
+public final class Loan implements AutoCloseable {
+  private final Layers layers;
+  private final Family family;
+  private final long sizeBytes;
+  private final long from;
+  private final int[] sums;
+  private final BitSet known = new BitSet();
+  private final List<Run> shared = new ArrayList<>();
+  private final List<Range> rest = new ArrayList<>();
+
+  private Loan(Layers layers, Family family, long sizeBytes, long from, long to) {
+    this.layers = layers;
+    this.family = family;
+    this.sizeBytes = sizeBytes;
+    this.from = from;
+    this.sums = new int[Math.toIntExact(to - from)];
+    layers.loans().begin(family);
+  }
+
+  /**
+   * Lends the blocks of a range, and freezes the lender's head if it has many of them. No sync of
+   * the lender may be under way.
+   *
+   * @param range begins at a block
+   * @return null if the bytes must be copied: they are few, not durable, or not to be trusted
+   */
+  public static @Nullable Loan tryOpen(Layers layers, StoredObject lender, Range range)
+      throws IOException, Outcome {
+    lender.refresh();
+    long size = lender.sizeBytes();
+    long from = range.offset() / Limits.BLOCK_BYTES;
+    long to = BlockSums.blocks(Math.min(size, range.end()));
+    boolean sound = isAtRest(lender) && !lender.marks().healing() && !lender.isDamaged();
+    if (!sound || from >= to || !isWorthIt(layers, size)) {
+      return null;
+    }
+    BlockMap map = lender.map();
+    if (map == null) {
+      map = newMap(layers, lender, layers.newNumber());
+    }
+    Loan loan = new Loan(layers, map.family(), size, from, to);
+    try {
+      if (lender.map() == null || loan.blocksInHead(map) > layers.rules().copiedBlocksMax()) {
+        loan.freeze(lender, map);
+      }
+      loan.fill(lender, map);
+      return loan;
+    } catch (IOException | Outcome e) {
+      loan.close();
+      throw e;
+    }
+  }
+
+  /** Whether an object of this size is better shared than copied. */
+  public static boolean isWorthIt(Layers layers, long sizeBytes) {
+    return BlockSums.blocks(sizeBytes) > layers.rules().copiedBlocksMax();
+  }
+
+  private static boolean isAtRest(StoredObject object) {
+    return object.failure() == null
+        && !object.marks().tombstone()
+        && !object.isUnsynced()
+        && !object.hasAdmitted();
+  }
+
+  private static BlockMap newMap(Layers layers, StoredObject plain, long family)
+      throws IOException {
+    Header header = Header.ofPlain(family, layers.newNumber(), plain.sizeBytes());
+    return BlockMap.create(layers.db(), plain.key(), header);
+  }
+
+  private long blocksInHead(BlockMap map) throws IOException {
+    return map.runs(from, from + sums.length).stream()
+        .filter(run -> run.layer() == map.head())
+        .mapToLong(run -> run.to() - run.from())
+        .sum();
+  }
+
+  private void freeze(StoredObject lender, BlockMap map) throws IOException, Outcome {
+    long next = layers.prepareFreeze(lender.key(), family);
+    lender.closeFile();
+    lender.setMap(map);
+    map.setHeader(map.header().withHead(next));
+    try {
+      layers.commit(map);
+      layers.finishFreeze(lender.key(), map);
+    } catch (IOException e) {
+      throw lender.stop(e);
+    }
+  }
+
+  private void fill(StoredObject lender, BlockMap map) throws IOException, Outcome {
+    for (Run run : map.runs(from, from + sums.length)) {
+      if (run.layer() == map.head()) {
+        rest.add(new Range(run.bytes().offset(), Math.min(sizeBytes, run.bytes().end())));
+      } else {
+        shared.add(run);
+      }
+    }
+    for (int i = 0; i < sums.length; i++) {
+      known.set(i, lender.sums().isKnown(from + i));
+      sums[i] = lender.sums().sum(from + i);
+    }
+  }
+
+  /** The parts of the range that are in the lender's head. The caller must copy them. */
+  public List<Range> rest() {
+    return List.copyOf(rest);
+  }
+
+  /**
+   * Puts the blocks into an object that is marked as being repaired; durable on return. No sync of
+   * the borrower may be under way.
+   *
+   * @return false if nothing was done, because the borrower has another size, another family, or
+   *     changes that are not durable
+   */
+  public boolean tryGiveTo(StoredObject borrower) throws IOException, Outcome {
+    BlockMap map = borrower.map();
+    boolean fits = borrower.sizeBytes() == sizeBytes && borrower.marks().healing();
+    boolean mapFits =
+        map == null || (map.family().equals(family) && map.header().sizeBytes() == sizeBytes);
+    if (!fits || !mapFits || !isAtRest(borrower)) {
+      return false;
+    }
+    if (map == null) {
+      map = newMap(layers, borrower, family.id());
+      borrower.setMap(map);
+    }
+    try {
+      for (Run run : shared) {
+        map.put(run);
+      }
+      layers.commit(map);
+    } catch (IOException e) {
+      // The map in memory may name blocks that nothing protects after this loan.
+      throw borrower.stop(e);
+    }
+    for (Run run : shared) {
+      copySums(run, borrower.sums());
+    }
+    layers.rules().free(borrower.path(), shared.stream().map(Run::bytes).toList());
+    return true;
+  }
+
+  private void copySums(Run run, BlockSums target) throws IOException, Outcome {
+    for (long block = run.from(); block < run.to(); block++) {
+      int index = (int) (block - from);
+      if (known.get(index)) {
+        target.put(block, sums[index]);
+      } else if (target.isKnown(block)) {
+        target.forget(block);
+      }
+    }
+  }
+
+  @Override
+  public void close() {
+    layers.loans().end(family);
+    layers.onReleased(family);
+  }
+}

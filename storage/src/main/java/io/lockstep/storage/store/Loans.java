@@ -1,0 +1,54 @@
+package io.lockstep.storage.store;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.lockstep.core.Check;
+import java.util.HashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Counts the open loans of each family. A loan takes blocks from the map of one object to that of
+ * another, which may belong to another disk agent. Meanwhile it can happen that no stored map names
+ * these blocks. So what a sweep has read counts only if no loan was open at any time during the
+ * reading (I12). A loan never waits for a sweep. Guarded by its own lock.
+ */
+final class Loans {
+  private final Object lock = new Object();
+
+  @GuardedBy("lock")
+  private final Map<Family, Integer> open = new HashMap<>();
+
+  /** The watched family, as long as it has had no loan. */
+  @GuardedBy("lock")
+  private @Nullable Family quiet;
+
+  void begin(Family family) {
+    synchronized (lock) {
+      open.merge(family, 1, Integer::sum);
+      if (family.equals(quiet)) {
+        quiet = null;
+      }
+    }
+  }
+
+  void end(Family family) {
+    synchronized (lock) {
+      Check.that(open.containsKey(family), "family %s has no loan", family);
+      open.compute(family, (key, count) -> count == 1 ? null : count - 1);
+    }
+  }
+
+  /** Begins to watch a family, instead of the one before. */
+  void watch(Family family) {
+    synchronized (lock) {
+      quiet = open.containsKey(family) ? null : family;
+    }
+  }
+
+  /** Whether the family has had no open loan since {@link #watch}. */
+  boolean wasQuiet(Family family) {
+    synchronized (lock) {
+      return family.equals(quiet);
+    }
+  }
+}

@@ -1,0 +1,241 @@
+package io.lockstep.storage.store;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.lockstep.core.DurableFiles;
+import io.lockstep.core.Limits;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
+import io.lockstep.storage.marks.MarkRules;
+import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.store.MapFormat.Header;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileTime;
+import java.util.Arrays;
+import java.util.List;
+import java.util.UUID;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests shared blocks on a real disk, which has holes and times, and with RocksDB (I12). */
+class LayersTest {
+  private static final int BLOCK = Limits.BLOCK_BYTES;
+  private static final int MIB = 1 << 20;
+  private static final long SET = 7;
+
+  @TempDir Path root;
+
+  private ReplicaDb db;
+  private ReplicaDirectory directories;
+  private Layers layers;
+  private ObjectTable table;
+  private StoredObject file;
+  private long inodes;
+
+  @BeforeEach
+  void create() throws Exception {
+    db = new ReplicaDb(root.resolve("db"));
+    directories = new ReplicaDirectory(root, new UUID(1, 2));
+    Files.createDirectories(directories.directory(SET).resolve("objects/00"));
+    layers = new Layers(db, directories, LayerRules.PRODUCTION);
+    table =
+        new ObjectTable(db, directories, layers, new BufferPool(), 4, new ObjectTable.Counters());
+    file = newObject();
+    write(0, 1, MIB);
+  }
+
+  @AfterEach
+  void close() {
+    table.closeAll();
+    db.close();
+  }
+
+  private StoredObject newObject() throws Exception {
+    return table.object(new ObjectKey(SET, ++inodes << 8));
+  }
+
+  private void write(long offset, int value, int length) throws Outcome {
+    byte[] bytes = new byte[length];
+    Arrays.fill(bytes, (byte) value);
+    file.write(offset, new ByteBuffer[] {ByteBuffer.wrap(bytes)});
+  }
+
+  private void sync(StoredObject object) throws Exception {
+    StoredObject.Sync sync = object.beginSync(false);
+    if (sync != null) {
+      finish(object, sync);
+    }
+  }
+
+  private void finish(StoredObject object, StoredObject.Sync sync) throws IOException {
+    sync.run();
+    try (DbBatch batch = db.batch()) {
+      object.storeMap(sync, batch);
+      db.commit(batch);
+    }
+    object.onSynced(sync, null);
+  }
+
+  private StoredObject copy() throws Exception {
+    StoredObject copy = newObject();
+    copy.setMarks(MarkRules.DEFAULT.onRenewal(ObjectMarks.NONE).marks());
+    copy.truncate(file.sizeBytes());
+    sync(copy);
+    sync(file);
+    try (Loan loan = Loan.tryOpen(layers, file, Range.ALL)) {
+      assertThat(loan.tryGiveTo(copy)).isTrue();
+      for (Range rest : loan.rest()) {
+        copy.write(rest.offset(), file.read(rest.offset(), (int) rest.length()).buffers());
+      }
+    }
+    copy.setMarks(ObjectMarks.NONE);
+    return copy;
+  }
+
+  private void sweep() throws Exception {
+    sync(file);
+    LayerSweep sweep = new LayerSweep(layers, file.map().family());
+    while (!sweep.step()) {}
+  }
+
+  private List<Path> frozen() throws IOException {
+    return DurableFiles.list(layers.directory(file.map().family()));
+  }
+
+  private static long used(Path path) throws IOException {
+    return Holes.dataBytes(path, Files.size(path));
+  }
+
+  private static void assertFilled(StoredObject object, long offset, int value, int length)
+      throws Outcome {
+    byte[] expected = new byte[length];
+    Arrays.fill(expected, (byte) value);
+    assertThat(Arrays.mismatch(object.read(offset, length).toByteArray(), expected)).isNegative();
+  }
+
+  @Test
+  void copyTakesNoSpaceAndItsDeletionFreesWhatWasOverwritten() throws Exception {
+    // In three steps of a sweep. Only the middle one keeps anything.
+    write(70L * MIB, 2, MIB);
+    write(140L * MIB, 3, MIB);
+    StoredObject copy = copy();
+    assertThat(used(copy.path()) + used(file.path())).isZero();
+    write(0, 4, MIB);
+    write(70L * MIB, 4, BLOCK);
+    file.truncate(100L * MIB);
+    file.truncate(150L * MIB);
+    sweep();
+    assertFilled(copy, 0, 1, MIB);
+    assertFilled(copy, 140L * MIB, 3, MIB);
+    copy.deleteFile();
+    sweep();
+    assertThat(used(frozen().get(0))).isEqualTo(MIB - BLOCK);
+    assertFilled(file, 70L * MIB + BLOCK, 2, MIB - BLOCK);
+    assertFilled(file, 140L * MIB, 0, MIB);
+  }
+
+  @Test
+  void layerThatIsFrozenDuringASweepIsLeftAlone() throws Exception {
+    file.truncate(100L * MIB);
+    copy().deleteFile();
+    LayerSweep sweep = new LayerSweep(layers, file.map().family());
+    assertThat(sweep.step()).isFalse();
+    write(0, 2, MIB);
+    copy();
+    assertThat(sweep.step()).isTrue();
+    assertFilled(file, 0, 2, MIB);
+  }
+
+  @Test
+  void loanThatBeginsAndEndsWhileASweepReadsIsNoticed() {
+    Loans loans = new Loans();
+    Family family = new Family(SET, 1);
+    loans.watch(family);
+    loans.begin(family);
+    loans.end(family);
+    assertThat(loans.wasQuiet(family)).isFalse();
+  }
+
+  @Test
+  void holesAndTheTimeOfTheLastWriteStay() throws Exception {
+    write(9L * MIB, 2, 100);
+    Files.setLastModifiedTime(file.path(), FileTime.fromMillis(5_000));
+    for (StoredObject object : List.of(copy(), file)) {
+      assertThat(object.allocatedBytes()).isEqualTo(MIB + BLOCK);
+      assertThat(object.seek(5, true)).isEqualTo(MIB);
+      assertThat(object.seek(MIB, false)).isEqualTo(9L * MIB);
+      assertThat(object.seek(9L * MIB, true)).isEqualTo(object.sizeBytes());
+      assertThat(object.seek(object.sizeBytes(), false)).isEqualTo(Holes.NONE);
+    }
+    assertThat(file.modifiedNs()).isEqualTo(5_000_000_000L);
+    file.zero(0, MIB);
+    write(5L * MIB, 3, BLOCK);
+    assertThat(file.seek(0, false)).isEqualTo(5L * MIB);
+    assertThat(file.allocatedBytes()).isEqualTo(2 * BLOCK);
+    assertThat(used(file.path())).isEqualTo(BLOCK);
+  }
+
+  @Test
+  void fewNewBlocksAreCopiedAndMakeNoLayer() throws Exception {
+    copy();
+    write(MIB, 2, 100);
+    assertFilled(copy(), MIB, 2, 100);
+    assertThat(frozen()).hasSize(1);
+  }
+
+  @Test
+  void wrongBlockIsFoundThroughEachObjectAndRepairedInItsHead() throws Exception {
+    StoredObject copy = copy();
+    ByteBuffer good = ByteBuffer.wrap(file.read(BLOCK, BLOCK).toByteArray());
+    try (FileChannel layer = FileChannel.open(frozen().get(0), StandardOpenOption.WRITE)) {
+      layer.write(ByteBuffer.allocate(1), BLOCK);
+    }
+    for (StoredObject object : List.of(copy, file)) {
+      assertThatThrownBy(() -> object.read(0, MIB)).hasMessageContaining("corrupt at offset 4096");
+      assertThat(object.restoreBlock(1, good)).isTrue();
+      assertFilled(object, 0, 1, MIB);
+    }
+  }
+
+  @Test
+  void cutLayerIsNoHoleEvenWithoutChecksums() throws Exception {
+    copy();
+    file.sums().distrust();
+    Files.write(frozen().get(0), new byte[0]);
+    assertThat(file.seek(0, false)).isZero();
+    assertThatThrownBy(() -> file.read(0, MIB)).hasMessageContaining("ends before");
+    assertThatThrownBy(() -> file.hashDisk(0, 1)).hasMessageContaining("ends before");
+  }
+
+  /** E-B4. The header is all that memory keeps of a stored map. */
+  @Test
+  void wrongMapInMemoryConvergesToTheDisk() throws Exception {
+    copy();
+    Header right = file.map().header();
+    for (Header wrong : List.of(right.withHead(right.base()), right.withSize(0))) {
+      file.map().setHeader(wrong);
+      file.refresh();
+      assertFilled(file, 0, 1, MIB);
+    }
+  }
+
+  @Test
+  void syncThatEndsAfterItsReplicaWasDeletedLeavesNoRow() throws Exception {
+    copy();
+    write(MIB, 2, BLOCK);
+    StoredObject.Sync sync = file.beginSync(false);
+    table.forgetSet(SET);
+    db.removeReplica(SET);
+    finish(file, sync);
+    assertThat(db.keys(new byte[] {0}, new byte[] {-1}, 9))
+        .allMatch(key -> key[0] == DbKeys.SERIES);
+  }
+}
