@@ -319,7 +319,8 @@ final class LayerCase {
     layers = new Layers(db, directories, rules);
     released.clear();
     layers.whenReleased(released::add);
-    layers.open(SET);
+    // No row was lost here, so a sweep takes the place of quarantine.
+    released.addAll(layers.open(SET));
     table = newTable();
   }
 

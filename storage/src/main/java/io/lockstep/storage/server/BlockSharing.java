@@ -94,6 +94,9 @@ final class BlockSharing {
         agent.sync(object(), (code, message) -> onSynced(agent, code, message));
         return false;
       }
+      if (!agent.space().tryTake(loan.rowBytes(), agent.nowNs())) {
+        throw new Outcome(ErrorCode.NO_SPACE, "the disk of this member is full");
+      }
       boolean given = !agent.isSyncing(object()) && loan.tryGiveTo(object());
       end(loan, ErrorCode.OK, given ? loan.rest() : null);
       return false;

@@ -3,6 +3,7 @@ package io.lockstep.storage.server;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.Decision;
@@ -25,6 +26,8 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Owns a share of the daemon's objects and executes all operations on them. It takes a batch of
@@ -39,7 +42,7 @@ import org.jspecify.annotations.Nullable;
 final class DiskAgent {
   /** Called when a sync has ended. */
   interface SyncListener {
-    /** {@code code} is OK, or says why the object stopped. */
+    /** {@code code} is OK or CLOSING, or says why the object stopped. */
     void onSynced(ErrorCode code, String message);
   }
 
@@ -54,13 +57,23 @@ final class DiskAgent {
       Executor io,
       Map<Long, Replica> replicas) {}
 
+  private static final Logger LOG = LoggerFactory.getLogger(DiskAgent.class);
   private static final int INBOX_MAX = 4096;
   private static final int DRAIN_MAX = 256;
+
+  private enum SyncState {
+    RUNNING,
+    SUCCEEDED,
+    FAILED
+  }
 
   private static final class SyncJob {
     List<SyncListener> served = new ArrayList<>();
     List<SyncListener> next = new ArrayList<>();
     boolean nextTimes;
+
+    /** Set by the I/O thread, because a closing agent may never see the completion. */
+    volatile SyncState state = SyncState.RUNNING;
   }
 
   private final Agent agent;
@@ -267,13 +280,16 @@ final class DiskAgent {
     job.served = listeners;
     syncs.put(object, job);
     try {
-      tools.io().execute(() -> runSync(object, sync));
+      tools.io().execute(() -> runSync(object, sync, job));
     } catch (RejectedExecutionException e) {
-      onSynced(object, sync, new IOException("the daemon is closing"));
+      // The disk has not failed, so the object must not stop: close() keeps its writes.
+      syncs.remove(object);
+      sync.release();
+      listeners.forEach(l -> l.onSynced(ErrorCode.CLOSING, "the storage daemon is closing"));
     }
   }
 
-  private void runSync(StoredObject object, StoredObject.Sync sync) {
+  private void runSync(StoredObject object, StoredObject.Sync sync, SyncJob job) {
     IOException failure = null;
     try {
       sync.run();
@@ -282,6 +298,7 @@ final class DiskAgent {
       failure = e;
     }
     IOException problem = failure;
+    job.state = problem == null ? SyncState.SUCCEEDED : SyncState.FAILED;
     resume(
         new DiskOperation() {
           /**
@@ -328,6 +345,39 @@ final class DiskAgent {
     job.served.forEach(l -> l.onSynced(code, failure == null ? "" : failure));
     if (!job.next.isEmpty()) {
       startSync(object, job.nextTimes, job.next);
+    }
+  }
+
+  /** Keeps the writes that are not synced, and closes all files. The agent has ended before. */
+  void close() {
+    for (StoredObject object : table.unsynced()) {
+      SyncJob job = syncs.get(object);
+      SyncState last = job == null ? SyncState.SUCCEEDED : job.state;
+      // A sync that still runs may fail unnoticed, so its object is left as after a crash.
+      if (last == SyncState.FAILED || (last == SyncState.SUCCEEDED && !trySaveMap(object))) {
+        storeLost(object);
+      }
+    }
+    table.closeAll();
+  }
+
+  private boolean trySaveMap(StoredObject object) {
+    try {
+      table.saveMap(object);
+      return true;
+    } catch (IOException e) {
+      LOG.error("object {} cannot be synced: {}", object.key(), IoReason.of(e));
+      return false;
+    }
+  }
+
+  /** The kernel reports a failed sync only once, so the next run must learn of it here (I5). */
+  private void storeLost(StoredObject object) {
+    try (DbBatch batch = db().batch()) {
+      maybeMarkLost(object, batch);
+      db().commit(batch);
+    } catch (IOException e) {
+      LOG.error("object {} cannot be marked as lost: {}", object.key(), IoReason.of(e));
     }
   }
 }

@@ -1,5 +1,6 @@
 package io.lockstep.storage.server;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
@@ -90,6 +91,9 @@ final class FileRestore {
               "the copy at " + address + " has " + (at + bytes.length) + " bytes");
         }
         if (!isZero(bytes) || at + length == size) {
+          if (!context.space().tryTake(length, context.nowNs())) {
+            throw new Outcome(ErrorCode.NO_SPACE, "the disk of this member is full");
+          }
           target.write(ByteBuffer.wrap(bytes), at);
         }
       }
@@ -128,7 +132,7 @@ final class FileRestore {
   /** Takes the copy, unless the object or the configuration has changed meanwhile. */
   private void onCopied(Replica.View view, ObjectMarks marks, boolean whole) {
     if (!whole) {
-      context.toControl(() -> then.accept(false));
+      discard();
       return;
     }
     ObjectTask.run(
@@ -144,6 +148,23 @@ final class FileRestore {
           }
           return same;
         },
-        (done, code) -> then.accept(done != null && done));
+        (done, code) -> {
+          if (done != null && done) {
+            then.accept(true);
+          } else if (!context.onIo(this::discard)) {
+            then.accept(false);
+          }
+        });
+  }
+
+  /** Deletes a copy that was not taken, and reports the failure. Runs on an I/O thread. */
+  private void discard() {
+    try {
+      Files.deleteIfExists(fresh);
+    } catch (IOException e) {
+      context.toControl(
+          () -> replica.scrub.onProblem("object " + key + ": " + IoReason.withFile(e)));
+    }
+    context.toControl(() -> then.accept(false));
   }
 }

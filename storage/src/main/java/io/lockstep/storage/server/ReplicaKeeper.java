@@ -8,6 +8,7 @@ import io.lockstep.storage.registry.ReplicaRecord;
 import io.lockstep.storage.registry.ReplicaRegistry;
 import io.lockstep.storage.registry.ReplicaState;
 import io.lockstep.storage.registry.Verify;
+import io.lockstep.storage.store.Family;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.Quarantine;
 import io.lockstep.wire.Responder;
@@ -110,7 +111,9 @@ final class ReplicaKeeper {
       replica.lose(e.getMessage());
       return;
     }
-    context.layers().open(record.set());
+    for (Family family : context.layers().open(record.set())) {
+      quarantine(context.layers().directory(family), "no object uses these layers");
+    }
     List<ObjectKey> dead = new ArrayList<>();
     context
         .db()

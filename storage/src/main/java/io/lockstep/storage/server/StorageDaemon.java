@@ -318,7 +318,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
           heals.values().forEach(HealRunner::stop);
         });
     agents.onClose().run();
-    context.disks().forEach(disk -> disk.table().closeAll());
+    context.disks().forEach(DiskAgent::close);
     closeStore(context.db(), context.data());
   }
 

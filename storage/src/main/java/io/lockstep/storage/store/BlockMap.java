@@ -28,6 +28,9 @@ final class BlockMap {
   private static final int GROUP = MapFormat.GROUP_BLOCKS;
   private static final int NO_GROUP = Integer.MAX_VALUE;
 
+  /** In place of a damaged header. Such a map can only be removed. */
+  private static final Header DAMAGED = new Header(0, 0, 0, 0, 0, 0);
+
   /** The blocks [from, to) are in one layer. Immutable. */
   record Run(long layer, long from, long to) {
     Range bytes() {
@@ -63,8 +66,18 @@ final class BlockMap {
 
   /** The stored map of an object, or null if the object is plain. */
   static @Nullable BlockMap load(ReplicaDb db, ObjectKey key) throws IOException {
-    byte[] row = db.mapRow(DbKeys.ofObject(DbKeys.LAYERED, key));
-    return row == null ? null : new BlockMap(db, key, MapFormat.decodeHeader(row));
+    try {
+      byte[] row = db.mapRow(DbKeys.ofObject(DbKeys.LAYERED, key));
+      return row == null ? null : new BlockMap(db, key, MapFormat.decodeHeader(row));
+    } catch (LostLayer e) {
+      return new BlockMap(db, key, DAMAGED);
+    }
+  }
+
+  private void checkHeader() throws LostLayer {
+    if (header.equals(DAMAGED)) {
+      throw new LostLayer("the header of the block map of " + key + " has a wrong checksum");
+    }
   }
 
   /** A map for an object that was plain until now. It is not stored yet. */
@@ -128,6 +141,14 @@ final class BlockMap {
     return runs;
   }
 
+  /** The parts of a range of bytes that are in the head. The range begins at a block. */
+  List<Range> inHead(Range range) throws IOException {
+    return runs(range.offset() / Limits.BLOCK_BYTES, BlockSums.blocks(range.end())).stream()
+        .filter(run -> run.layer() == head())
+        .map(run -> new Range(run.bytes().offset(), Math.min(range.end(), run.bytes().end())))
+        .toList();
+  }
+
   private static void append(List<Run> runs, long layer, long from, long to) {
     if (from < to) {
       int last = runs.size() - 1;
@@ -148,6 +169,7 @@ final class BlockMap {
   }
 
   private byte @Nullable [] row(int group) throws IOException {
+    checkHeader();
     for (Changes changes : unstored) {
       byte[] row = changes.groups.get(group);
       if (row != null || group >= changes.voidFrom) {
@@ -195,6 +217,7 @@ final class BlockMap {
 
   /** Notes the size of the object. Blocks beyond it become holes. */
   void resize(long sizeBytes) throws IOException {
+    checkHeader();
     if (sizeBytes < header.sizeBytes()) {
       long blocks = BlockSums.blocks(sizeBytes);
       int groups = group(blocks + GROUP - 1);
@@ -222,10 +245,6 @@ final class BlockMap {
     if (changes.header != null || !changes.groups.isEmpty()) {
       unstored.addFirst(new Changes());
     }
-    return hasSealed();
-  }
-
-  boolean hasSealed() {
     return unstored.size() > 1;
   }
 
@@ -265,9 +284,19 @@ final class BlockMap {
     try (DbBatch batch = db.batch()) {
       removeGroups(0, batch.rows());
       batch.rows().delete(DbKeys.ofObject(DbKeys.LAYERED, key));
-      batch.rows().delete(DbKeys.ofRelative(family(), key.inode()));
+      familyKeys().forEach(batch.rows()::delete);
       db.commit(batch);
     }
+  }
+
+  private List<byte[]> familyKeys() throws IOException {
+    if (!header.equals(DAMAGED)) {
+      return List.of(DbKeys.ofRelative(family(), key.inode()));
+    }
+    byte[] from = DbKeys.ofSet(DbKeys.FAMILY, key.set());
+    return db.keys(from, DbKeys.behindSet(DbKeys.FAMILY, key.set()), Integer.MAX_VALUE).stream()
+        .filter(row -> DbKeys.relative(row) == key.inode())
+        .toList();
   }
 
   private void removeGroups(int from, RowStore.Batch rows) {

@@ -130,6 +130,27 @@ public final class Holes {
     }
   }
 
+  /** Whether any of the ranges holds data. */
+  static boolean hasData(Path path, List<Range> ranges) throws IOException {
+    long size = Files.size(path);
+    LibC libc = calls(path);
+    if (libc == null) {
+      return ranges.stream().anyMatch(range -> range.offset() < Math.min(size, range.end()));
+    }
+    int fd = open(libc, path);
+    try {
+      for (Range range : ranges) {
+        long data = next(libc, fd, size, range.offset(), false);
+        if (data != NONE && data < range.end()) {
+          return true;
+        }
+      }
+      return false;
+    } finally {
+      libc.close(fd);
+    }
+  }
+
   /** Returns the space of the ranges to the disk. Skips what has none. */
   static void punchData(Path path, List<Range> ranges) throws IOException {
     LibC libc = calls(path);

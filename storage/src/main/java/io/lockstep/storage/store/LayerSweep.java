@@ -39,6 +39,9 @@ public final class LayerSweep {
   private final Set<Long> used = new HashSet<>();
   private long from;
 
+  /** Whether the maps that this step has read are known to be durable. */
+  private boolean mapsSynced;
+
   public LayerSweep(Layers layers, Family family) {
     this.layers = layers;
     this.family = family;
@@ -63,27 +66,35 @@ public final class LayerSweep {
     if (!layers.loans().wasQuiet(family) && layers.rules().waitsForLoans()) {
       return false;
     }
-    if (layers.rules().syncsBeforeFreeing()) {
-      // Otherwise a power cut could bring back an older map.
-      layers.db().sync();
-    }
+    mapsSynced = false;
     used.addAll(named.keySet());
     long end = offset(STEP_BLOCKS);
     boolean last = maps.stream().allMatch(map -> map.header().sizeBytes() <= end);
     for (long layer : frozen) {
       Path file = layers.path(family, layer);
+      List<Range> gaps = gaps(named.getOrDefault(layer, new BitSet()), last ? Long.MAX_VALUE : end);
       if (last && !used.contains(layer)) {
+        syncMaps();
         Files.deleteIfExists(file);
-      } else {
-        BitSet blocks = named.getOrDefault(layer, new BitSet());
-        layers.rules().free(file, gaps(blocks, last ? Long.MAX_VALUE : end));
+      } else if (Files.exists(file) && Holes.hasData(file, gaps)) {
+        syncMaps();
+        layers.rules().free(file, gaps);
       }
     }
     if (maps.isEmpty()) {
+      syncMaps();
       DurableFiles.deleteTree(layers.directory(family));
     }
     from += STEP_BLOCKS;
     return last;
+  }
+
+  /** Comes before anything is freed. Otherwise a power cut could bring back an older map. */
+  private void syncMaps() throws IOException {
+    if (!mapsSynced && layers.rules().syncsBeforeFreeing()) {
+      layers.db().sync();
+      mapsSynced = true;
+    }
   }
 
   private List<BlockMap> readMaps() throws IOException {

@@ -5,7 +5,6 @@ import io.lockstep.storage.store.BlockMap.Run;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -23,25 +22,6 @@ import java.nio.file.StandardOpenOption;
 final class LayeredFile implements ObjectBytes {
   private static final int BLOCK = Limits.BLOCK_BYTES;
   private static final byte[] ZEROS = new byte[BLOCK];
-
-  /** The file of a frozen layer is missing, or ends before a block that a map names. */
-  static final class LostLayer extends IOException {
-    private static final long serialVersionUID = 1;
-
-    private final transient Path file;
-    private final long offset;
-
-    private LostLayer(Path file, long offset) {
-      super("layer " + file + " is missing or ends before offset " + offset);
-      this.file = file;
-      this.offset = offset;
-    }
-
-    /** Whether somebody has put the file back. */
-    boolean isBack() throws IOException {
-      return Files.exists(file) && Files.size(file) > offset;
-    }
-  }
 
   private final ObjectFile head;
   private final BlockMap map;

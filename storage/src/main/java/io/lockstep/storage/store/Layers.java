@@ -2,14 +2,20 @@ package io.lockstep.storage.store;
 
 import io.lockstep.core.Check;
 import io.lockstep.core.DurableFiles;
+import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Numbers the layers of a daemon, and turns heads into frozen layers. A freeze has three steps,
@@ -26,6 +32,8 @@ import java.util.function.Consumer;
  * <p>Guarded by its atomic and volatile fields.
  */
 public final class Layers {
+  private static final Logger LOG = LoggerFactory.getLogger(Layers.class);
+
   private final ReplicaDb db;
   private final ReplicaDirectory directories;
   private final LayerRules rules;
@@ -51,24 +59,56 @@ public final class Layers {
     whenReleased = listener;
   }
 
-  /** Finishes what a crash has interrupted in a replica, before any of its objects is used. */
-  public void open(long set) throws IOException, Outcome {
+  /**
+   * Finishes what a crash has interrupted in a replica, before any of its objects is used.
+   *
+   * @return the families that hold data but have no object. They are not swept: if the database has
+   *     lost rows, they may be the only copy
+   */
+  public List<Family> open(long set) throws IOException, Outcome {
+    List<Family> known = new ArrayList<>();
+    List<Family> unknown = new ArrayList<>();
+    for (long id : ReplicaDirectory.numbers(directories.layers(set))) {
+      Family family = new Family(set, id);
+      (db.relatives(family).isEmpty() && holdsData(family) ? unknown : known).add(family);
+    }
     List<ObjectKey> layered = db.layered(set);
     if (!layered.isEmpty()) {
       // The former run may have ended between storing a map and syncing it.
       db.sync();
     }
     for (ObjectKey key : layered) {
-      BlockMap map = BlockMap.load(db, key);
-      if (db.marks(key).tombstone()) {
-        remove(map);
-      } else if (Files.exists(path(map.family(), map.head())) && rules.finishesFreeze()) {
-        finishFreeze(key, map);
+      try {
+        if (db.marks(key).tombstone()) {
+          remove(key, BlockMap.load(db, key), /* tombstone= */ true);
+        } else {
+          load(key);
+        }
+      } catch (IOException e) {
+        LOG.error(
+            "object {} cannot be opened; each use tries again: {}", key, IoReason.withFile(e));
       }
     }
-    for (long id : ReplicaDirectory.numbers(directories.layers(set))) {
-      onReleased(new Family(set, id));
+    known.forEach(this::onReleased);
+    return unknown;
+  }
+
+  private boolean holdsData(Family family) throws IOException {
+    for (long layer : ReplicaDirectory.numbers(directory(family))) {
+      if (Holes.hasData(path(family, layer), List.of(Range.ALL))) {
+        return true;
+      }
     }
+    return false;
+  }
+
+  /** Returns the map of an object, or null if it is plain. Finishes an interrupted freeze first. */
+  @Nullable BlockMap load(ObjectKey key) throws IOException {
+    BlockMap map = BlockMap.load(db, key);
+    if (map != null && Files.exists(path(map.family(), map.head())) && rules.finishesFreeze()) {
+      finishFreeze(key, map);
+    }
+    return map;
   }
 
   long newNumber() throws IOException {
@@ -132,9 +172,19 @@ public final class Layers {
     }
   }
 
-  /** Takes an object out of its family. That is durable with the next sync of the database. */
-  void remove(BlockMap map) throws IOException {
-    map.remove();
+  /**
+   * Takes an object out of its family. With a tombstone, this needs no sync: after a crash, the
+   * next run does it again.
+   */
+  void remove(ObjectKey key, BlockMap map, boolean tombstone) throws IOException {
+    if (tombstone) {
+      map.remove();
+    } else {
+      // Neither may the old head come back without its map, nor the map over a new file.
+      DurableFiles.sync(directories.object(key).getParent());
+      map.remove();
+      db.sync();
+    }
     onReleased(map.family());
   }
 
@@ -142,7 +192,7 @@ public final class Layers {
     whenReleased.accept(family);
   }
 
-  Path directory(Family family) {
+  public Path directory(Family family) {
     return directories.layers(family.set()).resolve(ReplicaDirectory.hex(family.id()));
   }
 

@@ -17,6 +17,9 @@ import org.jspecify.annotations.Nullable;
  * lender. Confined to the disk agent of the lender, then to that of the borrower.
  */
 public final class Loan implements AutoCloseable {
+  /** A checksum, and at worst a run of the map. */
+  private static final int ROW_BYTES_PER_BLOCK = 16;
+
   private final Layers layers;
   private final Family family;
   private final long sizeBytes;
@@ -119,6 +122,11 @@ public final class Loan implements AutoCloseable {
       known.set(i, lender.sums().isKnown(from + i));
       sums[i] = lender.sums().sum(from + i);
     }
+  }
+
+  /** About how much space the borrower's checksums and map need in the database. */
+  public long rowBytes() {
+    return (long) ROW_BYTES_PER_BLOCK * sums.length;
   }
 
   /** The parts of the range that are in the lender's head. The caller must copy them. */

@@ -1,5 +1,6 @@
 package io.lockstep.storage.store;
 
+import io.lockstep.core.DurableFiles;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.marks.ObjectMarks;
@@ -112,8 +113,24 @@ public final class ObjectTable {
     }
   }
 
+  /** The objects in memory with changes that are not durable. */
+  public List<StoredObject> unsynced() {
+    return objects.values().stream().filter(StoredObject::isUnsynced).toList();
+  }
+
+  /**
+   * Keeps the unsynced writes of an object when the daemon stops. For a plain object, the kernel
+   * does that. No sync of the object may be under way.
+   */
+  public void saveMap(StoredObject object) throws IOException {
+    BlockMap map = object.map();
+    if (map != null && object.failure() == null && object.exists() && map.seal()) {
+      DurableFiles.sync(object.path());
+      layers.commit(map);
+    }
+  }
+
   public void closeAll() {
-    objects.values().forEach(StoredObject::saveMap);
     for (StoredObject object : new ArrayList<>(open)) {
       object.closeFile();
     }

@@ -99,13 +99,13 @@ public final class ReplicaDb implements AutoCloseable {
     return value == null ? null : Checksummed.open(value, "the checksums of object " + key);
   }
 
-  /** A row of a block map, or null. A damaged one is a failure of the disk under its object. */
+  /** A row of a block map, or null. Throws {@link LostLayer} if it is damaged. */
   byte @Nullable [] mapRow(byte[] key) throws IOException {
     byte[] value = get(key);
     try {
       return value == null ? null : Checksummed.open(value, "a row of a block map");
     } catch (Outcome e) {
-      throw new IOException(e.getMessage(), e);
+      throw new LostLayer(e.getMessage());
     }
   }
 

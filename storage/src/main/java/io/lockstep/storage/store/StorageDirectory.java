@@ -38,7 +38,12 @@ public final class StorageDirectory implements AutoCloseable {
   private static final String MASTERS = "masters";
   private static final String IDENTITY_KIND = "STID";
   private static final String INCARNATION_KIND = "STIN";
-  private static final int VERSION = 1;
+
+  /**
+   * From 2 on, objects may have layers. Each start writes the version with the incarnation. So an
+   * older daemon, which would take a head for the whole object, refuses the directory.
+   */
+  private static final int VERSION = 2;
 
   private final Path root;
   private final DirectoryLock held;

@@ -6,10 +6,10 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import io.lockstep.storage.marks.Copy;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.store.BlockMap.Run;
-import io.lockstep.storage.store.LayeredFile.LostLayer;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import java.io.IOException;
@@ -65,6 +65,13 @@ public final class StoredObject {
       this.changes = changes;
     }
 
+    /** Releases the file. A sync that never ran needs no other end. */
+    public void release() {
+      if (file != null) {
+        file.letGo();
+      }
+    }
+
     /** Blocks; runs on any thread. */
     public void run() throws IOException {
       if (file != null) {
@@ -109,7 +116,7 @@ public final class StoredObject {
         new BlockChecks(
             key, sums, table.buffers(), table.blockBuffer(), block -> table.onCorrupt(key, block));
     this.repair = new RepairState(table::countTaken);
-    this.map = marks.equals(ObjectMarks.NONE) ? null : BlockMap.load(table.db(), key);
+    this.map = marks.equals(ObjectMarks.NONE) ? null : table.layers().load(key);
     this.exists = Files.exists(path);
     this.size = exists ? Files.size(path) : 0;
     // A tombstone is durable before its file is deleted, so the file may still exist.
@@ -406,14 +413,18 @@ public final class StoredObject {
     }
   }
 
-  /** Reads and writes all bytes again, so that the next sync brings them to the disk. */
+  /**
+   * Reads and writes the bytes of the head again, so that the next sync brings them to the disk.
+   */
   public void rewrite() throws Outcome {
     ByteBuffer chunk = table.buffers().take(ZERO_CHUNK);
     try {
-      for (long at = 0; at < size; at += chunk.limit()) {
-        chunk.clear().limit((int) Math.min(size - at, ZERO_CHUNK));
-        bytes().read(chunk, at);
-        write(at, new ByteBuffer[] {chunk.flip()});
+      for (long at = 0; at < size; at += ZERO_CHUNK) {
+        Range whole = new Range(at, Math.min(size, at + ZERO_CHUNK));
+        for (Range part : map == null ? List.of(whole) : map.inHead(whole)) {
+          bytes().read(chunk.clear().limit((int) part.length()), part.offset());
+          write(part.offset(), new ByteBuffer[] {chunk.flip()});
+        }
       }
     } catch (IOException e) {
       throw stop(e);
@@ -669,25 +680,9 @@ public final class StoredObject {
     return true;
   }
 
-  /** Keeps unsynced writes when the daemon stops. For a plain object, the kernel does that. */
-  void saveMap() {
-    // After a seal that is still open, a sync may have failed unnoticed.
-    if (map != null && failure == null && exists && !map.hasSealed() && map.seal()) {
-      try {
-        DurableFiles.sync(path());
-        table.layers().commit(map);
-      } catch (IOException e) {
-        // As after a crash: the object is still marked, and its stored map is whole.
-        failure = IoReason.of(e);
-      }
-    }
-  }
-
   /** Ends a sync. {@code problem} is its failure, or null. */
   public void onSynced(Sync sync, @Nullable IOException problem) {
-    if (sync.file != null) {
-      sync.file.letGo();
-    }
+    sync.release();
     if (problem != null) {
       stop(problem);
       return;
@@ -734,20 +729,11 @@ public final class StoredObject {
 
   /** Makes the object plain, after its head was deleted or replaced by a whole file. */
   private void removeMap() throws IOException {
-    if (map == null) {
-      return;
+    if (map != null) {
+      table.layers().remove(key, map, marks.tombstone());
+      map = null;
+      lostLayer = null;
     }
-    if (marks.tombstone()) {
-      // After a crash, the next run does this again.
-      table.layers().remove(map);
-    } else {
-      // Neither may the old head come back without its map, nor the map over a new file.
-      DurableFiles.sync(path().getParent());
-      table.layers().remove(map);
-      table.db().sync();
-    }
-    map = null;
-    lostLayer = null;
   }
 
   /** Null if the object is plain. */

@@ -40,6 +40,19 @@ class SharedBlocksTest extends StorageCase {
     copy(cluster, FILE, KEPT, NEXT);
   }
 
+  private static Path head(TestCluster cluster) {
+    Path replica = cluster.directory(1).resolve("replicas/" + ReplicaDirectory.hex(SET));
+    return replica.resolve("objects/01/" + ReplicaDirectory.hex(FILE) + ".0");
+  }
+
+  private static void restartWithFullDisk(TestCluster cluster) throws Exception {
+    cluster.stopDaemon(1);
+    cluster.reserve(Long.MAX_VALUE / 4);
+    cluster.startDaemon(1);
+    cluster.become(1, MemberMode.RW);
+    cluster.adopt(false, 1);
+  }
+
   private static Path onlyLayer(TestCluster cluster, int member) throws IOException {
     Path replica = cluster.directory(member).resolve("replicas/" + ReplicaDirectory.hex(SET));
     List<Path> layers = DurableFiles.list(DurableFiles.list(replica.resolve("layers")).get(0));
@@ -145,6 +158,87 @@ class SharedBlocksTest extends StorageCase {
       cluster.adopt(true, 3);
       cluster.awaitHealed();
       assertThat(cluster.content(3, FILE)).isEqualTo(cluster.content(1, FILE));
+    }
+  }
+
+  @Test
+  void syncThatBeginsDuringAStopLosesNoWrite() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 1).start()) {
+      writeAndKeep(cluster);
+      cluster.writeAll(FILE, LATER, 1, SIZE, filled(1, SIZE));
+      cluster.stopIo(1);
+      assertThat(cluster.sync(1, FILE).reply().toString())
+          .contains("code: " + ErrorCode.CLOSING.number());
+      cluster.stopDaemon(1);
+      cluster.startDaemon(1);
+      assertThat(cluster.content(1, FILE)).isEqualTo(filled(1, 2 * SIZE));
+    }
+  }
+
+  @Test
+  void nextRunKnowsOfASyncThatFailedDuringTheStop() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 1).start()) {
+      writeAndKeep(cluster);
+      cluster.writeAll(FILE, LATER, 1, 0, filled(2, 100));
+      Path away = Files.move(head(cluster), root.resolve("away"));
+      cluster.stopDaemon(1);
+      Files.move(away, head(cluster));
+      cluster.startDaemon(1);
+      assertThat(cluster.marks(1, 0).getObjects(0).getHalfRepaired()).isTrue();
+    }
+  }
+
+  @Test
+  void newRunConfirmsNoSyncAtTheEpochOfTheOldOne() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 1).start()) {
+      writeAndKeep(cluster);
+      cluster.writeAll(FILE, LATER, 1, 0, filled(2, 100));
+      cluster.stopDaemon(1);
+      cluster.startDaemon(1);
+      assertThat(cluster.sync(1, FILE).reply().toString())
+          .contains("code: " + ErrorCode.BUSY.number());
+    }
+  }
+
+  @Test
+  void fullDiskSharesNothing() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 1).start()) {
+      writeAndKeep(cluster);
+      restartWithFullDisk(cluster);
+      Request.Builder request = settle(cluster, 3, LATER, 1);
+      request.getSettleObjectBuilder().setFromInode(FILE);
+      assertThat(cluster.call(1, request).code()).isEqualTo(ErrorCode.NO_SPACE);
+    }
+  }
+
+  @Test
+  void restoreOnAFullDiskFailsAndLeavesNoFile() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 2).start()) {
+      writeAndKeep(cluster);
+      restartWithFullDisk(cluster);
+      Files.delete(onlyLayer(cluster, 1));
+      Path rest = Files.createFile(Path.of(head(cluster) + ".restored"));
+      assertThat(cluster.read(1, FILE, 0, 1).code()).isEqualTo(ErrorCode.CORRUPT);
+      while (Files.exists(rest)) {
+        Thread.onSpinWait();
+      }
+      assertThat(cluster.read(1, FILE, 0, 1).code()).isEqualTo(ErrorCode.CORRUPT);
+    }
+  }
+
+  @Test
+  void layersThatNoObjectUsesGoToQuarantine() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 1).start()) {
+      writeAndKeep(cluster);
+      cluster.stopDaemon(1);
+      Path layer = onlyLayer(cluster, 1);
+      Path family =
+          Files.createDirectory(layer.getParent().resolveSibling(ReplicaDirectory.hex(9)));
+      Files.copy(layer, family.resolve(layer.getFileName()));
+      cluster.startDaemon(1);
+      assertThat(DurableFiles.list(cluster.directory(1).resolve("quarantine")))
+          .anyMatch(kept -> Files.exists(kept.resolve(layer.getFileName())));
+      assertThat(onlyLayer(cluster, 1)).isEqualTo(layer);
     }
   }
 }

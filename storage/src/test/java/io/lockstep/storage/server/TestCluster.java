@@ -42,9 +42,12 @@ import io.lockstep.wire.message.WriteObject;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
@@ -87,6 +90,7 @@ final class TestCluster implements AutoCloseable {
   private final AtomicReference<Throwable> failure = new AtomicReference<>();
   private final CompletableFuture<Void>[] registered;
   private final CompletableFuture<Void> healed = new CompletableFuture<>();
+  private final Map<Integer, ExecutorService> pools = new HashMap<>();
   private SetConfigMessage config;
   private MarkRules markRules = MarkRules.DEFAULT;
   private HealRules healRules = HealRules.DEFAULT;
@@ -214,6 +218,7 @@ final class TestCluster implements AutoCloseable {
             new StorageDaemon.Parts(
                 RocksRows::new, markRules, healRules, replicaRules, layerRules));
     daemons[member - 1] = daemon;
+    pools.put(member, (ExecutorService) agents.io());
     peers.put(address(member), daemon);
     daemon.start(address(member));
   }
@@ -234,6 +239,11 @@ final class TestCluster implements AutoCloseable {
         usual.callTimeoutNs(),
         usual.verifyNs(),
         upkeep);
+  }
+
+  /** Does the first step of a stop: the daemon can start no more blocking work. */
+  void stopIo(int member) {
+    pools.get(member).shutdown();
   }
 
   void stopDaemon(int member) {

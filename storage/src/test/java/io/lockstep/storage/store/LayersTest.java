@@ -7,6 +7,8 @@ import io.lockstep.core.DurableFiles;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.core.Token;
+import io.lockstep.storage.marks.Copy;
 import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.store.MapFormat.Header;
@@ -19,6 +21,7 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
 import java.util.Arrays;
 import java.util.List;
+import java.util.TreeMap;
 import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -237,5 +240,85 @@ class LayersTest {
     finish(file, sync);
     assertThat(db.keys(new byte[] {0}, new byte[] {-1}, 9))
         .allMatch(key -> key[0] == DbKeys.SERIES);
+  }
+
+  @Test
+  void rewriteLeavesSharedBlocksShared() throws Exception {
+    copy();
+    write(MIB, 1, 100);
+    sync(file);
+    file.rewrite();
+    assertThat(file.isUnsynced()).isTrue();
+    assertThat(used(file.path())).isEqualTo(BLOCK);
+    assertFilled(file, 0, 1, MIB + 100);
+  }
+
+  @Test
+  void sweepThatFreesNothingSyncsNothing() throws Exception {
+    write(70L * MIB, 2, 100);
+    copy();
+    LayerRules neverSyncs =
+        new LayerRules() {
+          @Override
+          protected boolean syncsBeforeFreeing() {
+            throw new AssertionError("the sweep syncs");
+          }
+        };
+    layers = new Layers(db, directories, neverSyncs);
+    sweep();
+  }
+
+  @Test
+  void objectWithADamagedHeaderCanBeRestored() throws Exception {
+    ObjectKey key = copy().key();
+    damageAndRestore(key, DbKeys.ofObject(DbKeys.LAYERED, key));
+  }
+
+  @Test
+  void objectWithADamagedGroupCanBeRestored() throws Exception {
+    ObjectKey key = copy().key();
+    damageAndRestore(key, DbKeys.ofMap(key, 0));
+  }
+
+  private void damageAndRestore(ObjectKey key, byte[] row) throws Exception {
+    try (DbBatch batch = db.batch()) {
+      batch.rows().put(row, new byte[9]);
+      db.commit(batch);
+    }
+    reopen(key, file.key());
+    file = table.object(file.key());
+    StoredObject damaged = table.object(key);
+    assertThatThrownBy(() -> damaged.read(0, 1)).hasMessageContaining("wrong checksum");
+    assertThatThrownBy(this::sweep).isInstanceOf(LostLayer.class);
+    assertThat(damaged.isDamaged()).isTrue();
+    damaged.replaceFile(Files.write(root.resolve("whole"), file.read(0, MIB).toByteArray()));
+    assertFilled(damaged, 0, 1, MIB);
+    assertThat(db.relatives(file.map().family())).containsExactly(file.key());
+  }
+
+  @Test
+  void freezeThatCannotBeFinishedFailsOnlyItsObjectUntilItCan() throws Exception {
+    ObjectKey copy = copy().key();
+    Files.move(file.path(), layers.path(file.map().family(), file.map().head()));
+    Path obstacle = Files.createDirectory(file.path());
+    reopen(copy, file.key());
+    assertFilled(table.object(copy), 0, 1, MIB);
+    assertThatThrownBy(() -> table.object(file.key())).isInstanceOf(IOException.class);
+    Files.delete(obstacle);
+    assertFilled(table.object(file.key()), 0, 1, MIB);
+  }
+
+  /** Records the objects as settled, and opens the replica as a new run does. */
+  private void reopen(ObjectKey... keys) throws Exception {
+    ObjectMarks settled =
+        new ObjectMarks(Token.NONE, null, new TreeMap<>(), 0, false, Copy.WHOLE, true, MIB);
+    try (DbBatch batch = db.batch()) {
+      for (ObjectKey key : keys) {
+        batch.putMarks(key, settled, false);
+      }
+      db.commit(batch);
+    }
+    table.forgetSet(SET);
+    assertThat(layers.open(SET)).isEmpty();
   }
 }

@@ -68,7 +68,7 @@ class StorageDirectoryTest {
     Path identity = root.resolve("identity");
     byte[] bytes = Files.readAllBytes(identity);
     byte[] newer = bytes.clone();
-    newer[9] = 2;
+    newer[9] = 3;
     Files.write(identity, newer);
     refused(() -> open(0, null), ErrorCode.WRONG_VERSION, "use a newer Lockstep");
     byte[] flipped = bytes.clone();
@@ -98,5 +98,16 @@ class StorageDirectoryTest {
     assertThatThrownBy(() -> StorageDirectory.open(file, 0, null, FRESH))
         .isInstanceOf(Outcome.class)
         .hasMessageContaining(file.toString());
+  }
+
+  @Test
+  void directoryOfTheFirstFormatIsAcceptedAndThenRefusedByOlderDaemons(@TempDir Path old)
+      throws Exception {
+    Files.write(old.resolve("identity"), Checksummed.file("STID", 1, new byte[24]));
+    Files.write(old.resolve("incarnation"), Checksummed.file("STIN", 1, new byte[8]));
+    StorageDirectory.open(old, 0, null, new UUID(1, 2)).close();
+    byte[] raised = Files.readAllBytes(old.resolve("incarnation"));
+    assertThatThrownBy(() -> Checksummed.content(raised, "STIN", 1, "incarnation"))
+        .hasMessageContaining("use a newer Lockstep");
   }
 }
