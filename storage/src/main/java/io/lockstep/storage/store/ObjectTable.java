@@ -1,5 +1,6 @@
 package io.lockstep.storage.store;
 
+import io.lockstep.core.DurableFiles;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.marks.ObjectMarks;
@@ -42,6 +43,7 @@ public final class ObjectTable {
 
   private final ReplicaDb db;
   private final ReplicaDirectory directories;
+  private final Layers layers;
   private final BufferPool buffers;
   private final int filesMax;
   private final Counters counters;
@@ -56,11 +58,13 @@ public final class ObjectTable {
   public ObjectTable(
       ReplicaDb db,
       ReplicaDirectory directories,
+      Layers layers,
       BufferPool buffers,
       int filesMax,
       Counters counters) {
     this.db = db;
     this.directories = directories;
+    this.layers = layers;
     this.buffers = buffers;
     this.filesMax = filesMax;
     this.counters = counters;
@@ -106,6 +110,23 @@ public final class ObjectTable {
       Iterator<ObjectKey> oldest = forgotten.iterator();
       oldest.next();
       oldest.remove();
+    }
+  }
+
+  /** The objects in memory with changes that are not durable. */
+  public List<StoredObject> unsynced() {
+    return objects.values().stream().filter(StoredObject::isUnsynced).toList();
+  }
+
+  /**
+   * Keeps the unsynced writes of an object when the daemon stops. For a plain object, the kernel
+   * does that. No sync of the object may be under way.
+   */
+  public void saveMap(StoredObject object) throws IOException {
+    BlockMap map = object.map();
+    if (map != null && object.failure() == null && object.exists() && map.seal()) {
+      DurableFiles.sync(object.path());
+      layers.commit(map);
     }
   }
 
@@ -201,6 +222,10 @@ public final class ObjectTable {
 
   ReplicaDb db() {
     return db;
+  }
+
+  Layers layers() {
+    return layers;
   }
 
   BufferPool buffers() {

@@ -10,6 +10,7 @@ import io.lockstep.core.SystemClock;
 import io.lockstep.core.Token;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.MarkRules;
+import io.lockstep.storage.store.LayerRules;
 import io.lockstep.storage.store.RocksRows;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
@@ -41,9 +42,12 @@ import io.lockstep.wire.message.WriteObject;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
@@ -86,11 +90,13 @@ final class TestCluster implements AutoCloseable {
   private final AtomicReference<Throwable> failure = new AtomicReference<>();
   private final CompletableFuture<Void>[] registered;
   private final CompletableFuture<Void> healed = new CompletableFuture<>();
+  private final Map<Integer, ExecutorService> pools = new HashMap<>();
   private SetConfigMessage config;
   private MarkRules markRules = MarkRules.DEFAULT;
   private HealRules healRules = HealRules.DEFAULT;
   private long reserveBytes = 64L << 20;
   private Upkeep upkeep = Upkeep.NONE;
+  private LayerRules layerRules = LayerRules.PRODUCTION;
   private ReplicaRules replicaRules = ReplicaRules.PRODUCTION;
 
   @SuppressWarnings({"unchecked", "rawtypes"})
@@ -119,6 +125,11 @@ final class TestCluster implements AutoCloseable {
 
   TestCluster with(ReplicaRules rules) {
     replicaRules = rules;
+    return this;
+  }
+
+  TestCluster with(LayerRules rules) {
+    layerRules = rules;
     return this;
   }
 
@@ -204,8 +215,10 @@ final class TestCluster implements AutoCloseable {
             peers,
             agents,
             outcome -> failure.compareAndSet(null, outcome),
-            new StorageDaemon.Parts(RocksRows::new, markRules, healRules, replicaRules));
+            new StorageDaemon.Parts(
+                RocksRows::new, markRules, healRules, replicaRules, layerRules));
     daemons[member - 1] = daemon;
+    pools.put(member, (ExecutorService) agents.io());
     peers.put(address(member), daemon);
     daemon.start(address(member));
   }
@@ -226,6 +239,11 @@ final class TestCluster implements AutoCloseable {
         usual.callTimeoutNs(),
         usual.verifyNs(),
         upkeep);
+  }
+
+  /** Does the first step of a stop: the daemon can start no more blocking work. */
+  void stopIo(int member) {
+    pools.get(member).shutdown();
   }
 
   void stopDaemon(int member) {

@@ -1,0 +1,214 @@
+package io.lockstep.storage.store;
+
+import io.lockstep.core.Check;
+import io.lockstep.core.DurableFiles;
+import io.lockstep.core.IoReason;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Numbers the layers of a daemon, and turns heads into frozen layers. A freeze has three steps,
+ * each durable before the next:
+ *
+ * <pre>
+ * prepare   an empty file for the next head, among the layers   a crash: a sweep deletes it
+ * decide    the map names the next head                         a crash: the next run finishes
+ * finish    the old head moves to the layers, and the next one takes its place
+ * </pre>
+ *
+ * <p>So a freeze is unfinished exactly if the head of a map is among the layers.
+ *
+ * <p>Guarded by its atomic and volatile fields.
+ */
+public final class Layers {
+  private static final Logger LOG = LoggerFactory.getLogger(Layers.class);
+
+  private final ReplicaDb db;
+  private final ReplicaDirectory directories;
+  private final LayerRules rules;
+  private final Loans loans = new Loans();
+
+  /** The upper half of this run's layer numbers. No number is used twice. */
+  private final long series;
+
+  private final AtomicLong numbered = new AtomicLong();
+  private volatile boolean seriesStored;
+  private volatile Consumer<Family> whenReleased = family -> {};
+
+  public Layers(ReplicaDb db, ReplicaDirectory directories, LayerRules rules)
+      throws IOException, Outcome {
+    this.db = db;
+    this.directories = directories;
+    this.rules = rules;
+    this.series = db.layerSeries() + 1;
+  }
+
+  /** Sets who learns of each family that may have blocks to free. It is called on any thread. */
+  public void whenReleased(Consumer<Family> listener) {
+    whenReleased = listener;
+  }
+
+  /**
+   * Finishes what a crash has interrupted in a replica, before any of its objects is used.
+   *
+   * @return the families that hold data but have no object. They are not swept: if the database has
+   *     lost rows, they may be the only copy
+   */
+  public List<Family> open(long set) throws IOException, Outcome {
+    List<Family> known = new ArrayList<>();
+    List<Family> unknown = new ArrayList<>();
+    for (long id : ReplicaDirectory.numbers(directories.layers(set))) {
+      Family family = new Family(set, id);
+      (db.relatives(family).isEmpty() && holdsData(family) ? unknown : known).add(family);
+    }
+    List<ObjectKey> layered = db.layered(set);
+    if (!layered.isEmpty()) {
+      // The former run may have ended between storing a map and syncing it.
+      db.sync();
+    }
+    for (ObjectKey key : layered) {
+      try {
+        if (db.marks(key).tombstone()) {
+          remove(key, BlockMap.load(db, key), /* tombstone= */ true);
+        } else {
+          load(key);
+        }
+      } catch (IOException e) {
+        LOG.error(
+            "object {} cannot be opened; each use tries again: {}", key, IoReason.withFile(e));
+      }
+    }
+    known.forEach(this::onReleased);
+    return unknown;
+  }
+
+  private boolean holdsData(Family family) throws IOException {
+    for (long layer : ReplicaDirectory.numbers(directory(family))) {
+      if (Holes.hasData(path(family, layer), List.of(Range.ALL))) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Returns the map of an object, or null if it is plain. Finishes an interrupted freeze first. */
+  @Nullable BlockMap load(ObjectKey key) throws IOException {
+    BlockMap map = BlockMap.load(db, key);
+    if (map != null && Files.exists(path(map.family(), map.head())) && rules.finishesFreeze()) {
+      finishFreeze(key, map);
+    }
+    return map;
+  }
+
+  long newNumber() throws IOException {
+    if (!seriesStored) {
+      db.putLayerSeries(series);
+      seriesStored = true;
+    }
+    long count = numbered.incrementAndGet();
+    Check.that(count >>> Integer.SIZE == 0, "%d layers in one run", count);
+    return (series << Integer.SIZE) | count;
+  }
+
+  /** Makes the file of the next head and returns its number. A failure does the object no harm. */
+  long prepareFreeze(ObjectKey key, Family family) throws IOException {
+    long next = newNumber();
+    Path directory = directory(family);
+    if (!Files.exists(directory)) {
+      Files.createDirectories(directory);
+      DurableFiles.sync(directory.getParent());
+      DurableFiles.sync(directories.directory(key.set()));
+    }
+    Path head = directories.object(key);
+    Path path = Files.createFile(path(family, next));
+    ObjectFile file = ObjectFile.open(path);
+    try {
+      file.truncate(Files.size(head));
+      // Settling takes the time of the last write from the head.
+      FileTime modified = Files.getLastModifiedTime(head);
+      if (!modified.equals(Files.getLastModifiedTime(path))) {
+        Files.setLastModifiedTime(path, modified);
+      }
+      file.sync(true);
+    } finally {
+      file.letGo();
+    }
+    DurableFiles.sync(directory);
+    return next;
+  }
+
+  void finishFreeze(ObjectKey key, BlockMap map) throws IOException {
+    Path head = directories.object(key);
+    Path frozen = path(map.family(), map.header().frozen());
+    if (Files.exists(head) && !Files.exists(frozen)) {
+      DurableFiles.move(head, frozen);
+    }
+    DurableFiles.move(path(map.family(), map.head()), head);
+  }
+
+  /** Stores the sealed changes of a map. They are durable with the next sync of the database. */
+  void store(BlockMap map) throws IOException {
+    if (map.store()) {
+      onReleased(map.family());
+    }
+  }
+
+  /** Stores all changes of a map whose head is synced; durable on return. */
+  void commit(BlockMap map) throws IOException {
+    if (map.seal()) {
+      store(map);
+      db.sync();
+    }
+  }
+
+  /**
+   * Takes an object out of its family. With a tombstone, this needs no sync: after a crash, the
+   * next run does it again.
+   */
+  void remove(ObjectKey key, BlockMap map, boolean tombstone) throws IOException {
+    if (tombstone) {
+      map.remove();
+    } else {
+      // Neither may the old head come back without its map, nor the map over a new file.
+      DurableFiles.sync(directories.object(key).getParent());
+      map.remove();
+      db.sync();
+    }
+    onReleased(map.family());
+  }
+
+  void onReleased(Family family) {
+    whenReleased.accept(family);
+  }
+
+  public Path directory(Family family) {
+    return directories.layers(family.set()).resolve(ReplicaDirectory.hex(family.id()));
+  }
+
+  Path path(Family family, long layer) {
+    return directory(family).resolve(ReplicaDirectory.hex(layer));
+  }
+
+  ReplicaDb db() {
+    return db;
+  }
+
+  LayerRules rules() {
+    return rules;
+  }
+
+  Loans loans() {
+    return loans;
+  }
+}
