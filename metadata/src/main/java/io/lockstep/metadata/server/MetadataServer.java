@@ -84,7 +84,8 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
           BodyCase.FIND_PATHS,
           BodyCase.GET_SET_CONFIGS,
           BodyCase.OPEN_INODE,
-          BodyCase.LIST_SNAPSHOTS);
+          BodyCase.LIST_SNAPSHOTS,
+          BodyCase.MEASURE_SNAPSHOT);
 
   private static final Set<BodyCase> MUTATIONS =
       EnumSet.of(

@@ -6,10 +6,12 @@ import io.lockstep.metadata.catalogue.NamedObjects;
 import io.lockstep.metadata.catalogue.SnapshotOperations;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.namespace.SnapshotSpace;
 import io.lockstep.metadata.namespace.SnapshotView;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ListSnapshotsReply;
+import io.lockstep.wire.message.MeasureSnapshot;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionRecord;
@@ -18,10 +20,12 @@ import io.lockstep.wire.message.VolumeRecord;
 import java.util.List;
 
 /**
- * Lists snapshots, and answers queries as of one (P16). A session sees only the snapshots of its
- * own volume. No lease is asked for or granted. Immutable.
+ * Lists and measures snapshots, and answers queries as of one (P16). A session sees only the
+ * snapshots of its own volume. No lease is asked for or granted. Immutable.
  */
 final class SnapshotReads {
+  private static final int FILES_PER_ANSWER = 10_000;
+
   private final Namespace namespace;
 
   SnapshotReads(Namespace namespace) {
@@ -29,11 +33,15 @@ final class SnapshotReads {
   }
 
   static boolean serves(Request request) {
-    return request.getSnapshot() != 0 || request.hasListSnapshots();
+    return request.getSnapshot() != 0 || request.hasListSnapshots() || request.hasMeasureSnapshot();
   }
 
   Reply read(KvReader state, Request request) {
-    return request.hasListSnapshots() ? list(state, request) : query(state, request);
+    return switch (request.getBodyCase()) {
+      case LIST_SNAPSHOTS -> list(state, request);
+      case MEASURE_SNAPSHOT -> measure(state, request.getMeasureSnapshot());
+      default -> query(state, request);
+    };
   }
 
   private static long volumeOf(Catalogue catalogue, long session) {
@@ -56,6 +64,22 @@ final class SnapshotReads {
       list.addSnapshots(SnapshotOperations.row(each));
     }
     return Reply.newBuilder().setListSnapshots(list).build();
+  }
+
+  /** A snapshot that has gone since it was listed uses no space. */
+  private static Reply measure(KvReader state, MeasureSnapshot request) {
+    Catalogue catalogue = new Catalogue(state);
+    VolumeRecord volume = catalogue.volume(request.getVolume());
+    List<SnapshotRecord> all =
+        volume == null ? List.of() : catalogue.snapshots(volume.getVolume()).getSnapshotsList();
+    Reply.Builder reply = Reply.newBuilder();
+    for (SnapshotRecord each : all) {
+      if (each.getSlot() == request.getSlot()) {
+        SnapshotSpace space = new SnapshotSpace(state, all, each.getSnapshot());
+        reply.setMeasureSnapshot(space.measure(request.getCursor(), FILES_PER_ANSWER));
+      }
+    }
+    return reply.build();
   }
 
   private Reply query(KvReader state, Request request) {

@@ -2,14 +2,15 @@ package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.VolumeSnapshots.View;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.DeleteSnapshot;
-import io.lockstep.wire.message.ListSnapshots;
+import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SnapshotRow;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
@@ -22,12 +23,13 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "snapshot",
     description = {
-      "Snapshots of a volume: create, list, delete.",
+      "Snapshots of a volume: create, list, info, delete.",
       "Each mount shows them in the directory .snapshots of the volume, which ls does not list."
     },
     subcommands = {
       SnapshotCommand.Create.class,
       SnapshotCommand.ListAll.class,
+      SnapshotCommand.Describe.class,
       SnapshotCommand.Delete.class,
     },
     footer = {"", "Example: lockstep snapshot create photos before-the-move"})
@@ -52,17 +54,15 @@ final class SnapshotCommand extends CommandGroup {
     private String name;
   }
 
-  record SnapshotView(String name, String state, long createdMs) {
-    static SnapshotView of(SnapshotRow row) {
-      return new SnapshotView(
-          row.getName(), row.getState().toLowerCase(Locale.ROOT), row.getCreatedMs());
-    }
-  }
-
-  private static Table table(List<SnapshotView> snapshots) {
-    Table table = new Table("SNAPSHOT", "STATE", "CREATED");
-    for (SnapshotView snapshot : snapshots) {
-      table.row(snapshot.name(), snapshot.state(), Words.time(snapshot.createdMs()));
+  private static Table table(List<View> snapshots) {
+    Table table = new Table("SNAPSHOT", "STATE", "CREATED", "KEPT", "OWN");
+    for (View snapshot : snapshots) {
+      table.row(
+          snapshot.name(),
+          snapshot.state(),
+          Words.time(snapshot.createdMs()),
+          Words.bytes(snapshot.keptBytes()),
+          Words.bytes(snapshot.ownBytes()));
     }
     return table;
   }
@@ -90,12 +90,9 @@ final class SnapshotCommand extends CommandGroup {
                 .setName(named.name)
                 .setRequestId(AdminConnection.newRequestId())
                 .build();
-        SnapshotView made =
-            SnapshotView.of(
-                connection
-                    .ask(Request.newBuilder().setCreateSnapshot(create).build(), CREATE_NS)
-                    .getSnapshot()
-                    .getSnapshot());
+        Reply reply =
+            connection.ask(Request.newBuilder().setCreateSnapshot(create).build(), CREATE_NS);
+        View made = VolumeSnapshots.view(reply.getSnapshot().getSnapshot(), List.of());
         output.print(made, table(List.of(made)));
       }
       return 0;
@@ -104,7 +101,11 @@ final class SnapshotCommand extends CommandGroup {
 
   @Command(
       name = "list",
-      description = "Lists the snapshots of a volume, the oldest first.",
+      description = {
+        "Lists the snapshots of a volume, the oldest first.",
+        "KEPT: files that were written or deleted between a snapshot and the next one.",
+        "OWN: those of them that no older snapshot needs. They are deleted with it."
+      },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep snapshot list photos"})
   static final class ListAll implements Callable<Integer> {
@@ -120,17 +121,40 @@ final class SnapshotCommand extends CommandGroup {
     @Override
     public Integer call() throws UserError, Outcome {
       try (AdminConnection connection = cluster.connect()) {
-        volume.find(connection);
-        ListSnapshots list = ListSnapshots.newBuilder().setVolume(volume.text()).build();
-        List<SnapshotView> snapshots =
-            connection
-                .ask(Request.newBuilder().setListSnapshots(list).build(), ClusterOptions.ASK_NS)
-                .getListSnapshots()
-                .getSnapshotsList()
-                .stream()
-                .map(SnapshotView::of)
-                .toList();
-        output.print(snapshots, table(snapshots));
+        VolumeSnapshots snapshots = new VolumeSnapshots(connection, volume);
+        List<View> views = new ArrayList<>();
+        for (SnapshotRow row : snapshots.list().getSnapshotsList()) {
+          views.add(snapshots.measure(row));
+        }
+        output.print(views, table(views));
+      }
+      return 0;
+    }
+  }
+
+  @Command(
+      name = "info",
+      description = "Shows one snapshot, and the space that it uses on each replica.",
+      mixinStandardHelpOptions = true,
+      footer = {"", "Example: lockstep snapshot info photos before-the-move"})
+  static final class Describe implements Callable<Integer> {
+    @Mixin private ClusterOptions cluster;
+    @Mixin private OutputOptions output;
+    @Mixin private Named named;
+
+    @Override
+    public Integer call() throws UserError, Outcome {
+      try (AdminConnection connection = cluster.connect()) {
+        VolumeSnapshots snapshots = new VolumeSnapshots(connection, named.volume);
+        View view = snapshots.measure(snapshots.find(named.name));
+        output.print(
+            view,
+            new Table("snapshot", Words.oneLine(view.name()))
+                .row("state", view.state())
+                .row("created", Words.time(view.createdMs()))
+                .row("kept files", view.keptFiles())
+                .row("kept", Words.bytes(view.keptBytes()))
+                .row("own", Words.bytes(view.ownBytes()) + ", which no other snapshot needs"));
       }
       return 0;
     }

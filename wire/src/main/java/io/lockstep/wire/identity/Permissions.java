@@ -101,6 +101,7 @@ public final class Permissions {
           DELETE_VOLUME,
           CREATE_SNAPSHOT,
           DELETE_SNAPSHOT,
+          MEASURE_SNAPSHOT,
           CLUSTER_STATUS,
           LIST_SET_INODES,
           FIND_PATHS,

@@ -1,0 +1,64 @@
+package io.lockstep.metadata.namespace;
+
+import io.lockstep.metadata.kv.Keys;
+import io.lockstep.metadata.kv.KvReader;
+import io.lockstep.wire.message.MeasureSnapshotReply;
+import io.lockstep.wire.message.SnapshotRecord;
+import java.util.List;
+
+/** Counts the objects that are kept for one snapshot, and their bytes. Confined to one query. */
+public final class SnapshotSpace {
+  private final KvReader state;
+  private final long snapshot;
+
+  /** Oldest first. */
+  private final List<SnapshotRecord> older;
+
+  /**
+   * @param snapshots of the volume, oldest first
+   */
+  public SnapshotSpace(KvReader state, List<SnapshotRecord> snapshots, long snapshot) {
+    this.state = state;
+    this.snapshot = snapshot;
+    this.older = snapshots.stream().filter(each -> each.getSnapshot() < snapshot).toList();
+  }
+
+  /** Counts up to {@code filesMax} files, from the inode {@code cursor} on. */
+  public MeasureSnapshotReply measure(long cursor, int filesMax) {
+    MeasureSnapshotReply.Builder sum = MeasureSnapshotReply.newBuilder();
+    int[] seen = {0};
+    state.scan(
+        KeptRows.key(snapshot, KeyLayout.object(cursor)),
+        KeptRows.key(snapshot, Keys.endOf(KeyLayout.OBJECT)),
+        (key, value) -> {
+          long file = Keys.number(KeptRows.keyIn(key), Keys.FIRST_ID);
+          if (seen[0]++ == filesMax) {
+            sum.setCursor(file);
+            return false;
+          }
+          long object = KeptObjects.decode(KeptRows.decode(value)).getObject();
+          if (object != 0) {
+            long bytes = new Rows(state).inode(object).usageBytes();
+            sum.setKeptFiles(sum.getKeptFiles() + 1)
+                .setKeptBytes(sum.getKeptBytes() + bytes)
+                .setOwnBytes(sum.getOwnBytes() + (isShared(file) ? 0 : bytes));
+          }
+          return true;
+        });
+    return sum.build();
+  }
+
+  /** Whether {@link Pruning} would give the object of this file to an older snapshot that stays. */
+  private boolean isShared(long file) {
+    for (int i = older.size() - 1; i >= 0; i--) {
+      long id = older.get(i).getSnapshot();
+      if (file > id || state.get(KeptRows.key(id, KeyLayout.object(file))) != null) {
+        return false;
+      }
+      if (!SnapshotRules.isDeleting(older.get(i))) {
+        return true;
+      }
+    }
+    return false;
+  }
+}
