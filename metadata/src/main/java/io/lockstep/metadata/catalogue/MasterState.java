@@ -125,6 +125,7 @@ public final class MasterState {
       case SNAPSHOT_READY -> snapshots.ready(state, operation.getSnapshotReady());
       case RETIRE_SNAPSHOT -> snapshots.retire(state, operation.getRetireSnapshot());
       case PRUNE_SNAPSHOT -> snapshots.prune(state, operation.getPruneSnapshot(), nowNs);
+      case SCHEDULE_SNAPSHOTS -> Schedules.change(state, operation.getScheduleSnapshots());
       case KEEP_OBJECT -> snapshots.keep(state, operation.getKeepObject().getInode(), nowNs);
       case KEPT_OBJECT -> snapshots.kept(state, operation.getKeptObject(), nowNs);
       case BODY_NOT_SET ->

@@ -131,6 +131,7 @@ public final class SnapshotOperations {
             .setState(State.CUT)
             .setCreatedNs(nowNs)
             .setRequestId(cut.getRequestId())
+            .setEverySeconds(cut.getEverySeconds())
             .addAllReopened(reopened(catalogue, volume))
             .build();
     namespace.skipInodes(state, 1);
@@ -266,6 +267,7 @@ public final class SnapshotOperations {
         .setSlot(snapshot.getSlot())
         .setState(snapshot.getRestored() ? "RESTORED" : snapshot.getState().name())
         .setCreatedMs(snapshot.getCreatedNs() / 1_000_000)
+        .setEverySeconds(snapshot.getEverySeconds())
         .build();
   }
 }

@@ -51,6 +51,7 @@ final class Control {
   private final Status status;
   private final LockdHost lockd;
   private final Snapshots snapshots;
+  private final SnapshotScheduler scheduler;
   private final LongSupplier lockdTerm;
   private final MasterName name;
   private final CallBacks callBacks;
@@ -86,6 +87,7 @@ final class Control {
     this.status = parts.status();
     this.lockd = lockd;
     this.snapshots = snapshots;
+    this.scheduler = new SnapshotScheduler(ports, snapshots);
     this.lockdTerm = lockdTerm;
     this.name = name;
     this.callBacks = new CallBacks(ports);
@@ -146,10 +148,23 @@ final class Control {
             board.tick();
             reaper.tick();
             placement.tick();
-            snapshots.tick();
+            tickSnapshots();
             scheduleTick(started);
           }
         });
+  }
+
+  private void tickSnapshots() {
+    snapshots.tick();
+    List<VolumeRecord> all = ports.catalogue(Catalogue::volumes);
+    if (all == null) {
+      return;
+    }
+    for (VolumeRecord volume : all) {
+      if (volume.getState() == VolumeRecord.State.LIVE) {
+        scheduler.tick(volume, snapshots.snapshots(volume.getVolume()));
+      }
+    }
   }
 
   // ---- what the log did
@@ -217,8 +232,12 @@ final class Control {
           ports.log(
               LogOperation.newBuilder().setSetHealRate(request.getSetHealRate()), responder::reply);
       case DELETE_VOLUME -> volumes.delete(request.getDeleteVolume(), responder::reply);
-      case CREATE_SNAPSHOT -> snapshots.create(request.getCreateSnapshot(), responder::reply);
+      case CREATE_SNAPSHOT -> snapshots.create(request.getCreateSnapshot(), 0, responder::reply);
       case DELETE_SNAPSHOT -> snapshots.delete(request.getDeleteSnapshot(), responder::reply);
+      case SCHEDULE_SNAPSHOTS ->
+          ports.log(
+              LogOperation.newBuilder().setScheduleSnapshots(request.getScheduleSnapshots()),
+              responder::reply);
       case LIST_VOLUMES -> responder.reply(status.volumes());
       case GET_VOLUME -> responder.reply(status.volume(request.getGetVolume().getName()));
       case CLUSTER_STATUS ->

@@ -115,6 +115,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
           BodyCase.DELETE_VOLUME,
           BodyCase.CREATE_SNAPSHOT,
           BodyCase.DELETE_SNAPSHOT,
+          BodyCase.SCHEDULE_SNAPSHOTS,
           BodyCase.CLUSTER_STATUS,
           BodyCase.RETIRE_DAEMON,
           BodyCase.FORGET_DAEMON,

@@ -17,6 +17,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.VolumeRecord;
+import io.lockstep.wire.message.VolumeSnapshotsRecord;
 import java.util.List;
 
 /**
@@ -59,10 +60,10 @@ final class SnapshotReads {
     if (volume == null) {
       return Replies.failure(ErrorCode.NOT_FOUND, "there is no volume named '" + name + "'");
     }
+    VolumeSnapshotsRecord all = catalogue.snapshots(volume.getVolume());
     ListSnapshotsReply.Builder list = ListSnapshotsReply.newBuilder();
-    for (SnapshotRecord each : catalogue.snapshots(volume.getVolume()).getSnapshotsList()) {
-      list.addSnapshots(SnapshotOperations.row(each));
-    }
+    all.getSnapshotsList().forEach(each -> list.addSnapshots(SnapshotOperations.row(each)));
+    list.addAllSchedules(all.getSchedulesList());
     return Reply.newBuilder().setListSnapshots(list).build();
   }
 

@@ -122,7 +122,7 @@ final class Snapshots {
     }
   }
 
-  private VolumeSnapshotsRecord snapshots(long volume) {
+  VolumeSnapshotsRecord snapshots(long volume) {
     VolumeSnapshotsRecord all = ports.catalogue(catalogue -> catalogue.snapshots(volume));
     return all == null ? VolumeSnapshotsRecord.getDefaultInstance() : all;
   }
@@ -188,7 +188,7 @@ final class Snapshots {
   }
 
   /** Tries until the log has it, or this master does not lead any more. */
-  private void retire(long volume, long snapshot, Consumer<Reply> then) {
+  void retire(long volume, long snapshot, Consumer<Reply> then) {
     long started = run;
     ports.log(
         LogOperation.newBuilder()
@@ -234,7 +234,10 @@ final class Snapshots {
 
   // ---- create
 
-  void create(CreateSnapshot request, Consumer<Reply> then) {
+  /**
+   * @param everySeconds of the schedule that wants the snapshot; 0 = a user does
+   */
+  void create(CreateSnapshot request, long everySeconds, Consumer<Reply> then) {
     VolumeRecord volume = volume(request.getVolume());
     if (volume == null) {
       then.accept(noVolume(request.getVolume()));
@@ -249,7 +252,7 @@ final class Snapshots {
     } else if (current != null && waiting.size() >= WAITING_MAX) {
       then.accept(Replies.failure(ErrorCode.BUSY, "too many snapshots are being made"));
     } else {
-      Creation creation = new Creation(volume, request);
+      Creation creation = new Creation(volume, request, everySeconds);
       creation.callers.add(then);
       waiting.add(creation);
       next();
@@ -306,13 +309,15 @@ final class Snapshots {
   private final class Creation {
     private final VolumeRecord volume;
     private final CreateSnapshot request;
+    private final long everySeconds;
     private final List<Consumer<Reply>> callers = new ArrayList<>();
     private final long started = run;
     private long deadlineNs;
 
-    Creation(VolumeRecord volume, CreateSnapshot request) {
+    Creation(VolumeRecord volume, CreateSnapshot request, long everySeconds) {
       this.volume = volume;
       this.request = request;
+      this.everySeconds = everySeconds;
     }
 
     void start() {
@@ -377,6 +382,7 @@ final class Snapshots {
               .setVolume(volume.getVolume())
               .setName(request.getName())
               .setLockdTerm(term)
+              .setEverySeconds(everySeconds)
               .setRequestId(request.getRequestId())
               .build();
       ports.log(

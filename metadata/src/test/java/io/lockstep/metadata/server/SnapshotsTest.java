@@ -16,11 +16,14 @@ import io.lockstep.wire.message.RemoveEntry;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
+import io.lockstep.wire.message.ScheduleSnapshots;
 import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SnapshotRow;
 import io.lockstep.wire.message.Walk;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -162,5 +165,29 @@ class SnapshotsTest {
     Request make = master.create(session.getSession(), session.getRoot(), "f", false);
     assertThat(Replies.code(master.call(make.toBuilder().setSnapshot(slot).build())))
         .isEqualTo(ErrorCode.READ_ONLY);
+  }
+
+  private ErrorCode schedule(long everySeconds, int keep) {
+    ScheduleSnapshots.Builder change = ScheduleSnapshots.newBuilder().setVolume("demo");
+    change.getScheduleBuilder().setEverySeconds(everySeconds).setKeep(keep);
+    return Replies.code(master.call(Request.newBuilder().setScheduleSnapshots(change).build()));
+  }
+
+  @Test
+  void scheduleReplacesItsOwnSnapshotAndLeavesTheOneMadeByHand() {
+    SnapshotRow byHand =
+        master.ok(create("every-1s-19700101T000000Z", 1)).getSnapshot().getSnapshot();
+    assertThat(schedule(0, 1)).isEqualTo(ErrorCode.INVALID_ARGUMENT);
+    assertThat(schedule(1, 1)).isEqualTo(ErrorCode.OK);
+    assertThat(schedule(60, 254)).isEqualTo(ErrorCode.QUOTA_EXCEEDED);
+    int first = byHand.getSlot() + 1;
+    List<SnapshotRow> left =
+        Awaitility.await()
+            .atMost(60, TimeUnit.SECONDS)
+            .until(this::list, rows -> rows.size() > 1 && rows.get(1).getSlot() > first);
+    assertThat(left.get(0)).isEqualTo(byHand);
+    assertThat(left.get(1).getName()).matches("every-1s-[0-9]{8}T[0-9]{6}Z");
+    assertThat(schedule(1, 0)).isEqualTo(ErrorCode.OK);
+    assertThat(schedule(60, 254)).as("the first schedule is gone").isEqualTo(ErrorCode.OK);
   }
 }

@@ -8,11 +8,11 @@ import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
 /**
- * An age on the command line: {@code 500ms}, {@code 30s} (or 30), {@code 5m}, {@code 2h}.
- * Immutable.
+ * An age on the command line: {@code 500ms}, {@code 30s} (or 30), {@code 5m}, {@code 2h}, {@code
+ * 7d}. Immutable.
  */
 record Age(long ms) {
-  private static final Pattern TEXT = Pattern.compile("([0-9]{1,9})(ms|s|m|h)?");
+  private static final Pattern TEXT = Pattern.compile("([0-9]{1,9})(ms|s|m|h|d)?");
 
   /** Converts the text for picocli. */
   static final class Converter implements ITypeConverter<Age> {
@@ -30,6 +30,7 @@ record Age(long ms) {
             case "ms" -> count;
             case "m" -> TimeUnit.MINUTES.toMillis(count);
             case "h" -> TimeUnit.HOURS.toMillis(count);
+            case "d" -> TimeUnit.DAYS.toMillis(count);
             default -> TimeUnit.SECONDS.toMillis(count);
           });
     }

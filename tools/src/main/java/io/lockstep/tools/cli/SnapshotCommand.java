@@ -1,6 +1,7 @@
 package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.metadata.catalogue.Schedules;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.VolumeSnapshots.View;
 import io.lockstep.tools.cluster.AdminConnection;
@@ -23,7 +24,7 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "snapshot",
     description = {
-      "Snapshots of a volume: create, list, info, delete.",
+      "Snapshots of a volume: create, list, info, delete, schedule.",
       "Each mount shows them in the directory .snapshots of the volume, which ls does not list."
     },
     subcommands = {
@@ -31,6 +32,7 @@ import picocli.CommandLine.Spec;
       SnapshotCommand.ListAll.class,
       SnapshotCommand.Describe.class,
       SnapshotCommand.Delete.class,
+      SnapshotScheduleCommand.class,
     },
     footer = {"", "Example: lockstep snapshot create photos before-the-move"})
 final class SnapshotCommand extends CommandGroup {
@@ -147,11 +149,13 @@ final class SnapshotCommand extends CommandGroup {
       try (AdminConnection connection = cluster.connect()) {
         VolumeSnapshots snapshots = new VolumeSnapshots(connection, named.volume);
         View view = snapshots.measure(snapshots.find(named.name));
+        long every = view.everySeconds();
         output.print(
             view,
             new Table("snapshot", Words.oneLine(view.name()))
                 .row("state", view.state())
                 .row("created", Words.time(view.createdMs()))
+                .row("made", every == 0 ? "by hand" : "every " + Schedules.text(every))
                 .row("kept files", view.keptFiles())
                 .row("kept", Words.bytes(view.keptBytes()))
                 .row("own", Words.bytes(view.ownBytes()) + ", which no other snapshot needs"));

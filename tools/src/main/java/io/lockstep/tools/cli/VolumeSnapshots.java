@@ -19,11 +19,18 @@ final class VolumeSnapshots {
   /**
    * A snapshot, as commands print it.
    *
+   * @param everySeconds of the schedule that made it; 0 = made by hand
    * @param keptFiles that were written or deleted between this snapshot and the next one
    * @param ownBytes the part of {@code keptBytes} that no older snapshot needs
    */
   record View(
-      String name, String state, long createdMs, long keptFiles, long keptBytes, long ownBytes) {}
+      String name,
+      String state,
+      long createdMs,
+      long everySeconds,
+      long keptFiles,
+      long keptBytes,
+      long ownBytes) {}
 
   private final AdminConnection connection;
   private final String volume;
@@ -68,6 +75,7 @@ final class VolumeSnapshots {
         row.getName(),
         row.getState().toLowerCase(Locale.ROOT),
         row.getCreatedMs(),
+        row.getEverySeconds(),
         parts.stream().mapToLong(MeasureSnapshotReply::getKeptFiles).sum(),
         parts.stream().mapToLong(MeasureSnapshotReply::getKeptBytes).sum(),
         parts.stream().mapToLong(MeasureSnapshotReply::getOwnBytes).sum());

@@ -61,6 +61,8 @@ class MainTest {
         "master --data d --secret-file s --port 99999 | master: port is \"99999\", expected a whole"
             + " number",
         "lock clear --master x:1 --secret-file s | clear what? give --older-than AGE",
+        "snapshot schedule v --every 1d | expected --every TIME with either --keep N or --off",
+        "snapshot schedule v --every 1h --keep 0 | --keep is 0, expected 1 to 255",
         "lock clear --older-than 5w | \"5w\" is no age, expected one like 500ms",
         "bench none | none is not a directory",
         "repro | which bug? one of: eager-lock, create-verify, crash-loop, snapshot-apply (see:"

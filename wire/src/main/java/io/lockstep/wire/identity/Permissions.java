@@ -102,6 +102,7 @@ public final class Permissions {
           CREATE_SNAPSHOT,
           DELETE_SNAPSHOT,
           MEASURE_SNAPSHOT,
+          SCHEDULE_SNAPSHOTS,
           CLUSTER_STATUS,
           LIST_SET_INODES,
           FIND_PATHS,

@@ -1,0 +1,96 @@
+package io.lockstep.metadata.catalogue;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.ScheduleSnapshots;
+import io.lockstep.wire.message.SnapshotRecord;
+import io.lockstep.wire.message.SnapshotSchedule;
+import io.lockstep.wire.message.VolumeRecord;
+import io.lockstep.wire.message.VolumeSnapshotsRecord;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+
+/**
+ * Keeps the snapshot schedules of volumes, and decides what a schedule makes and deletes.
+ *
+ * <p>A schedule divides the time since 1970 into intervals, and wants a snapshot in the present
+ * one. That follows from the snapshots that exist, so a new leader needs no other memory. A
+ * schedule knows its snapshots by their records, never by their names. Immutable.
+ */
+public final class Schedules {
+  public static final long EVERY_SECONDS_MAX = 366 * 86_400;
+
+  private static final long SECOND_NS = 1_000_000_000L;
+
+  private Schedules() {}
+
+  static Reply change(KvTransaction state, ScheduleSnapshots request) {
+    Catalogue catalogue = new Catalogue(state);
+    VolumeRecord volume = catalogue.volume(request.getVolume());
+    if (volume == null || volume.getState() != VolumeRecord.State.LIVE) {
+      return Replies.failure(
+          ErrorCode.NOT_FOUND, "there is no volume named '" + request.getVolume() + "'");
+    }
+    long everySeconds = request.getSchedule().getEverySeconds();
+    if (everySeconds < 1 || everySeconds > EVERY_SECONDS_MAX) {
+      return Replies.failure(
+          ErrorCode.INVALID_ARGUMENT, "the interval is " + everySeconds + "s, expected 1s to 366d");
+    }
+    VolumeSnapshotsRecord all = catalogue.snapshots(volume.getVolume());
+    List<SnapshotSchedule> next = new ArrayList<>(all.getSchedulesList());
+    next.removeIf(each -> each.getEverySeconds() == everySeconds);
+    if (request.getSchedule().getKeep() != 0) {
+      next.add(request.getSchedule());
+    }
+    next.sort(Comparator.comparingLong(SnapshotSchedule::getEverySeconds));
+    // A schedule makes the next snapshot before it deletes the oldest.
+    long needed = next.stream().mapToLong(each -> Integer.toUnsignedLong(each.getKeep()) + 1).sum();
+    if (needed > SnapshotOperations.SNAPSHOTS_MAX) {
+      return Replies.failure(
+          ErrorCode.QUOTA_EXCEEDED,
+          String.format(
+              "the schedules need room for %s snapshots, and a volume can have %s: keep fewer",
+              needed, SnapshotOperations.SNAPSHOTS_MAX));
+    }
+    Catalogue.put(
+        state, volume.getVolume(), all.toBuilder().clearSchedules().addAllSchedules(next).build());
+    return Replies.OK;
+  }
+
+  /** Whether the schedule has no snapshot of the present interval. */
+  public static boolean isDue(VolumeSnapshotsRecord all, long everySeconds, long wallTimeNs) {
+    long everyNs = everySeconds * SECOND_NS;
+    return madeBy(all, everySeconds).stream()
+        .noneMatch(each -> each.getCreatedNs() / everyNs == wallTimeNs / everyNs);
+  }
+
+  /** The oldest snapshots of a schedule, beyond those that it keeps. None if it was removed. */
+  public static List<SnapshotRecord> surplus(VolumeSnapshotsRecord all, long everySeconds) {
+    List<SnapshotRecord> made = madeBy(all, everySeconds);
+    return all.getSchedulesList().stream()
+        .filter(each -> each.getEverySeconds() == everySeconds)
+        .flatMap(each -> made.stream().limit(Math.max(0, made.size() - each.getKeep())))
+        .toList();
+  }
+
+  private static List<SnapshotRecord> madeBy(VolumeSnapshotsRecord all, long everySeconds) {
+    return all.getSnapshotsList().stream()
+        .filter(each -> each.getEverySeconds() == everySeconds)
+        .filter(each -> each.getState() == SnapshotRecord.State.READY)
+        .toList();
+  }
+
+  /** An interval in its largest whole unit, like {@code 90m} or {@code 7d}. */
+  public static String text(long seconds) {
+    if (seconds % 86_400 == 0) {
+      return seconds / 86_400 + "d";
+    }
+    if (seconds % 3600 == 0) {
+      return seconds / 3600 + "h";
+    }
+    return seconds % 60 == 0 ? seconds / 60 + "m" : seconds + "s";
+  }
+}

@@ -1,0 +1,60 @@
+package io.lockstep.metadata.catalogue;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.wire.message.SnapshotRecord;
+import io.lockstep.wire.message.SnapshotRecord.State;
+import io.lockstep.wire.message.VolumeSnapshotsRecord;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+
+class SchedulesTest {
+  private static final long HOUR = 3600;
+
+  private final VolumeSnapshotsRecord.Builder all = VolumeSnapshotsRecord.newBuilder();
+
+  private SnapshotRecord add(long everySeconds, long minute, State state) {
+    return all.addSnapshotsBuilder()
+        .setEverySeconds(everySeconds)
+        .setCreatedNs(TimeUnit.MINUTES.toNanos(minute))
+        .setState(state)
+        .build();
+  }
+
+  private boolean isDueAt(long minute) {
+    return Schedules.isDue(all.build(), HOUR, TimeUnit.MINUTES.toNanos(minute));
+  }
+
+  @Test
+  void eachIntervalGetsOneSnapshot() {
+    add(0, 70, State.READY);
+    add(HOUR, 71, State.DELETING);
+    assertThat(isDueAt(72)).isTrue();
+    add(HOUR, 72, State.READY);
+    assertThat(isDueAt(119)).isFalse();
+    assertThat(isDueAt(120)).isTrue();
+  }
+
+  @Test
+  void clockThatWasAheadStopsNeitherMakingNorDeleting() {
+    all.addSchedulesBuilder().setEverySeconds(HOUR).setKeep(1);
+    SnapshotRecord ahead = add(HOUR, 1_000_000, State.READY);
+    assertThat(isDueAt(60)).isTrue();
+    add(HOUR, 60, State.READY);
+    assertThat(Schedules.surplus(all.build(), HOUR)).containsExactly(ahead);
+  }
+
+  @Test
+  void scheduleCountsAndDeletesOnlyItsOwnReadySnapshots() {
+    all.addSchedulesBuilder().setEverySeconds(HOUR).setKeep(2);
+    add(0, 1, State.READY);
+    add(24 * HOUR, 2, State.READY);
+    SnapshotRecord oldest = add(HOUR, 60, State.READY);
+    add(HOUR, 120, State.READY);
+    add(HOUR, 180, State.DELETING);
+    add(HOUR, 240, State.READY);
+    add(HOUR, 300, State.CUT);
+    assertThat(Schedules.surplus(all.build(), HOUR)).containsExactly(oldest);
+    assertThat(Schedules.surplus(all.clearSchedules().build(), HOUR)).isEmpty();
+  }
+}

@@ -1,0 +1,118 @@
+package io.lockstep.tools.cli;
+
+import io.lockstep.core.Outcome;
+import io.lockstep.metadata.catalogue.Schedules;
+import io.lockstep.metadata.catalogue.SnapshotOperations;
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.wire.message.ListSnapshotsReply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.ScheduleSnapshots;
+import io.lockstep.wire.message.SnapshotRow;
+import io.lockstep.wire.message.SnapshotSchedule;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code lockstep snapshot schedule}. Confined to the main thread. */
+@Command(
+    name = "schedule",
+    description = {
+      "Lists, sets or removes the schedules by which the master makes snapshots.",
+      "A schedule deletes its own old snapshots, and never one that was made by hand."
+    },
+    mixinStandardHelpOptions = true,
+    footer = {"", "Example: lockstep snapshot schedule photos --every 1h --keep 24"})
+final class SnapshotScheduleCommand implements Callable<Integer> {
+  @Mixin private ClusterOptions cluster;
+  @Mixin private OutputOptions output;
+
+  @Parameters(
+      paramLabel = "VOLUME",
+      description = "name of the volume",
+      converter = VolumeName.Converter.class)
+  private VolumeName volume;
+
+  @Option(
+      names = "--every",
+      paramLabel = "TIME",
+      converter = Age.Converter.class,
+      description = "the interval, like 15m, 1h or 7d; each has its own schedule")
+  private Age every;
+
+  @Option(names = "--keep", paramLabel = "N", description = "how many of its snapshots stay")
+  private Integer keep;
+
+  @Option(names = "--off", description = "removes the schedule; its snapshots stay")
+  private boolean off;
+
+  /**
+   * @param newestMs when its newest snapshot was made; 0 = it has none
+   */
+  record View(long everySeconds, int keep, int snapshots, long newestMs) {}
+
+  @Override
+  public Integer call() throws UserError, Outcome {
+    SnapshotSchedule wanted = every == null && keep == null && !off ? null : wanted();
+    try (AdminConnection connection =
+        wanted == null ? cluster.connect() : cluster.connectToDestroy()) {
+      VolumeSnapshots snapshots = new VolumeSnapshots(connection, volume);
+      if (wanted != null) {
+        change(snapshots, wanted);
+      }
+      print(snapshots.list());
+    }
+    return 0;
+  }
+
+  private SnapshotSchedule wanted() throws UserError {
+    if (every == null || off == (keep != null)) {
+      throw UserError.misuse("expected --every TIME with either --keep N or --off");
+    }
+    long seconds = every.ms() / 1000;
+    if (every.ms() % 1000 != 0 || seconds > Schedules.EVERY_SECONDS_MAX) {
+      throw UserError.misuse(
+          "--every is %s, expected whole seconds, 1s to 366d", Age.text(every.ms()));
+    }
+    return SnapshotSchedule.newBuilder()
+        .setEverySeconds(seconds)
+        .setKeep(off ? 0 : Bounds.within("--keep", keep, 1, SnapshotOperations.SNAPSHOTS_MAX - 1))
+        .build();
+  }
+
+  private void change(VolumeSnapshots snapshots, SnapshotSchedule wanted)
+      throws UserError, Outcome {
+    boolean exists =
+        snapshots.list().getSchedulesList().stream()
+            .anyMatch(each -> each.getEverySeconds() == wanted.getEverySeconds());
+    if (off && !exists) {
+      throw UserError.failed(
+          "no schedule for every %s (lockstep snapshot schedule %s shows what there is)",
+          Schedules.text(wanted.getEverySeconds()), volume.text());
+    }
+    ScheduleSnapshots change =
+        ScheduleSnapshots.newBuilder().setVolume(volume.text()).setSchedule(wanted).build();
+    snapshots.ask(Request.newBuilder().setScheduleSnapshots(change));
+  }
+
+  private void print(ListSnapshotsReply all) {
+    List<View> views = new ArrayList<>();
+    Table table = new Table("EVERY", "KEEP", "SNAPSHOTS", "NEWEST");
+    for (SnapshotSchedule schedule : all.getSchedulesList()) {
+      long seconds = schedule.getEverySeconds();
+      List<SnapshotRow> made =
+          all.getSnapshotsList().stream()
+              .filter(row -> row.getEverySeconds() == seconds && row.getState().equals("READY"))
+              .toList();
+      long newestMs = made.isEmpty() ? 0 : made.get(made.size() - 1).getCreatedMs();
+      views.add(new View(seconds, schedule.getKeep(), made.size(), newestMs));
+      String newest = made.isEmpty() ? "-" : Words.time(newestMs);
+      table.row(Schedules.text(seconds), schedule.getKeep(), made.size(), newest);
+    }
+    output.print(views, table);
+  }
+}
