@@ -1,22 +1,16 @@
 package io.lockstep.metadata.server;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.Member;
-import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
 import io.lockstep.metadata.catalogue.SnapshotOperations;
 import io.lockstep.metadata.namespace.Namespace;
-import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.KeepObject;
 import io.lockstep.wire.message.KeepObjectReply;
 import io.lockstep.wire.message.KeptObject;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
-import io.lockstep.wire.message.Request;
-import io.lockstep.wire.message.SealObject;
-import io.lockstep.wire.message.SettleObject;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -26,16 +20,13 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Keeps the bytes of files for snapshots (P16). lockd asks for it before it lets a session write a
  * file for the first time since the newest snapshot:
  *
  * <pre>
- * log KeepObject: the copy has a number -> seal the copy on all members
- *   -> each member copies the file, range by range -> seal the copy with a newer token
+ * log KeepObject: the copy has a number -> the members copy the file ({@link ObjectCopy})
  *   -> log KeptObject: the copy is whole -> OK
  * </pre>
  *
@@ -45,14 +36,6 @@ import org.slf4j.LoggerFactory;
  * <p>Confined to the master agent.
  */
 final class ObjectKeeper {
-  private static final Logger LOG = LoggerFactory.getLogger(ObjectKeeper.class);
-
-  /** Copied in one request, so that hardly any healthy member misses the deadline. */
-  static final long RANGE_BYTES = 64L << 20;
-
-  /** One range gets the time of this many calls. */
-  private static final int RANGE_CALLS = 15;
-
   private static final long RETRY_NS = TimeUnit.MILLISECONDS.toNanos(200);
 
   /** Of one replica set: they share the disks of its members. */
@@ -173,14 +156,6 @@ final class ObjectKeeper {
     private final Consumer<ErrorCode> then;
     private final long started = run;
     private long copy;
-    private long size;
-    private SetConfig config;
-
-    /** From which member each one copies, by id: a member in step from itself. */
-    private final Map<Integer, Member> sources = new TreeMap<>();
-
-    /** Members whose own file is damaged. */
-    private final Set<Integer> damaged = new HashSet<>();
 
     Copying(long inode, Token token, Token seal, Line line, Consumer<ErrorCode> then) {
       this.inode = inode;
@@ -204,151 +179,18 @@ final class ObjectKeeper {
       }
       copy = numbered.getObject();
       underWay.add(copy);
-      size = numbered.getSize();
-      config = board.config(numbered.getSet());
-      if (config == null || !config.open() || config.readers().isEmpty()) {
-        giveUp(ErrorCode.SET_CLOSED);
-        return;
-      }
-      config.writers().forEach(member -> sources.put(member.id(), source(member)));
-      // A member that is dead is found within one call here, not only after the time of a range.
-      sealCopy(token, () -> copyFrom(0));
+      ObjectCopy.Order order = new ObjectCopy.Order(inode, copy, numbered.getSize(), token, seal);
+      SetConfig config = board.config(numbered.getSet());
+      new ObjectCopy(ports, settler, config, order, () -> started == run, this::onCopied).start();
     }
 
-    /** From then on, the members refuse steps with older tokens. */
-    private void sealCopy(Token newest, Runnable next) {
-      Request request =
-          Request.newBuilder()
-              .setSealObject(
-                  SealObject.newBuilder()
-                      .setSet(config.set())
-                      .setEpoch(config.epoch())
-                      .setInode(copy)
-                      .setToken(Convert.message(newest)))
-              .build();
-      ports.askAll(
-          config.writers(),
-          member -> request,
-          ports.times().memberCallNs(),
-          replies -> {
-            if (!endedByFailure(replies, true)) {
-              next.run();
-            }
-          });
-    }
-
-    /** The member itself if its file is complete and undamaged, else another one; or null. */
-    private Member source(Member of) {
-      if (of.mode() == MemberMode.RW && !damaged.contains(of.id())) {
-        return of;
-      }
-      return config.readers().stream()
-          .filter(member -> !damaged.contains(member.id()))
-          .findFirst()
-          .orElse(null);
-    }
-
-    private void copyFrom(long offset) {
-      boolean last = size - offset <= RANGE_BYTES;
-      SettleObject.Builder range =
-          SettleObject.newBuilder()
-              .setSet(config.set())
-              .setEpoch(config.epoch())
-              .setInode(copy)
-              .setFromInode(inode)
-              .setToken(Convert.message(token))
-              .setOffset(offset)
-              .setLength(last ? 0 : RANGE_BYTES);
-      ports.askAll(
-          config.writers(),
-          member -> {
-            Member source = sources.get(member.id());
-            range.setSource(source.id()).setSourceAddress(ports.address(source.daemon()));
-            return Request.newBuilder().setSettleObject(range).build();
-          },
-          RANGE_CALLS * ports.times().memberCallNs(),
-          replies -> onCopied(offset, last, replies));
-    }
-
-    private void onCopied(long offset, boolean last, Map<Integer, Reply> replies) {
-      if (started != run) {
-        giveUp(ErrorCode.CLOSING);
-      } else if (hasDamage(replies)) {
-        copyFromOthers(offset);
-      } else if (endedByFailure(replies, false)) {
-        return;
-      } else if (last) {
-        // A step that arrives once more after the file was written must not copy again.
-        sealCopy(seal, this::onWhole);
-      } else {
-        copyFrom(offset + RANGE_BYTES);
-      }
-    }
-
-    private void onWhole() {
-      if (started != run) {
-        giveUp(ErrorCode.CLOSING);
+    private void onCopied(ErrorCode code) {
+      if (!code.isOk()) {
+        giveUp(code);
         return;
       }
       KeptObject kept = KeptObject.newBuilder().setInode(inode).setObject(copy).build();
       ports.log(LogOperation.newBuilder().setKeptObject(kept), reply -> end(Replies.code(reply)));
-    }
-
-    /** Notes the sources with a damaged block in this range. */
-    private boolean hasDamage(Map<Integer, Reply> replies) {
-      boolean found = false;
-      for (Map.Entry<Integer, Reply> each : replies.entrySet()) {
-        if (Replies.code(each.getValue()) == ErrorCode.CORRUPT) {
-          damaged.add(sources.get(each.getKey()).id());
-          found = true;
-        }
-      }
-      return found;
-    }
-
-    private void copyFromOthers(long offset) {
-      config.writers().forEach(member -> sources.put(member.id(), source(member)));
-      if (sources.containsValue(null)) {
-        LOG.warn("inode {} is damaged on all members, so no snapshot can keep it", inode);
-        giveUp(ErrorCode.CORRUPT);
-      } else {
-        copyFrom(offset);
-      }
-    }
-
-    /**
-     * Ends this try if a member did not do its part, and reports the member (P8).
-     *
-     * @param alone whether a member did this step without another one
-     */
-    private boolean endedByFailure(Map<Integer, Reply> replies, boolean alone) {
-      // Members in step come first: if the source of another one has failed, it says so itself.
-      List<Member> members = new ArrayList<>(config.readers());
-      config.writers().stream().filter(member -> !members.contains(member)).forEach(members::add);
-      for (Member member : members) {
-        ErrorCode code = Replies.code(replies.get(member.id()));
-        if (code.isOk()) {
-          continue;
-        }
-        LOG.info("inode {} is not kept yet: member {} answered {}", inode, member.id(), code);
-        switch (code) {
-          case STALE_TOKEN, STALE_EPOCH, BUSY, SET_CLOSED, OBJECT_DELETED, NO_SPACE -> giveUp(code);
-          default -> {
-            // A range may take long on a healthy disk with much to do.
-            boolean slow = code == ErrorCode.TIMED_OUT;
-            boolean own = alone || (!slow && sources.get(member.id()).equals(member));
-            if (own || code == ErrorCode.IO_ERROR) {
-              settler.blame(config, member, code, reply -> giveUp(code));
-            } else {
-              // Perhaps its source has failed. The seal of the next try shows a member that is
-              // dead.
-              giveUp(code);
-            }
-          }
-        }
-        return true;
-      }
-      return false;
     }
 
     /** Deletes the copy. It may be half on some members, and others could not heal it then. */

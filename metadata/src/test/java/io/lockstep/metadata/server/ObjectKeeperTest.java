@@ -148,14 +148,14 @@ class ObjectKeeperTest {
 
   @Test
   void largeFileIsCopiedInRanges() throws Exception {
-    long file = start(2 * ObjectKeeper.RANGE_BYTES + 1);
+    long file = start(2 * ObjectCopy.RANGE_BYTES + 1);
     assertThat(keep(file)).isEqualTo(ErrorCode.OK);
     assertThat(copies(master.daemons.get(0)))
         .extracting(SettleObject::getOffset)
-        .containsExactly(0L, ObjectKeeper.RANGE_BYTES, 2 * ObjectKeeper.RANGE_BYTES);
+        .containsExactly(0L, ObjectCopy.RANGE_BYTES, 2 * ObjectCopy.RANGE_BYTES);
     assertThat(copies(master.daemons.get(0)))
         .extracting(SettleObject::getLength)
-        .containsExactly(ObjectKeeper.RANGE_BYTES, ObjectKeeper.RANGE_BYTES, 0L);
+        .containsExactly(ObjectCopy.RANGE_BYTES, ObjectCopy.RANGE_BYTES, 0L);
   }
 
   /** A half copy would stop the healing of other members. */

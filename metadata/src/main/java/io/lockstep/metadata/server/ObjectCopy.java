@@ -1,0 +1,228 @@
+package io.lockstep.metadata.server;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Member;
+import io.lockstep.core.MemberMode;
+import io.lockstep.core.SetConfig;
+import io.lockstep.core.Token;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SealObject;
+import io.lockstep.wire.message.SettleObject;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Tries once, at one epoch, to make a new object a copy of another one of the same replica set:
+ *
+ * <pre>
+ * seal the copy on all members -> each member copies, range by range -> seal with a newer token
+ * </pre>
+ *
+ * <p>Nobody may write either object meanwhile. After a failure the copy may be half on some
+ * members, and the caller deletes it.
+ *
+ * <p>Confined to the master agent.
+ */
+final class ObjectCopy {
+  private static final Logger LOG = LoggerFactory.getLogger(ObjectCopy.class);
+
+  /** Copied in one request, so that hardly any healthy member misses the deadline. */
+  static final long RANGE_BYTES = 64L << 20;
+
+  /** One range gets the time of this many calls. */
+  private static final int RANGE_CALLS = 15;
+
+  /**
+   * What to copy.
+   *
+   * @param seal newer than {@code token}
+   */
+  record Order(long from, long to, long size, Token token, Token seal) {}
+
+  private final MasterContext ports;
+  private final MasterSettler settler;
+  private final SetConfig config;
+  private final Order order;
+  private final BooleanSupplier wanted;
+  private final Consumer<ErrorCode> then;
+
+  /** From which member each one copies, by id: a member in step from itself. */
+  private final Map<Integer, Member> sources = new TreeMap<>();
+
+  /** Members whose own file is damaged. */
+  private final Set<Integer> damaged = new HashSet<>();
+
+  /**
+   * @param config null = the set is gone
+   * @param wanted asked after each range; false ends the try
+   * @param then gets OK when the copy is whole
+   */
+  ObjectCopy(
+      MasterContext ports,
+      MasterSettler settler,
+      SetConfig config,
+      Order order,
+      BooleanSupplier wanted,
+      Consumer<ErrorCode> then) {
+    this.ports = ports;
+    this.settler = settler;
+    this.config = config;
+    this.order = order;
+    this.wanted = wanted;
+    this.then = then;
+  }
+
+  void start() {
+    if (config == null || !config.open() || config.readers().isEmpty()) {
+      then.accept(ErrorCode.SET_CLOSED);
+      return;
+    }
+    config.writers().forEach(member -> sources.put(member.id(), source(member)));
+    // A member that is dead is found within one call here, not only after the time of a range.
+    sealCopy(order.token(), () -> copyFrom(0));
+  }
+
+  /** From then on, the members refuse steps with older tokens. */
+  private void sealCopy(Token newest, Runnable next) {
+    Request request =
+        Request.newBuilder()
+            .setSealObject(
+                SealObject.newBuilder()
+                    .setSet(config.set())
+                    .setEpoch(config.epoch())
+                    .setInode(order.to())
+                    .setToken(Convert.message(newest)))
+            .build();
+    ports.askAll(
+        config.writers(),
+        member -> request,
+        ports.times().memberCallNs(),
+        replies -> {
+          if (!endedByFailure(replies, true)) {
+            next.run();
+          }
+        });
+  }
+
+  /** The member itself if its file is complete and undamaged, else another one; or null. */
+  private Member source(Member of) {
+    if (of.mode() == MemberMode.RW && !damaged.contains(of.id())) {
+      return of;
+    }
+    return config.readers().stream()
+        .filter(member -> !damaged.contains(member.id()))
+        .findFirst()
+        .orElse(null);
+  }
+
+  private void copyFrom(long offset) {
+    boolean last = order.size() - offset <= RANGE_BYTES;
+    SettleObject.Builder range =
+        SettleObject.newBuilder()
+            .setSet(config.set())
+            .setEpoch(config.epoch())
+            .setInode(order.to())
+            .setFromInode(order.from())
+            .setToken(Convert.message(order.token()))
+            .setOffset(offset)
+            .setLength(last ? 0 : RANGE_BYTES);
+    ports.askAll(
+        config.writers(),
+        member -> {
+          Member source = sources.get(member.id());
+          range.setSource(source.id()).setSourceAddress(ports.address(source.daemon()));
+          return Request.newBuilder().setSettleObject(range).build();
+        },
+        RANGE_CALLS * ports.times().memberCallNs(),
+        replies -> onCopied(offset, last, replies));
+  }
+
+  private void onCopied(long offset, boolean last, Map<Integer, Reply> replies) {
+    if (!wanted.getAsBoolean()) {
+      then.accept(ErrorCode.CLOSING);
+    } else if (hasDamage(replies)) {
+      copyFromOthers(offset);
+    } else if (endedByFailure(replies, false)) {
+      return;
+    } else if (last) {
+      // A step that arrives once more after the file was written must not copy again.
+      sealCopy(order.seal(), this::onWhole);
+    } else {
+      copyFrom(offset + RANGE_BYTES);
+    }
+  }
+
+  private void onWhole() {
+    then.accept(wanted.getAsBoolean() ? ErrorCode.OK : ErrorCode.CLOSING);
+  }
+
+  /** Notes the sources with a damaged block in this range. */
+  private boolean hasDamage(Map<Integer, Reply> replies) {
+    boolean found = false;
+    for (Map.Entry<Integer, Reply> each : replies.entrySet()) {
+      if (Replies.code(each.getValue()) == ErrorCode.CORRUPT) {
+        damaged.add(sources.get(each.getKey()).id());
+        found = true;
+      }
+    }
+    return found;
+  }
+
+  private void copyFromOthers(long offset) {
+    config.writers().forEach(member -> sources.put(member.id(), source(member)));
+    if (sources.containsValue(null)) {
+      LOG.warn("inode {} is damaged on all members, so it cannot be copied", order.from());
+      then.accept(ErrorCode.CORRUPT);
+    } else {
+      copyFrom(offset);
+    }
+  }
+
+  /**
+   * Ends this try if a member did not do its part, and reports the member (P8).
+   *
+   * @param alone whether a member did this step without another one
+   */
+  private boolean endedByFailure(Map<Integer, Reply> replies, boolean alone) {
+    // Members in step come first: if the source of another one has failed, it says so itself.
+    List<Member> members = new ArrayList<>(config.readers());
+    config.writers().stream().filter(member -> !members.contains(member)).forEach(members::add);
+    for (Member member : members) {
+      ErrorCode code = Replies.code(replies.get(member.id()));
+      if (code.isOk()) {
+        continue;
+      }
+      LOG.info(
+          "inode {} is not copied yet: member {} answered {}", order.from(), member.id(), code);
+      switch (code) {
+        case STALE_TOKEN, STALE_EPOCH, BUSY, SET_CLOSED, OBJECT_DELETED, NO_SPACE ->
+            then.accept(code);
+        default -> {
+          // A range may take long on a healthy disk with much to do.
+          boolean slow = code == ErrorCode.TIMED_OUT;
+          boolean own = alone || (!slow && sources.get(member.id()).equals(member));
+          if (own || code == ErrorCode.IO_ERROR) {
+            settler.blame(config, member, code, reply -> then.accept(code));
+          } else {
+            // Perhaps its source has failed. The seal of the next try shows a member that is
+            // dead.
+            then.accept(code);
+          }
+        }
+      }
+      return true;
+    }
+    return false;
+  }
+}
