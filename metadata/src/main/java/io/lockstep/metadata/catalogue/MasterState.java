@@ -7,6 +7,7 @@ import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.namespace.Collected;
 import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.metadata.namespace.Stamp;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
@@ -22,6 +23,7 @@ import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.RevertRecord;
 import io.lockstep.wire.message.RevokeIdentity;
 import io.lockstep.wire.message.RevokeIdentityReply;
 import io.lockstep.wire.message.SessionRecord;
@@ -47,6 +49,7 @@ public final class MasterState {
   private final Namespace namespace;
   private final VolumeOperations volumes;
   private final SnapshotOperations snapshots;
+  private final RevertOperations reverts;
   private final IdentityOperations identities;
 
   public MasterState(Namespace namespace) {
@@ -58,6 +61,7 @@ public final class MasterState {
     this.identities = new IdentityOperations(rules);
     this.volumes = new VolumeOperations(namespace);
     this.snapshots = new SnapshotOperations(namespace);
+    this.reverts = new RevertOperations(namespace);
   }
 
   /** Executes an entry and returns one reply for each operation, in order. */
@@ -126,6 +130,8 @@ public final class MasterState {
       case RETIRE_SNAPSHOT -> snapshots.retire(state, operation.getRetireSnapshot());
       case PRUNE_SNAPSHOT -> snapshots.prune(state, operation.getPruneSnapshot(), nowNs);
       case SCHEDULE_SNAPSHOTS -> Schedules.change(state, operation.getScheduleSnapshots());
+      case REVERT_SNAPSHOT -> reverts.begin(state, operation.getRevertSnapshot());
+      case ADVANCE_REVERT -> reverts.advance(state, operation.getAdvanceRevert(), nowNs);
       case KEEP_OBJECT -> snapshots.keep(state, operation.getKeepObject().getInode(), nowNs);
       case KEPT_OBJECT -> snapshots.kept(state, operation.getKeptObject(), nowNs);
       case BODY_NOT_SET ->
@@ -163,6 +169,10 @@ public final class MasterState {
     Reply checked = identities.checkMount(state, open, volume.getVolume());
     if (!Replies.isOk(checked)) {
       return checked;
+    }
+    RevertRecord revert = catalogue.snapshots(volume.getVolume()).getRevert();
+    if (Reverting.isUnderWay(revert)) {
+      return SnapshotOperations.busyWith(revert);
     }
     SessionRecord session = openedBefore(catalogue, open);
     if (session == null) {

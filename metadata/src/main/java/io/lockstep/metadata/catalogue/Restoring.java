@@ -4,7 +4,9 @@ import io.lockstep.core.MemberMode;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.wire.message.MemberMessage;
+import io.lockstep.wire.message.RevertRecord;
 import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.SetRecord;
@@ -61,6 +63,7 @@ public final class Restoring {
       Identities.removeToken(state, token.getId());
     }
     for (VolumeRecord volume : catalogue.volumes()) {
+      maybeEndRevert(state, namespace, volume);
       markSnapshots(state, catalogue, volume.getVolume());
     }
     for (SetRecord set : catalogue.sets()) {
@@ -68,6 +71,15 @@ public final class Restoring {
       if (volume != null && volume.getState() == VolumeRecord.State.LIVE) {
         Catalogue.put(state, close(set));
       }
+    }
+  }
+
+  private void maybeEndRevert(KvTransaction state, Namespace namespace, VolumeRecord volume) {
+    long id = volume.getVolume();
+    VolumeSnapshotsRecord all = new Catalogue(state).snapshots(id);
+    if (volume.getState() == VolumeRecord.State.LIVE && Reverting.isUnderWay(all.getRevert())) {
+      RevertRecord ended = namespace.reverting(state, id, all, takenNs).endForRestore();
+      Catalogue.put(state, id, all.toBuilder().setRevert(ended).build());
     }
   }
 

@@ -4,6 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.CutSnapshot;
@@ -11,6 +12,7 @@ import io.lockstep.wire.message.KeptObject;
 import io.lockstep.wire.message.PruneSnapshot;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.RetireSnapshot;
+import io.lockstep.wire.message.RevertRecord;
 import io.lockstep.wire.message.SetEpoch;
 import io.lockstep.wire.message.SnapshotReady;
 import io.lockstep.wire.message.SnapshotRecord;
@@ -65,6 +67,9 @@ public final class SnapshotOperations {
     if (badName(name) != null) {
       return Replies.failure(ErrorCode.INVALID_ARGUMENT, badName(name));
     }
+    if (Reverting.isUnderWay(all.getRevert())) {
+      return busyWith(all.getRevert());
+    }
     if (named(all, name) != null) {
       return Replies.failure(ErrorCode.EXISTS, "there is a snapshot named '" + name + "' already");
     }
@@ -74,6 +79,15 @@ public final class SnapshotOperations {
           "the volume has " + all.getSnapshotsCount() + " snapshots: delete one first");
     }
     return null;
+  }
+
+  /** The answer to a request that has to wait for the end of a revert. */
+  static Reply busyWith(RevertRecord revert) {
+    return Replies.failure(
+        ErrorCode.RESOURCE_BUSY,
+        String.format(
+            "the volume is being reverted to snapshot '%s': try again when that has ended",
+            revert.getName()));
   }
 
   /** The snapshot that has this name, or null. The name of one that is being deleted is free. */
@@ -180,6 +194,10 @@ public final class SnapshotOperations {
 
   Reply retire(KvTransaction state, RetireSnapshot retire) {
     VolumeSnapshotsRecord all = new Catalogue(state).snapshots(retire.getVolume());
+    RevertRecord revert = all.getRevert();
+    if (Reverting.isUnderWay(revert) && revert.getSnapshot() == retire.getSnapshot()) {
+      return busyWith(revert);
+    }
     int index = index(all, retire.getSnapshot());
     return index < 0 ? Replies.OK : put(state, retire.getVolume(), all, index, State.DELETING);
   }

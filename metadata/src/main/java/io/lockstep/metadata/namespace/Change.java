@@ -114,7 +114,17 @@ final class Change {
 
   /** Called after a name of {@code inode} was removed. Without names it becomes an orphan. */
   void dropLink(Inode inode) {
-    inode.setNlink(inode.isDirectory() ? 0 : inode.nlink() - 1);
+    leaveLinks(inode, inode.isDirectory() ? 0 : inode.nlink() - 1);
+  }
+
+  /** Makes {@code inode} an orphan. The caller removes the rows of its names and entries. */
+  void dropAllLinks(Inode inode) {
+    inode.clearEntries();
+    leaveLinks(inode, 0);
+  }
+
+  private void leaveLinks(Inode inode, int nlink) {
+    inode.setNlink(nlink);
     inode.changedAt(now);
     if (inode.isDead()) {
       transaction.put(

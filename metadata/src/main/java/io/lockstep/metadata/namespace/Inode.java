@@ -18,8 +18,8 @@ final class Inode {
   static final int GROUP_EXECUTE = 010;
   static final int MODE_MASK = 07777;
 
-  private final InodeRecord.Builder record;
-  private final Attributes.Builder attributes;
+  private InodeRecord.Builder record;
+  private Attributes.Builder attributes;
   private boolean changed;
 
   Inode(InodeRecord.Builder record) {
@@ -198,6 +198,11 @@ final class Inode {
     record.setEntries(entries);
   }
 
+  void clearEntries() {
+    changed = true;
+    record.setEntries(0);
+  }
+
   /** The next position of a new entry, or 0 if all were used. */
   long nextPosition() {
     long last = record.getLastPosition();
@@ -227,5 +232,13 @@ final class Inode {
   static int withoutSetuid(int mode) {
     int cleared = mode & ~SETUID;
     return (cleared & GROUP_EXECUTE) != 0 ? cleared & ~SETGID : cleared;
+  }
+
+  /** Takes over everything from another inode but its number. */
+  void becomeLike(Inode other) {
+    long id = id();
+    record = other.record.clone();
+    attributes = record.getAttributesBuilder();
+    change().setInode(id);
   }
 }

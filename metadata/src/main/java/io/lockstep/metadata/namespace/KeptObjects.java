@@ -80,7 +80,7 @@ final class KeptObjects {
       return KeepObjectReply.getDefaultInstance();
     }
     long from = copying(id);
-    long object = from == 0 ? make(inode) : object(state, from, id).getObject();
+    long object = from == 0 ? make(state, inode, now) : object(state, from, id).getObject();
     move(id, from, wanted, KeptObjectRecord.newBuilder().setObject(object).build());
     return KeepObjectReply.newBuilder()
         .setObject(object)
@@ -197,7 +197,7 @@ final class KeptObjects {
   }
 
   /** An inode without a name, whose object becomes a copy of that of {@code file}. */
-  private long make(Inode file) {
+  static long make(KvTransaction state, Inode file, Timestamp now) {
     Change change = new Change(state, now);
     Inode made = change.create(file.volume(), FileType.REGULAR);
     Attributes like = file.attributes();

@@ -21,6 +21,7 @@ import java.nio.ByteBuffer;
  *   09                            -> the next inode id
  *   0a | snapshot | key           -> 0 = absent, or 1 | value          kept row: see {@link KeptRows}
  *   0b | inode                    -> KeptObjectRecord                  only as a kept row
+ *   0c | inode                    -> KeptObjectRecord                  the same: see {@link Replacements}
  *   80 .. ff                         belong to the catalogue of the master
  * </pre>
  *
@@ -49,6 +50,7 @@ final class KeyLayout {
   static final byte COUNTER = 0x09;
   static final byte KEPT = 0x0a;
   static final byte OBJECT = 0x0b;
+  static final byte REPLACEMENT = 0x0c;
 
   /** Positions are below this. */
   static final long POSITION_END = 1L << 48;

@@ -12,6 +12,7 @@ import io.lockstep.wire.message.KeepObjectReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SnapshotRecord;
+import io.lockstep.wire.message.VolumeSnapshotsRecord;
 import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.List;
@@ -253,6 +254,12 @@ public final class Namespace {
       long nowNs) {
     return new Pruning(transaction, snapshots, snapshot, Timestamps.ofWall(nowNs), rules)
         .step(rowsMax);
+  }
+
+  /** Continues a revert where its record says. */
+  public Reverting reverting(
+      KvTransaction transaction, long volume, VolumeSnapshotsRecord snapshots, long nowNs) {
+    return new Reverting(transaction, volume, snapshots, Timestamps.ofWall(nowNs), rules);
   }
 
   /**

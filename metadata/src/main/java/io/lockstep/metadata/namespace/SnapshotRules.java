@@ -46,4 +46,24 @@ class SnapshotRules {
   boolean passesOn(boolean olderHasOne) {
     return !olderHasOne;
   }
+
+  /** Whether a revert replaces a file by a copy, given what happened to it since the snapshot. */
+  boolean replaces(boolean written, boolean deleted) {
+    return written || deleted;
+  }
+
+  /**
+   * Whether a revert uses a copy that the members have made.
+   *
+   * @param newestTry false = the copy was given up meanwhile
+   * @param sameSource false = the source may have been deleted while it was copied
+   */
+  boolean usesCopy(boolean newestTry, boolean sameSource) {
+    return newestTry && sameSource;
+  }
+
+  /** Whether the rows that a revert changes are kept for snapshots, as with any other change. */
+  boolean revertKeepsRows() {
+    return true;
+  }
 }

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import java.util.TreeSet;
 
 /**
  * The names, attributes and xattrs of a volume as of one snapshot. For each key, the first row that
@@ -73,6 +74,25 @@ public final class SnapshotView implements KvReader {
     }
     KeptObjectRecord kept = KeptObjects.decode(get(KeyLayout.object(file.getInode())));
     return kept != null && kept.getWhole() ? kept.getObject() : file.getInode();
+  }
+
+  /**
+   * Up to {@code max} keys, from {@code from} on, of rows and objects that may have changed since
+   * the snapshot.
+   */
+  List<byte[]> changedKeys(byte[] from, int max) {
+    TreeSet<byte[]> keys = new TreeSet<>(Arrays::compareUnsigned);
+    for (long layer : layers) {
+      state.scan(
+          KeptRows.key(layer, from),
+          KeptRows.key(layer, Keys.endOf(KeyLayout.OBJECT)),
+          (kept, value) -> {
+            byte[] key = KeptRows.keyIn(kept);
+            keys.add(key);
+            return keys.size() <= max || !Arrays.equals(keys.pollLast(), key);
+          });
+    }
+    return List.copyOf(keys);
   }
 
   @Override

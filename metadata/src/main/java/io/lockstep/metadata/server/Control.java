@@ -6,6 +6,7 @@ import io.lockstep.metadata.catalogue.BadPaths;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.Identities;
 import io.lockstep.metadata.catalogue.KeeperRules;
+import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.Responder;
@@ -22,6 +23,7 @@ import io.lockstep.wire.message.ReportHealed;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.VolumeRecord;
+import io.lockstep.wire.message.VolumeSnapshotsRecord;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
@@ -52,6 +54,7 @@ final class Control {
   private final LockdHost lockd;
   private final Snapshots snapshots;
   private final SnapshotScheduler scheduler;
+  private final Reverts reverts;
   private final LongSupplier lockdTerm;
   private final MasterName name;
   private final CallBacks callBacks;
@@ -88,6 +91,7 @@ final class Control {
     this.lockd = lockd;
     this.snapshots = snapshots;
     this.scheduler = new SnapshotScheduler(ports, snapshots);
+    this.reverts = new Reverts(ports, board, settler);
     this.lockdTerm = lockdTerm;
     this.name = name;
     this.callBacks = new CallBacks(ports);
@@ -112,6 +116,7 @@ final class Control {
     reaper.begin();
     placement.begin();
     snapshots.begin(all);
+    reverts.begin();
     scheduleTick(run);
   }
 
@@ -123,6 +128,7 @@ final class Control {
     reaper.begin();
     placement.begin();
     snapshots.begin(List.of());
+    reverts.begin();
   }
 
   private List<SetRecord> liveSets(List<VolumeRecord> all) {
@@ -161,8 +167,14 @@ final class Control {
       return;
     }
     for (VolumeRecord volume : all) {
-      if (volume.getState() == VolumeRecord.State.LIVE) {
-        scheduler.tick(volume, snapshots.snapshots(volume.getVolume()));
+      if (volume.getState() != VolumeRecord.State.LIVE) {
+        continue;
+      }
+      VolumeSnapshotsRecord ofVolume = snapshots.snapshots(volume.getVolume());
+      if (Reverting.isUnderWay(ofVolume.getRevert())) {
+        reverts.tick(volume, ofVolume.getRevert());
+      } else {
+        scheduler.tick(volume, ofVolume);
       }
     }
   }
@@ -237,6 +249,10 @@ final class Control {
       case SCHEDULE_SNAPSHOTS ->
           ports.log(
               LogOperation.newBuilder().setScheduleSnapshots(request.getScheduleSnapshots()),
+              responder::reply);
+      case REVERT_SNAPSHOT ->
+          ports.log(
+              LogOperation.newBuilder().setRevertSnapshot(request.getRevertSnapshot()),
               responder::reply);
       case LIST_VOLUMES -> responder.reply(status.volumes());
       case GET_VOLUME -> responder.reply(status.volume(request.getGetVolume().getName()));

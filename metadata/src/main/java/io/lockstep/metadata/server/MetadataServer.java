@@ -116,6 +116,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
           BodyCase.CREATE_SNAPSHOT,
           BodyCase.DELETE_SNAPSHOT,
           BodyCase.SCHEDULE_SNAPSHOTS,
+          BodyCase.REVERT_SNAPSHOT,
           BodyCase.CLUSTER_STATUS,
           BodyCase.RETIRE_DAEMON,
           BodyCase.FORGET_DAEMON,

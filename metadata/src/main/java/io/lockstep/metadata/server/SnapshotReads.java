@@ -63,7 +63,7 @@ final class SnapshotReads {
     VolumeSnapshotsRecord all = catalogue.snapshots(volume.getVolume());
     ListSnapshotsReply.Builder list = ListSnapshotsReply.newBuilder();
     all.getSnapshotsList().forEach(each -> list.addSnapshots(SnapshotOperations.row(each)));
-    list.addAllSchedules(all.getSchedulesList());
+    list.addAllSchedules(all.getSchedulesList()).setRevert(all.getRevert());
     return Reply.newBuilder().setListSnapshots(list).build();
   }
 

@@ -187,7 +187,7 @@ final class Snapshots {
     }
   }
 
-  /** Tries until the log has it, or this master does not lead any more. */
+  /** Tries until the log has it, a revert needs the snapshot, or this master stops leading. */
   void retire(long volume, long snapshot, Consumer<Reply> then) {
     long started = run;
     ports.log(
@@ -196,7 +196,7 @@ final class Snapshots {
         reply -> {
           if (started == run && Replies.isOk(reply)) {
             retired.add(new Retired(volume, snapshot));
-          } else if (started == run) {
+          } else if (started == run && Replies.code(reply) != ErrorCode.RESOURCE_BUSY) {
             ports.after(PAUSE_NS, () -> retireAgain(volume, snapshot, started));
           }
           then.accept(reply);

@@ -1,5 +1,8 @@
 package io.lockstep.metadata.namespace;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.MasterState;
 import io.lockstep.metadata.kv.KvReader;
@@ -7,6 +10,8 @@ import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.kv.MemoryKvStore;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.AddVolume;
+import io.lockstep.wire.message.AdvanceRevert;
+import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.CollectInodes;
 import io.lockstep.wire.message.CreateInode;
 import io.lockstep.wire.message.CutSnapshot;
@@ -22,12 +27,16 @@ import io.lockstep.wire.message.RemoveEntry;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RetireSnapshot;
+import io.lockstep.wire.message.RevertCopy;
+import io.lockstep.wire.message.RevertSnapshot;
 import io.lockstep.wire.message.SnapshotReady;
 import io.lockstep.wire.message.VolumeRow;
 import io.lockstep.wire.message.VolumeSnapshotsRecord;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Function;
 
@@ -174,5 +183,81 @@ final class LoggedVolume {
     snapshots().getSnapshotsList().stream()
         .filter(SnapshotRules::isDeleting)
         .forEach(each -> log(entry().setPruneSnapshot(prune.setSnapshot(each.getSnapshot()))));
+  }
+
+  Reply revert(String name, long requestId) {
+    RevertSnapshot.Builder revert = RevertSnapshot.newBuilder().setVolume(NAME).setName(name);
+    return log(entry().setRevertSnapshot(revert.setRequestId(requestId)));
+  }
+
+  boolean isReverting() {
+    return Reverting.isUnderWay(snapshots().getRevert());
+  }
+
+  /** A step of the revert that is under way. */
+  AdvanceRevert.Builder step(int rowsMax) {
+    long requestId = snapshots().getRevert().getRequestId();
+    return AdvanceRevert.newBuilder().setVolume(id).setRequestId(requestId).setRowsMax(rowsMax);
+  }
+
+  List<RevertCopy> advance(AdvanceRevert.Builder step) {
+    return log(entry().setAdvanceRevert(step)).getRevert().getCopiesList();
+  }
+
+  /** Does what the members do. A source that is gone gives wrong bytes. */
+  void copy(RevertCopy copy) {
+    bytes.put(copy.getTo(), bytes.getOrDefault(copy.getFrom(), -1L));
+  }
+
+  /** Everything that a mount shows, by path, but for inode numbers. */
+  Map<String, List<Object>> manifest() {
+    return read(state -> manifest(state, Attributes::getInode));
+  }
+
+  Map<String, List<Object>> manifest(long snapshot) {
+    return read(
+        state -> {
+          SnapshotView view = new SnapshotView(state, snapshots().getSnapshotsList(), snapshot);
+          return manifest(view, view::objectOf);
+        });
+  }
+
+  private Map<String, List<Object>> manifest(KvReader state, Function<Attributes, Long> objects) {
+    Map<String, List<Object>> manifest = new TreeMap<>();
+    Map<Long, String> firstPaths = new HashMap<>();
+    TreeMap<String, Long> open = new TreeMap<>(Map.of("", root));
+    while (!open.isEmpty()) {
+      String path = open.firstKey();
+      Inode inode = new Rows(state).inode(open.remove(path));
+      assertThat(inode != null && path.length() < 1000).as("a tree at %s", path).isTrue();
+      List<Object> facts = new ArrayList<>();
+      facts.add(inode.attributes().toBuilder().clearInode().build());
+      facts.add(firstPaths.computeIfAbsent(inode.id(), first -> path));
+      facts.add(inode.symlinkTarget());
+      if (inode.isRegular() && inode.size() > 0) {
+        facts.add(bytes.get(objects.apply(inode.attributes())));
+      }
+      state.scan(
+          KeyLayout.xattrs(inode.id()),
+          (key, value) -> facts.add(List.of(KeyLayout.nameIn(key), ByteString.copyFrom(value))));
+      state.scan(
+          KeyLayout.positions(inode.id()),
+          (key, value) -> {
+            Dentry entry = Dentry.ofPosition(key, value);
+            open.put(path + "/" + entry.name().toStringUtf8(), entry.inode());
+            return facts.add(entry.name());
+          });
+      manifest.put(path, facts);
+    }
+    return manifest;
+  }
+
+  /** Lets the reaper finish, then checks that all rows agree with each other. */
+  void audit() {
+    // Deleting a file may give up its half copy, which is the next orphan.
+    collect(Integer.MAX_VALUE);
+    collect(Integer.MAX_VALUE);
+    List<String> problems = read(NamespaceAudit::run);
+    assertThat(problems).isEmpty();
   }
 }

@@ -5,15 +5,20 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Token;
+import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AttributesReply;
+import io.lockstep.wire.message.CloseSession;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.GetAttributes;
+import io.lockstep.wire.message.ListSnapshots;
 import io.lockstep.wire.message.OpenInode;
 import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
+import io.lockstep.wire.message.RevertRecord;
+import io.lockstep.wire.message.RevertSnapshot;
 import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SettleObject;
 import java.nio.file.Path;
@@ -28,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Tests how files are kept for a snapshot before they are written, as the daemons see it. */
+/** Tests how files are kept for a snapshot and copied back by a revert, as the daemons see it. */
 class ObjectKeeperTest {
   private static final long SIZE = 5000;
 
@@ -294,5 +299,46 @@ class ObjectKeeperTest {
         .master()
         .readForLease(session.getSession(), inode, exclusive, found -> code.complete(found.code()));
     return code.orTimeout(30, TimeUnit.SECONDS).join();
+  }
+
+  /** Begins a revert that has to copy one file, with a daemon that refuses the first try. */
+  private void revertWith(ErrorCode refusal) throws Exception {
+    assertThat(keep(start(SIZE))).isEqualTo(ErrorCode.OK);
+    master.ok(
+        Request.newBuilder()
+            .setSession(session.getSession())
+            .setCloseSession(CloseSession.getDefaultInstance())
+            .build());
+    master.daemons.get(1).refuseOne(BodyCase.SETTLE_OBJECT, refusal);
+    RevertSnapshot revert =
+        RevertSnapshot.newBuilder().setVolume("demo").setName("s").setRequestId(1).build();
+    master.ok(Request.newBuilder().setRevertSnapshot(revert).build());
+  }
+
+  private RevertRecord awaitRevert() {
+    Request list =
+        Request.newBuilder().setListSnapshots(ListSnapshots.newBuilder().setVolume("demo")).build();
+    return Awaitility.await()
+        .atMost(90, TimeUnit.SECONDS)
+        .until(
+            () -> master.ok(list).getListSnapshots().getRevert(),
+            revert -> !Reverting.isUnderWay(revert));
+  }
+
+  @Test
+  void revertRepeatsABrokenCopyWithANewObject() throws Exception {
+    revertWith(ErrorCode.STALE_EPOCH);
+    assertThat(awaitRevert().getPhase()).isEqualTo(RevertRecord.Phase.DONE);
+    assertThat(copies(master.daemons.get(1)))
+        .extracting(SettleObject::getInode)
+        .hasSizeGreaterThan(2)
+        .doesNotHaveDuplicates();
+  }
+
+  @Test
+  void fullDiskEndsARevertAndTheVolumeCanBeMounted() throws Exception {
+    revertWith(ErrorCode.NO_SPACE);
+    assertThat(awaitRevert().getFailure()).startsWith("/f cannot be copied: a disk is full");
+    master.openSession("demo");
   }
 }

@@ -2,13 +2,16 @@ package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.metadata.catalogue.Schedules;
+import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.VolumeSnapshots.View;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.DeleteSnapshot;
+import io.lockstep.wire.message.ListSnapshotsReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.RevertRecord;
 import io.lockstep.wire.message.SnapshotRow;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,7 +27,7 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "snapshot",
     description = {
-      "Snapshots of a volume: create, list, info, delete, schedule.",
+      "Snapshots of a volume: create, list, info, delete, revert, schedule.",
       "Each mount shows them in the directory .snapshots of the volume, which ls does not list."
     },
     subcommands = {
@@ -32,6 +35,7 @@ import picocli.CommandLine.Spec;
       SnapshotCommand.ListAll.class,
       SnapshotCommand.Describe.class,
       SnapshotCommand.Delete.class,
+      SnapshotCommand.Revert.class,
       SnapshotScheduleCommand.class,
     },
     footer = {"", "Example: lockstep snapshot create photos before-the-move"})
@@ -125,10 +129,15 @@ final class SnapshotCommand extends CommandGroup {
       try (AdminConnection connection = cluster.connect()) {
         VolumeSnapshots snapshots = new VolumeSnapshots(connection, volume);
         List<View> views = new ArrayList<>();
-        for (SnapshotRow row : snapshots.list().getSnapshotsList()) {
+        ListSnapshotsReply all = snapshots.list();
+        for (SnapshotRow row : all.getSnapshotsList()) {
           views.add(snapshots.measure(row));
         }
         output.print(views, table(views));
+        RevertRecord revert = all.getRevert();
+        if (Reverting.isUnderWay(revert) || revert.getPhase() == RevertRecord.Phase.FAILED) {
+          output.err().println("lockstep: " + snapshots.describe(revert));
+        }
       }
       return 0;
     }
@@ -188,6 +197,34 @@ final class SnapshotCommand extends CommandGroup {
             .getOut()
             .println(
                 "deleted snapshot " + Words.oneLine(named.name) + " of " + named.volume.text());
+      }
+      return 0;
+    }
+  }
+
+  @Command(
+      name = "revert",
+      description = {
+        "Makes a volume equal to one of its snapshots. It must not be mounted.",
+        "All snapshots stay, also newer ones. Changes that are in no snapshot are lost.",
+        "The master does the work, and goes on if this command ends."
+      },
+      mixinStandardHelpOptions = true,
+      footer = {"", "Example: lockstep snapshot revert photos before-the-move"})
+  static final class Revert implements Callable<Integer> {
+    @Spec private CommandSpec spec;
+    @Mixin private ClusterOptions cluster;
+    @Mixin private Named named;
+
+    @Override
+    public Integer call() throws UserError, Outcome {
+      try (AdminConnection connection = cluster.connectToDestroy()) {
+        VolumeSnapshots snapshots = new VolumeSnapshots(connection, named.volume);
+        RevertRecord ended = snapshots.revert(named.name, spec.commandLine().getErr()::println);
+        if (ended.getPhase() != RevertRecord.Phase.DONE) {
+          throw UserError.failed("%s", snapshots.describe(ended));
+        }
+        spec.commandLine().getOut().println(snapshots.describe(ended));
       }
       return 0;
     }

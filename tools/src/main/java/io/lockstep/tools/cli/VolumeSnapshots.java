@@ -1,6 +1,8 @@
 package io.lockstep.tools.cli;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.message.ListSnapshots;
@@ -9,13 +11,24 @@ import io.lockstep.wire.message.MeasureSnapshot;
 import io.lockstep.wire.message.MeasureSnapshotReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.RevertRecord;
+import io.lockstep.wire.message.RevertSnapshot;
 import io.lockstep.wire.message.SnapshotRow;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 
 /** Asks the master about the snapshots of one volume. Confined to its command. */
 final class VolumeSnapshots {
+  private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(200);
+  private static final int POLLS_PER_LINE = 25;
+
+  /** Long enough for a master to restart. */
+  private static final long MASTER_NS = TimeUnit.SECONDS.toNanos(60);
+
   /**
    * A snapshot, as commands print it.
    *
@@ -43,8 +56,13 @@ final class VolumeSnapshots {
   }
 
   ListSnapshotsReply list() throws Outcome {
-    return ask(Request.newBuilder().setListSnapshots(ListSnapshots.newBuilder().setVolume(volume)))
-        .getListSnapshots();
+    return list(ClusterOptions.ASK_NS);
+  }
+
+  private ListSnapshotsReply list(long timeoutNs) throws Outcome {
+    ListSnapshots list = ListSnapshots.newBuilder().setVolume(volume).build();
+    Request request = Request.newBuilder().setListSnapshots(list).build();
+    return connection.ask(request, timeoutNs).getListSnapshots();
   }
 
   SnapshotRow find(String name) throws UserError, Outcome {
@@ -79,6 +97,64 @@ final class VolumeSnapshots {
         parts.stream().mapToLong(MeasureSnapshotReply::getKeptFiles).sum(),
         parts.stream().mapToLong(MeasureSnapshotReply::getKeptBytes).sum(),
         parts.stream().mapToLong(MeasureSnapshotReply::getOwnBytes).sum());
+  }
+
+  /**
+   * Begins a revert and waits for its end. The master ends one that makes no progress.
+   *
+   * @param progress gets a line every few seconds
+   */
+  RevertRecord revert(String name, Consumer<String> progress) throws UserError, Outcome {
+    RevertSnapshot begin =
+        RevertSnapshot.newBuilder()
+            .setVolume(volume)
+            .setName(name)
+            .setRequestId(AdminConnection.newRequestId())
+            .build();
+    try {
+      Request request = Request.newBuilder().setRevertSnapshot(begin).build();
+      return await(connection.ask(request, MASTER_NS).getRevert().getRevert(), progress);
+    } catch (Outcome e) {
+      if (e.code().advice() != ErrorCode.Advice.RETRY) {
+        throw e;
+      }
+      throw UserError.failed(
+          "%s; the revert may go on when a master is back: see lockstep snapshot list %s",
+          e.getMessage(), volume);
+    }
+  }
+
+  private RevertRecord await(RevertRecord begun, Consumer<String> progress)
+      throws UserError, Outcome {
+    RevertRecord revert = begun;
+    for (long polls = 1; Reverting.isUnderWay(revert); polls++) {
+      if (polls % POLLS_PER_LINE == 0) {
+        progress.accept(describe(revert));
+      }
+      LockSupport.parkNanos(POLL_NS);
+      revert = list(MASTER_NS).getRevert();
+      if (revert.getRequestId() != begun.getRequestId()) {
+        throw UserError.failed("another revert has followed this one: %s", describe(revert));
+      }
+    }
+    return revert;
+  }
+
+  String describe(RevertRecord revert) {
+    String what = volume + " to snapshot " + revert.getName();
+    String copied =
+        " (files copied: "
+            + revert.getCopiedFiles()
+            + ", "
+            + Words.bytes(revert.getCopiedBytes())
+            + ")";
+    return Words.oneLine(
+        switch (revert.getPhase()) {
+          case DONE -> "reverted " + what + copied;
+          case DISCARDING, FAILED ->
+              "the revert of " + what + " has changed nothing: " + revert.getFailure();
+          default -> "reverting " + what + copied;
+        });
   }
 
   Reply ask(Request.Builder request) throws Outcome {

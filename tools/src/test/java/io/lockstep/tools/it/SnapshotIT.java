@@ -196,4 +196,58 @@ class SnapshotIT extends ClusterCase {
     provesEqual();
     snapshot("delete", "before");
   }
+
+  /** Two branches of one volume, each read back through a mount after a revert to it. */
+  @Test
+  void revertGoesBackAndForwardAgain() throws Exception {
+    String volume = "branches";
+    cluster.createVolume(volume, 3);
+    Path top = cluster.mount("mount-c", volume);
+    String first = change(top, "mkdir d; seq 99999 >d/a; ln d/a b; seq 9 >c; seq 5 >e; ln -s c l");
+    succeeds("snapshot", "create", volume, "first");
+    String second = change(top, "seq 7 >>b; rm -r d c l; mv e f; chmod 600 f; seq 3 >new");
+    succeeds("snapshot", "create", volume, "second");
+    Said info = succeeds("snapshot", "info", volume, "first", "--output=json");
+    assertThat(info.json().path("ownBytes").asLong()).isGreaterThan(500_000);
+    Said refused = cluster.ask("snapshot", "revert", volume, "first");
+    assertThat(refused.exitCode()).isEqualTo(1);
+    assertThat(refused.err()).contains("is mounted on");
+
+    revertAndMount(volume, "first");
+    assertThat(change(top, "true")).isEqualTo(first);
+    assertThat(change(top, "seq 4 >>b; seq 4 >>e; sync b e")).isNotEqualTo(first);
+    assertThat(change(in(top, "first"), "true")).isEqualTo(first);
+    succeeds("snapshot", "delete", volume, "first");
+    revertAndMount(volume, "second");
+    assertThat(change(top, "true")).isEqualTo(second);
+    unmount();
+    succeeds("volume", "delete", volume, "--force");
+  }
+
+  private static void revertAndMount(String volume, String snapshot) throws Exception {
+    unmount();
+    succeeds("snapshot", "revert", volume, snapshot);
+    cluster.mount("mount-c", volume);
+  }
+
+  private static void unmount() throws Exception {
+    cluster.stop("mount-c");
+    cluster.eventually(
+        "the session ends",
+        60,
+        () -> !cluster.ask("cluster", "status").out().contains("mount-c-point"));
+  }
+
+  private static Said succeeds(String... words) {
+    Said said = cluster.ask(words);
+    assertThat(said.exitCode()).as(said.out() + said.err()).isZero();
+    return said;
+  }
+
+  /** Runs commands in a directory. Returns the attributes and checksums of all that is in it. */
+  private static String change(Path directory, String commands) throws IOException {
+    String manifest = "find . -mindepth 1 -printf '%p %M %n %s %l\\n' -type f -exec cksum {} +";
+    return TestCluster.shell(
+        "set -e; cd \"$1\"; " + commands + "; " + manifest + " | sort", directory);
+  }
 }

@@ -103,6 +103,7 @@ public final class Permissions {
           DELETE_SNAPSHOT,
           MEASURE_SNAPSHOT,
           SCHEDULE_SNAPSHOTS,
+          REVERT_SNAPSHOT,
           CLUSTER_STATUS,
           LIST_SET_INODES,
           FIND_PATHS,

@@ -1,0 +1,106 @@
+package io.lockstep.metadata.catalogue;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.namespace.Reverting;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.AdvanceRevert;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.RevertRecord;
+import io.lockstep.wire.message.RevertReply;
+import io.lockstep.wire.message.RevertSnapshot;
+import io.lockstep.wire.message.SessionRecord;
+import io.lockstep.wire.message.SnapshotRecord;
+import io.lockstep.wire.message.VolumeRecord;
+import io.lockstep.wire.message.VolumeSnapshotsRecord;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Begins and continues reverts ({@link Reverting}). The log decides between a revert and a mount:
+ * whichever comes second is refused. Immutable.
+ */
+final class RevertOperations {
+  private final Namespace namespace;
+
+  RevertOperations(Namespace namespace) {
+    this.namespace = namespace;
+  }
+
+  Reply begin(KvTransaction state, RevertSnapshot request) {
+    if (request.getRequestId() == 0) {
+      return Replies.failure(ErrorCode.BAD_REQUEST, "a revert needs a request id");
+    }
+    Catalogue catalogue = new Catalogue(state);
+    VolumeRecord volume = catalogue.volume(request.getVolume());
+    if (volume == null || volume.getState() != VolumeRecord.State.LIVE) {
+      return Replies.failure(
+          ErrorCode.NOT_FOUND, "there is no volume named '" + request.getVolume() + "'");
+    }
+    VolumeSnapshotsRecord all = catalogue.snapshots(volume.getVolume());
+    RevertRecord last = all.getRevert();
+    if (last.getRequestId() == request.getRequestId()) {
+      return reply(last);
+    }
+    if (Reverting.isUnderWay(last)) {
+      return last.getName().equals(request.getName())
+          ? reply(last)
+          : SnapshotOperations.busyWith(last);
+    }
+    SnapshotRecord snapshot = SnapshotOperations.named(all, request.getName());
+    if (snapshot == null || snapshot.getState() != SnapshotRecord.State.READY) {
+      return Replies.failure(
+          ErrorCode.NOT_FOUND, "there is no snapshot named '" + request.getName() + "'");
+    }
+    Reply refusal = refusal(catalogue, volume, snapshot);
+    if (refusal != null) {
+      return refusal;
+    }
+    RevertRecord begun =
+        RevertRecord.newBuilder()
+            .setPhase(RevertRecord.Phase.COPYING)
+            .setSnapshot(snapshot.getSnapshot())
+            .setName(snapshot.getName())
+            .setRequestId(request.getRequestId())
+            .build();
+    Catalogue.put(state, volume.getVolume(), all.toBuilder().setRevert(begun).build());
+    return reply(begun);
+  }
+
+  private static @Nullable Reply refusal(
+      Catalogue catalogue, VolumeRecord volume, SnapshotRecord snapshot) {
+    if (snapshot.getRestored()) {
+      return Replies.failure(
+          ErrorCode.INVALID_ARGUMENT,
+          "snapshot '" + snapshot.getName() + "' comes from a backup, and can only be deleted");
+    }
+    for (SessionRecord session : catalogue.sessions()) {
+      if (session.getVolume() == volume.getVolume()) {
+        return Replies.failure(
+            ErrorCode.RESOURCE_BUSY,
+            String.format(
+                "volume '%s' is mounted on %s at %s: unmount it everywhere first",
+                volume.getName(), session.getHost(), session.getMountPoint()));
+      }
+    }
+    return null;
+  }
+
+  Reply advance(KvTransaction state, AdvanceRevert step, long nowNs) {
+    Catalogue catalogue = new Catalogue(state);
+    VolumeRecord volume = catalogue.volume(step.getVolume());
+    VolumeSnapshotsRecord all = catalogue.snapshots(step.getVolume());
+    if (volume == null
+        || volume.getState() != VolumeRecord.State.LIVE
+        || all.getRevert().getRequestId() != step.getRequestId()) {
+      return Replies.failure(ErrorCode.NOT_FOUND, "the revert is over");
+    }
+    RevertReply next = namespace.reverting(state, step.getVolume(), all, nowNs).step(step);
+    Catalogue.put(state, step.getVolume(), all.toBuilder().setRevert(next.getRevert()).build());
+    return Reply.newBuilder().setRevert(next).build();
+  }
+
+  private static Reply reply(RevertRecord revert) {
+    return Reply.newBuilder().setRevert(RevertReply.newBuilder().setRevert(revert)).build();
+  }
+}

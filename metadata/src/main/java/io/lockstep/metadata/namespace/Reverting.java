@@ -1,0 +1,314 @@
+package io.lockstep.metadata.namespace;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.metadata.kv.Keys;
+import io.lockstep.metadata.kv.KvReader;
+import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.wire.message.AdvanceRevert;
+import io.lockstep.wire.message.RevertCopy;
+import io.lockstep.wire.message.RevertRecord;
+import io.lockstep.wire.message.RevertRecord.Phase;
+import io.lockstep.wire.message.RevertReply;
+import io.lockstep.wire.message.Timestamp;
+import io.lockstep.wire.message.VolumeSnapshotsRecord;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+
+/**
+ * Makes a volume equal to one of its snapshots, in steps of the log (P16). The volume has no
+ * session meanwhile, and its rows need not form a tree between two steps.
+ *
+ * <pre>
+ * COPYING       files that were written or deleted since the snapshot get {@link Replacements}
+ * DROPPING      inodes that are newer than the snapshot become orphans
+ * ROLLING_BACK  rows that have changed get the values of the snapshot
+ * REPLACING     the replacements get the names and attributes of their files -> DONE
+ *
+ * DISCARDING    instead of DROPPING if a file cannot be copied: deletes the replacements -> FAILED
+ * </pre>
+ *
+ * <p>Only COPYING needs the members and can fail, and it changes nothing that a mount could see.
+ * The later phases change rows through {@link KeptRows} and leave files to the reaper, as a mount
+ * does. So all snapshots stay as they are, also the newer ones.
+ *
+ * <p>Confined to one operation of the log.
+ */
+public final class Reverting {
+  /** The members make the copies of one step at the same time. */
+  private static final int COPIES_MAX = 8;
+
+  private final KvTransaction state;
+  private final long volume;
+  private final RevertRecord.Builder revert;
+  private final SnapshotView view;
+  private final Replacements replacements;
+  private final Timestamp now;
+  private final SnapshotRules rules;
+
+  /** The copies that this step has begun, by file. */
+  private final Map<Long, RevertCopy> copies = new TreeMap<>();
+
+  private int rowsLeft;
+
+  Reverting(
+      KvTransaction state,
+      long volume,
+      VolumeSnapshotsRecord all,
+      Timestamp now,
+      SnapshotRules rules) {
+    this.state =
+        rules.revertKeepsRows() ? KeptRows.over(state, all.getSnapshotsList(), rules) : state;
+    this.volume = volume;
+    this.revert = all.getRevert().toBuilder();
+    this.view = new SnapshotView(state, all.getSnapshotsList(), revert.getSnapshot());
+    this.replacements = new Replacements(state, revert.getSnapshot(), view, now, rules);
+    this.now = now;
+    this.rules = rules;
+  }
+
+  /** Whether the revert has begun and not ended. */
+  public static boolean isUnderWay(RevertRecord revert) {
+    Phase phase = revert.getPhase();
+    return phase != Phase.NONE && phase != Phase.DONE && phase != Phase.FAILED;
+  }
+
+  /** Does one step. The caller stores the new record in the same transaction. */
+  public RevertReply step(AdvanceRevert step) {
+    rowsLeft = Math.max(1, step.getRowsMax());
+    switch (revert.getPhase()) {
+      case COPYING -> copy(step);
+      case DROPPING -> drop();
+      case ROLLING_BACK -> rollBack();
+      case REPLACING -> replace();
+      case DISCARDING -> discard();
+      default -> {
+        // It has ended, and this step is late.
+      }
+    }
+    return RevertReply.newBuilder().setRevert(revert).addAllCopies(copies.values()).build();
+  }
+
+  /**
+   * Ends a revert that was under way when a backup was taken, because a restore needs a whole tree.
+   * If it was still copying, its replacements may have become files since. So their objects are not
+   * deleted: the restore finds them like other objects without an inode.
+   */
+  public RevertRecord endForRestore() {
+    if (revert.getPhase() == Phase.COPYING) {
+      for (long file : replacements.files(0, Integer.MAX_VALUE)) {
+        long object = replacements.of(file).getObject();
+        replacements.discard(file);
+        Orphans.collect(state, object, List.of(), now, rules);
+      }
+      fail("the master was restored from a backup");
+    }
+    while (isUnderWay(revert.build())) {
+      step(AdvanceRevert.newBuilder().setRowsMax(1000).build());
+    }
+    return revert.build();
+  }
+
+  // ---- the phases
+
+  private void copy(AdvanceRevert step) {
+    if (step.getFailedFile() != 0) {
+      Rows former = new Rows(view);
+      String path = former.path(former.inode(step.getFailedFile())).toStringUtf8();
+      fail(path + " cannot be copied: " + step.getFailure());
+      return;
+    }
+    step.getWholeList().forEach(this::complete);
+    List<byte[]> keys = view.changedKeys(revert.getCursor().toByteArray(), rowsLeft);
+    for (byte[] key : keys) {
+      long id = owner(key);
+      if (copies.size() < COPIES_MAX && !copies.containsKey(id) && replacements.isMissing(id)) {
+        beginCopy(id);
+      }
+      // The cursor never passes a file without a whole copy, so the next step tries it again.
+      if (copies.isEmpty()) {
+        continueAt(Keys.after(key));
+      }
+    }
+    if (keys.isEmpty()) {
+      become(Phase.DROPPING);
+    }
+  }
+
+  private void beginCopy(long file) {
+    RevertCopy copy = replacements.begin(file);
+    if (copy.getSize() == 0) {
+      complete(copy);
+    } else {
+      copies.put(file, copy);
+    }
+  }
+
+  private void complete(RevertCopy copy) {
+    if (replacements.tryComplete(copy)) {
+      revert.setCopiedFiles(revert.getCopiedFiles() + 1);
+      revert.setCopiedBytes(revert.getCopiedBytes() + copy.getSize());
+    }
+  }
+
+  private void drop() {
+    byte[] from = KeyLayout.inode(Math.max(revert.getSnapshot(), cursorInode()));
+    List<byte[]> inodes = keys(state, from, Keys.endOf(KeyLayout.INODE), rowsLeft);
+    // Not "until none is left": other volumes may get new inodes between any two steps.
+    boolean last = inodes.size() < rowsLeft;
+    for (byte[] key : inodes) {
+      long id = owner(key);
+      if (new Rows(state).inode(id).volume() == volume) {
+        if (!tryEach(KeyLayout.names(id), state::delete)
+            || !tryEach(KeyLayout.positions(id), state::delete)
+            || !tryEach(KeyLayout.links(id), state::delete)) {
+          return;
+        }
+        maybeOrphan(id);
+      }
+      continueAt(KeyLayout.inode(id + 1));
+    }
+    if (last) {
+      become(Phase.ROLLING_BACK);
+    }
+  }
+
+  private void rollBack() {
+    List<byte[]> keys = view.changedKeys(revert.getCursor().toByteArray(), rowsLeft);
+    for (byte[] key : keys) {
+      if (KeyLayout.isOfInode(key)) {
+        rollBack(key);
+      }
+      continueAt(Keys.after(key));
+    }
+    if (keys.isEmpty()) {
+      become(Phase.REPLACING);
+    }
+  }
+
+  /** Inodes sort before xattrs, so an inode is safe from the reaper when its xattrs return. */
+  private void rollBack(byte[] key) {
+    long id = owner(key);
+    Inode former = new Rows(view).inode(id);
+    boolean stays = former != null && !former.isDead() && replacements.of(id) == null;
+    if (key[0] == KeyLayout.INODE && stays) {
+      makeLike(id, former);
+    } else if (key[0] == KeyLayout.INODE) {
+      maybeOrphan(id);
+    } else if (key[0] != KeyLayout.XATTR || stays) {
+      byte[] value = view.get(key);
+      if (value == null) {
+        state.delete(key);
+      } else {
+        state.put(key, value);
+      }
+    }
+  }
+
+  private void replace() {
+    List<Long> files = replacements.files(cursorInode(), rowsLeft);
+    for (long file : files) {
+      long replacement = replacements.of(file).getObject();
+      if (!tryEach(KeyLayout.links(file), link -> moveName(link, replacement))) {
+        return;
+      }
+      // The xattrs of one inode are limited, so one step takes them all.
+      byte[] xattrs = KeyLayout.xattrs(file);
+      for (byte[] key : keys(view, xattrs, Keys.endOf(xattrs), Integer.MAX_VALUE)) {
+        state.put(KeyLayout.xattr(replacement, KeyLayout.nameIn(key)), view.get(key));
+        rowsLeft--;
+      }
+      makeLike(replacement, new Rows(view).inode(file));
+      maybeOrphan(file);
+      replacements.remove(file);
+      continueAt(KeyLayout.inode(file));
+    }
+    if (files.isEmpty()) {
+      become(Phase.DONE);
+    }
+  }
+
+  private void discard() {
+    List<Long> files = replacements.files(cursorInode(), rowsLeft);
+    for (long file : files) {
+      replacements.discard(file);
+      continueAt(KeyLayout.inode(file));
+    }
+    if (files.isEmpty()) {
+      become(Phase.FAILED);
+    }
+  }
+
+  // ---- rows
+
+  /** Gives a name to another file. The directory keeps its times and the order of its entries. */
+  private void moveName(byte[] link, long file) {
+    long directory = Keys.number(link, Keys.SECOND_ID);
+    Dentry old = new Rows(state).dentry(directory, KeyLayout.nameInLink(link));
+    Dentry moved = new Dentry(old.name(), file, old.type(), old.position());
+    state.put(KeyLayout.name(directory, moved.name()), moved.nameValue());
+    state.put(KeyLayout.position(directory, moved.position()), moved.positionValue());
+    state.put(KeyLayout.link(file, directory, moved.name()), KeyLayout.NOTHING);
+    state.delete(link);
+  }
+
+  /** An inode without an object, such as a directory, comes back even if it was deleted. */
+  private void makeLike(long id, Inode former) {
+    Change change = new Change(state, now);
+    Inode inode = change.inode(id);
+    if (inode == null) {
+      inode = change.create(id, volume, former.type());
+    }
+    inode.becomeLike(former);
+    change.save();
+    state.delete(KeyLayout.orphan(id));
+  }
+
+  private void maybeOrphan(long id) {
+    Change change = new Change(state, now);
+    Inode inode = change.inode(id);
+    if (inode != null && !inode.isDead()) {
+      change.dropAllLinks(inode);
+      change.save();
+    }
+  }
+
+  /** Has {@code remove} take each row with this prefix. Returns false if the step is full first. */
+  private boolean tryEach(byte[] prefix, Consumer<byte[]> remove) {
+    List<byte[]> keys = keys(state, prefix, Keys.endOf(prefix), rowsLeft);
+    keys.forEach(remove);
+    rowsLeft -= keys.size();
+    return rowsLeft > 0;
+  }
+
+  private static List<byte[]> keys(KvReader rows, byte[] from, byte[] to, int max) {
+    List<byte[]> keys = new ArrayList<>();
+    rows.scan(from, to, (key, value) -> keys.size() < max && keys.add(key));
+    return keys;
+  }
+
+  private static long owner(byte[] key) {
+    return Keys.number(key, Keys.FIRST_ID);
+  }
+
+  // ---- the record
+
+  private long cursorInode() {
+    return revert.getCursor().isEmpty() ? 0 : owner(revert.getCursor().toByteArray());
+  }
+
+  private void continueAt(byte[] key) {
+    revert.setCursor(ByteString.copyFrom(key));
+  }
+
+  private void fail(String why) {
+    revert.setFailure(why);
+    become(Phase.DISCARDING);
+  }
+
+  private void become(Phase next) {
+    revert.setPhase(next).clearCursor();
+  }
+}
