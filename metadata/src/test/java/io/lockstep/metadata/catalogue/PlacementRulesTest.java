@@ -195,6 +195,14 @@ class PlacementRulesTest {
   }
 
   @Test
+  void setGrowsAndShrinksWhileAMemberStillHeals() {
+    members.removeIf(member -> member.id() == 3);
+    mode(2, MemberMode.WO);
+    retire(1, true, null, false);
+    assertThat(run()).isEqualTo("+storage-5 +storage-4 healed -storage-1");
+  }
+
+  @Test
   void closedSetIsNotChanged() {
     retire(2, true, 4, false);
     SetConfig closed = new SetConfig(7, 1, 2, false, members);

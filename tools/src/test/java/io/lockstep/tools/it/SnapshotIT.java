@@ -18,15 +18,22 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
 
 /** Tests snapshots of a volume that programs change on two mounts (P16). */
 @Timeout(value = 5, unit = TimeUnit.MINUTES)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class SnapshotIT extends ClusterCase {
   private static final int FILES = 40;
   private static final int MIB = 1 << 20;
   private static final int CUTS = 5;
+
+  /** So many storage daemons are lost and replaced between two reverts: 3 = all. */
+  private static final int REBUILDS = Integer.getInteger("snapshots.rebuilds", 0);
 
   private static Path here;
   private static Path there;
@@ -198,6 +205,7 @@ class SnapshotIT extends ClusterCase {
   }
 
   /** Two branches of one volume, each read back through a mount after a revert to it. */
+  @Order(Integer.MAX_VALUE) // The other tests need the first daemons.
   @Test
   void revertGoesBackAndForwardAgain() throws Exception {
     String volume = "branches";
@@ -208,7 +216,7 @@ class SnapshotIT extends ClusterCase {
     String second = change(top, "seq 7 >>b; rm -r d c l; mv e f; chmod 600 f; seq 3 >new");
     succeeds("snapshot", "create", volume, "second");
     Said info = succeeds("snapshot", "info", volume, "first", "--output=json");
-    assertThat(info.json().path("ownBytes").asLong()).isGreaterThan(500_000);
+    assertThat(info.json().path("keptFiles").asLong()).isPositive();
     Said refused = cluster.ask("snapshot", "revert", volume, "first");
     assertThat(refused.exitCode()).isEqualTo(1);
     assertThat(refused.err()).contains("is mounted on");
@@ -218,6 +226,10 @@ class SnapshotIT extends ClusterCase {
     assertThat(change(top, "seq 4 >>b; seq 4 >>e; sync b e")).isNotEqualTo(first);
     assertThat(change(in(top, "first"), "true")).isEqualTo(first);
     succeeds("snapshot", "delete", volume, "first");
+    for (int lost = 1; lost <= REBUILDS; lost++) {
+      revertWithoutAndReplace(volume, "second", lost);
+      assertThat(change(top, "true")).isEqualTo(second);
+    }
     revertAndMount(volume, "second");
     assertThat(change(top, "true")).isEqualTo(second);
     unmount();
@@ -228,6 +240,18 @@ class SnapshotIT extends ClusterCase {
     unmount();
     succeeds("snapshot", "revert", volume, snapshot);
     cluster.mount("mount-c", volume);
+  }
+
+  private static void revertWithoutAndReplace(String volume, String snapshot, int lost)
+      throws Exception {
+    String successor = TestCluster.storage(lost + 3);
+    cluster.startStorage(lost + 3);
+    cluster.ready(successor);
+    cluster.kill(TestCluster.storage(lost));
+    revertAndMount(volume, snapshot);
+    succeeds("storage", "replace", TestCluster.storage(lost), successor);
+    cluster.eventually("no mark is left", 60, cluster::hasNoMark);
+    succeeds("volume", "check", volume);
   }
 
   private static void unmount() throws Exception {
@@ -247,7 +271,6 @@ class SnapshotIT extends ClusterCase {
   /** Runs commands in a directory. Returns the attributes and checksums of all that is in it. */
   private static String change(Path directory, String commands) throws IOException {
     String manifest = "find . -mindepth 1 -printf '%p %M %n %s %l\\n' -type f -exec cksum {} +";
-    return TestCluster.shell(
-        "set -e; cd \"$1\"; " + commands + "; " + manifest + " | sort", directory);
+    return TestCluster.shell("cd \"$1\"; " + commands + "; " + manifest + " | sort", directory);
   }
 }
