@@ -8,7 +8,9 @@ import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.store.Generations;
 import io.lockstep.wire.message.LogEntry;
+import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Collection;
@@ -222,10 +224,21 @@ final class ReplicatedState extends BaseStateMachine {
         throw new IOException(
             "it has format " + entry.getVersion() + ", this version knows " + LOG_FORMAT);
       }
+      if (!entry.getOperationsList().stream().allMatch(ReplicatedState::isKnown)) {
+        throw new IOException(
+            "it has an operation that this version does not know; next step: upgrade this master");
+      }
       return entry;
     } catch (InvalidProtocolBufferException e) {
       throw new IOException("it is damaged; next step: lockstep master repair", e);
     }
+  }
+
+  /** The body of an operation of a newer version is an unknown field, so it reads as not set. */
+  private static boolean isKnown(LogOperation operation) {
+    return operation.hasMutation()
+        ? operation.getMutation().getBodyCase() != Request.BodyCase.BODY_NOT_SET
+        : operation.getBodyCase() != LogOperation.BodyCase.BODY_NOT_SET;
   }
 
   static void putApplied(KvTransaction batch, long term, long index) {

@@ -7,7 +7,9 @@ import io.lockstep.core.ManualAgent;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.store.Generations;
 import io.lockstep.wire.message.LogEntry;
+import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -26,6 +28,8 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What may enter the log, and what becomes of an entry that nobody can read. */
 class ReplicatedStateTest {
@@ -101,21 +105,35 @@ class ReplicatedStateTest {
     assertThat(state.startTransaction(request(proposal)).getException()).isNull();
   }
 
-  @Test
-  void entryThatCannotBeReadStopsTheMasterAndIsNamed() {
-    LogEntryProto damaged =
+  /** Returns why the master stops at this entry. */
+  private String failureAt(ByteString bytes) {
+    LogEntryProto entry =
         LogEntryProto.newBuilder()
             .setTerm(1)
             .setIndex(17)
-            .setStateMachineLogEntry(
-                StateMachineLogEntryProto.newBuilder()
-                    .setLogData(ByteString.copyFromUtf8("no entry")))
+            .setStateMachineLogEntry(StateMachineLogEntryProto.newBuilder().setLogData(bytes))
             .build();
     TransactionContext transaction =
-        TransactionContext.newBuilder().setStateMachine(state).setLogEntry(damaged).build();
+        TransactionContext.newBuilder().setStateMachine(state).setLogEntry(entry).build();
     assertThat(state.applyTransaction(transaction)).isCompletedExceptionally();
     assertThat(failures).hasSize(1);
-    assertThat(failures.get(0))
+    return failures.get(0);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void operationOfANewerVersionStopsTheMaster(boolean mutation) {
+    LogOperation.Builder unknown = LogOperation.newBuilder();
+    if (mutation) {
+      unknown.setMutation(Request.getDefaultInstance());
+    }
+    LogEntry entry = LogEntry.newBuilder().setVersion(1).addOperations(unknown).build();
+    assertThat(failureAt(ByteString.copyFrom(entry.toByteArray()))).endsWith("upgrade this master");
+  }
+
+  @Test
+  void entryThatCannotBeReadStopsTheMasterAndIsNamed() {
+    assertThat(failureAt(ByteString.copyFromUtf8("no entry")))
         .contains("entry 17 of the log in " + directory.resolve("raft"))
         .contains("damaged");
   }
