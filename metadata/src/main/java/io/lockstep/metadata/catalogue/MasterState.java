@@ -7,7 +7,6 @@ import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.namespace.Collected;
 import io.lockstep.metadata.namespace.Namespace;
-import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.metadata.namespace.Stamp;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
@@ -23,7 +22,6 @@ import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
-import io.lockstep.wire.message.RevertRecord;
 import io.lockstep.wire.message.RevokeIdentity;
 import io.lockstep.wire.message.RevokeIdentityReply;
 import io.lockstep.wire.message.SessionRecord;
@@ -134,8 +132,7 @@ public final class MasterState {
       case ADVANCE_REVERT -> reverts.advance(state, operation.getAdvanceRevert(), nowNs);
       case KEEP_OBJECT -> snapshots.keep(state, operation.getKeepObject().getInode(), nowNs);
       case KEPT_OBJECT -> snapshots.kept(state, operation.getKeptObject(), nowNs);
-      case BODY_NOT_SET ->
-          Replies.failure(ErrorCode.NOT_IMPLEMENTED, "the log holds an operation of a newer kind");
+      case BODY_NOT_SET -> throw new AssertionError("the log has passed on an unknown operation");
     };
   }
 
@@ -167,12 +164,11 @@ public final class MasterState {
           ErrorCode.NOT_FOUND, "there is no volume named '" + open.getVolume() + "'");
     }
     Reply checked = identities.checkMount(state, open, volume.getVolume());
+    if (Replies.isOk(checked)) {
+      checked = RevertOperations.checkMount(catalogue.snapshots(volume.getVolume()), open);
+    }
     if (!Replies.isOk(checked)) {
       return checked;
-    }
-    RevertRecord revert = catalogue.snapshots(volume.getVolume()).getRevert();
-    if (Reverting.isUnderWay(revert)) {
-      return SnapshotOperations.busyWith(revert);
     }
     SessionRecord session = openedBefore(catalogue, open);
     if (session == null) {

@@ -79,7 +79,7 @@ public final class Restoring {
     VolumeSnapshotsRecord all = new Catalogue(state).snapshots(id);
     if (volume.getState() == VolumeRecord.State.LIVE && Reverting.isUnderWay(all.getRevert())) {
       RevertRecord ended = namespace.reverting(state, id, all, takenNs).endForRestore();
-      Catalogue.put(state, id, all.toBuilder().setRevert(ended).build());
+      RevertOperations.put(state, id, all, ended);
     }
   }
 

@@ -6,6 +6,7 @@ import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AdvanceRevert;
+import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.RevertRecord;
 import io.lockstep.wire.message.RevertReply;
@@ -43,9 +44,9 @@ final class RevertOperations {
       return reply(last);
     }
     if (Reverting.isUnderWay(last)) {
-      return last.getName().equals(request.getName())
-          ? reply(last)
-          : SnapshotOperations.busyWith(last);
+      // Also for the same snapshot: only one request id is stored, so a request that had joined
+      // this revert would begin another one if it were repeated after the end.
+      return SnapshotOperations.busyWith(last);
     }
     SnapshotRecord snapshot = SnapshotOperations.named(all, request.getName());
     if (snapshot == null || snapshot.getState() != SnapshotRecord.State.READY) {
@@ -96,8 +97,33 @@ final class RevertOperations {
       return Replies.failure(ErrorCode.NOT_FOUND, "the revert is over");
     }
     RevertReply next = namespace.reverting(state, step.getVolume(), all, nowNs).step(step);
-    Catalogue.put(state, step.getVolume(), all.toBuilder().setRevert(next.getRevert()).build());
+    put(state, step.getVolume(), all, next.getRevert());
     return Reply.newBuilder().setRevert(next).build();
+  }
+
+  /** Stores the result of a step. The step that completes the revert shuts out all older mounts. */
+  static void put(KvTransaction state, long volume, VolumeSnapshotsRecord all, RevertRecord next) {
+    VolumeSnapshotsRecord.Builder changed = all.toBuilder().setRevert(next);
+    if (Reverting.isUnderWay(all.getRevert()) && next.getPhase() == RevertRecord.Phase.DONE) {
+      changed.setSessionMin(Catalogue.nextId(state));
+    }
+    Catalogue.put(state, volume, changed.build());
+  }
+
+  /**
+   * Whether a session may open. A mount that was cut off has no session, so it holds up no revert.
+   * It must not come back after one: its programs would write the state from before.
+   */
+  static Reply checkMount(VolumeSnapshotsRecord all, OpenSession open) {
+    if (open.getFormerSession() != 0 && open.getFormerSession() < all.getSessionMin()) {
+      return Replies.failure(
+          ErrorCode.STALE_HANDLE,
+          String.format(
+              "volume '%s' was reverted while this mount was cut off: unmount and mount again",
+              open.getVolume()));
+    }
+    RevertRecord revert = all.getRevert();
+    return Reverting.isUnderWay(revert) ? SnapshotOperations.busyWith(revert) : Replies.OK;
   }
 
   private static Reply reply(RevertRecord revert) {

@@ -55,8 +55,38 @@ class RevertingTest {
   }
 
   private Reply mount() {
+    return mountAfter(0);
+  }
+
+  private Reply mountAfter(long formerSession) {
     OpenSession.Builder open = OpenSession.newBuilder().setVolume(LoggedVolume.NAME);
-    return volume.log(entry().setOpenSession(open.setHost("h").setMountPoint("/m")));
+    open.setHost("h").setMountPoint("/m").setFormerSession(formerSession);
+    return volume.log(entry().setOpenSession(open));
+  }
+
+  /** Ends a session, and returns its id. */
+  private long cutOff(Reply opened) {
+    long session = ok(opened).getSession().getSession();
+    volume.log(entry().setEndSession(EndSession.newBuilder().setSession(session)));
+    return session;
+  }
+
+  @Test
+  void mountThatWasCutOffDoesNotComeBackAfterARevert() {
+    long older = cutOff(mount());
+    ok(volume.revert("s", 1));
+    assertThat(code(mountAfter(older))).isEqualTo(ErrorCode.RESOURCE_BUSY);
+    advance(ALL);
+    assertThat(code(mountAfter(older))).isEqualTo(ErrorCode.STALE_HANDLE);
+
+    // Neither a late step nor a failed revert changes which mounts may come back.
+    long newer = cutOff(mount());
+    volume.advance(volume.step(ALL));
+    ok(volume.revert("s", 2));
+    volume.advance(volume.step(ALL).setFailedFile(untouched));
+    advance(ALL);
+    assertThat(mountAfter(older).getMessage()).endsWith("unmount and mount again");
+    ok(mountAfter(newer));
   }
 
   @Test
@@ -84,7 +114,8 @@ class RevertingTest {
   @Test
   void repeatedRequestRevertsOnce() {
     Reply first = ok(volume.revert("s", 1));
-    assertThat(volume.revert("s", 2)).as("a second command joins the first").isEqualTo(first);
+    assertThat(volume.revert("s", 1)).isEqualTo(first);
+    assertThat(code(volume.revert("s", 2))).isEqualTo(ErrorCode.RESOURCE_BUSY);
     advance(ALL);
     ok(volume.revert("s", 1));
     assertThat(volume.isReverting()).isFalse();

@@ -160,15 +160,20 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
 
   private void reopen() {
     MasterClient next = newClient();
+    OpenSession again = request.toBuilder().setFormerSession(current.session()).build();
     while (!closed) {
       try {
-        SessionReply opened = next.openSession(request, TRY_NS);
+        SessionReply opened = next.openSession(again, TRY_NS);
         current = next;
         LOG.info("session {} is open in place of the one that ended", opened.getSession());
         tellOpenInodes(next);
         onReopened.accept(opened);
         return;
       } catch (Outcome e) {
+        if (e.code() == ErrorCode.STALE_HANDLE) {
+          LOG.error("this mount gets no session any more: {}", e.getMessage());
+          return;
+        }
         LOG.warn("no new session yet: {}", e.getMessage());
         LockSupport.parkNanos(PAUSE_NS);
       }
