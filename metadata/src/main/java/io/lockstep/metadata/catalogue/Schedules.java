@@ -4,6 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.RevertRecord;
 import io.lockstep.wire.message.ScheduleSnapshots;
 import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.SnapshotSchedule;
@@ -60,20 +61,30 @@ public final class Schedules {
     return Replies.OK;
   }
 
-  /** Whether the schedule has no snapshot of the present interval. */
+  /** Whether the schedule has no readable snapshot of the present interval. */
   public static boolean isDue(VolumeSnapshotsRecord all, long everySeconds, long wallTimeNs) {
     long everyNs = everySeconds * SECOND_NS;
     return madeBy(all, everySeconds).stream()
+        .filter(each -> !each.getRestored())
         .noneMatch(each -> each.getCreatedNs() / everyNs == wallTimeNs / everyNs);
   }
 
-  /** The oldest snapshots of a schedule, beyond those that it keeps. None if it was removed. */
+  /**
+   * The oldest snapshots of a schedule, beyond those that it keeps. None if it was removed. The
+   * snapshot of the last revert stays unless that is done: the user still wants its files.
+   */
   public static List<SnapshotRecord> surplus(VolumeSnapshotsRecord all, long everySeconds) {
     List<SnapshotRecord> made = madeBy(all, everySeconds);
     return all.getSchedulesList().stream()
         .filter(each -> each.getEverySeconds() == everySeconds)
         .flatMap(each -> made.stream().limit(Math.max(0, made.size() - each.getKeep())))
+        .filter(each -> !isWantedBy(all.getRevert(), each))
         .toList();
+  }
+
+  private static boolean isWantedBy(RevertRecord revert, SnapshotRecord snapshot) {
+    return revert.getSnapshot() == snapshot.getSnapshot()
+        && revert.getPhase() != RevertRecord.Phase.DONE;
   }
 
   private static List<SnapshotRecord> madeBy(VolumeSnapshotsRecord all, long everySeconds) {

@@ -18,8 +18,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes the snapshots that {@link Schedules} want. It deletes old ones only after a new one is
- * ready, so a volume keeps its snapshots while none can be made. Confined to the master agent.
+ * Makes the snapshots that {@link Schedules} want. It deletes only those beyond the number to keep,
+ * so a volume keeps its snapshots while none can be made. Confined to the master agent.
  */
 final class SnapshotScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(SnapshotScheduler.class);
@@ -48,6 +48,8 @@ final class SnapshotScheduler {
     for (SnapshotSchedule schedule : all.getSchedulesList()) {
       Job job = new Job(volume.getVolume(), schedule.getEverySeconds());
       if (Schedules.isDue(all, job.everySeconds(), ports.wallTimeNs()) && busy.add(job)) {
+        // In a volume that has all the snapshots it can have, only this makes room for a later try.
+        deleteSurplus(volume.getName(), job);
         make(volume.getName(), job);
       }
     }
@@ -71,7 +73,7 @@ final class SnapshotScheduler {
         });
   }
 
-  /** If a deletion fails, it is repeated after the next snapshot at the latest. */
+  /** If a deletion fails, it is repeated when the next snapshot is due, at the latest. */
   private void deleteSurplus(String volume, Job job) {
     VolumeSnapshotsRecord all = snapshots.snapshots(job.volume());
     for (SnapshotRecord old : Schedules.surplus(all, job.everySeconds())) {

@@ -2,6 +2,7 @@ package io.lockstep.metadata.catalogue;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.wire.message.RevertRecord;
 import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.SnapshotRecord.State;
 import io.lockstep.wire.message.VolumeSnapshotsRecord;
@@ -15,6 +16,7 @@ class SchedulesTest {
 
   private SnapshotRecord add(long everySeconds, long minute, State state) {
     return all.addSnapshotsBuilder()
+        .setSnapshot(minute)
         .setEverySeconds(everySeconds)
         .setCreatedNs(TimeUnit.MINUTES.toNanos(minute))
         .setState(state)
@@ -56,5 +58,27 @@ class SchedulesTest {
     add(HOUR, 300, State.CUT);
     assertThat(Schedules.surplus(all.build(), HOUR)).containsExactly(oldest);
     assertThat(Schedules.surplus(all.clearSchedules().build(), HOUR)).isEmpty();
+  }
+
+  @Test
+  void snapshotOfAFailedRevertStaysBesideThoseThatAreKept() {
+    all.addSchedulesBuilder().setEverySeconds(HOUR).setKeep(1);
+    SnapshotRecord wanted = add(HOUR, 60, State.READY);
+    SnapshotRecord other = add(HOUR, 120, State.READY);
+    add(HOUR, 180, State.READY);
+    all.getRevertBuilder().setSnapshot(wanted.getSnapshot()).setPhase(RevertRecord.Phase.FAILED);
+    assertThat(Schedules.surplus(all.build(), HOUR)).containsExactly(other);
+    all.getRevertBuilder().setPhase(RevertRecord.Phase.DONE);
+    assertThat(Schedules.surplus(all.build(), HOUR)).containsExactly(wanted, other);
+  }
+
+  @Test
+  void snapshotFromABackupIsReplacedAtOnce() {
+    all.addSchedulesBuilder().setEverySeconds(HOUR).setKeep(1);
+    add(HOUR, 60, State.READY);
+    SnapshotRecord restored = all.getSnapshotsBuilder(0).setRestored(true).build();
+    assertThat(isDueAt(61)).isTrue();
+    add(HOUR, 61, State.READY);
+    assertThat(Schedules.surplus(all.build(), HOUR)).containsExactly(restored);
   }
 }

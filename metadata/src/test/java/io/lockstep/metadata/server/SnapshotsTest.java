@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Token;
 import io.lockstep.lockd.server.Lockd.Frozen;
+import io.lockstep.metadata.catalogue.SnapshotOperations;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.CreateSnapshot;
@@ -189,5 +190,20 @@ class SnapshotsTest {
     assertThat(left.get(1).getName()).matches("every-1s-[0-9]{8}T[0-9]{6}Z");
     assertThat(schedule(1, 0)).isEqualTo(ErrorCode.OK);
     assertThat(schedule(60, 254)).as("the first schedule is gone").isEqualTo(ErrorCode.OK);
+  }
+
+  @Test
+  void scheduleThatKeepsFewerMakesRoomInAFullVolume() {
+    int max = SnapshotOperations.SNAPSHOTS_MAX;
+    assertThat(schedule(1, max - 1)).isEqualTo(ErrorCode.OK);
+    Awaitility.await().atMost(60, TimeUnit.SECONDS).until(() -> list().size() >= 2);
+    for (int i = 1; i <= max; i++) {
+      master.call(create("by-hand-" + i, i));
+    }
+    assertThat(list()).hasSize(max);
+    assertThat(schedule(1, 1)).isEqualTo(ErrorCode.OK);
+    Awaitility.await()
+        .atMost(60, TimeUnit.SECONDS)
+        .until(() -> list().stream().anyMatch(row -> row.getSlot() > max));
   }
 }
