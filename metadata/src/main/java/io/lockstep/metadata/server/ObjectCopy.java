@@ -63,6 +63,8 @@ final class ObjectCopy {
   /** Members whose own file is damaged. */
   private final Set<Integer> damaged = new HashSet<>();
 
+  private boolean progressed;
+
   /**
    * @param config null = the set is gone
    * @param wanted asked after each range; false ends the try
@@ -91,6 +93,11 @@ final class ObjectCopy {
     config.writers().forEach(member -> sources.put(member.id(), source(member)));
     // A member that is dead is found within one call here, not only after the time of a range.
     sealCopy(order.token(), () -> copyFrom(0));
+  }
+
+  /** Whether all members have copied the first of several ranges. */
+  boolean hasProgressed() {
+    return progressed;
   }
 
   /** From then on, the members refuse steps with older tokens. */
@@ -159,6 +166,7 @@ final class ObjectCopy {
       // A step that arrives once more after the file was written must not copy again.
       sealCopy(order.seal(), this::onWhole);
     } else {
+      progressed = true;
       copyFrom(offset + RANGE_BYTES);
     }
   }

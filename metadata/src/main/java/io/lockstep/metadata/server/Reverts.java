@@ -11,6 +11,7 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.RevertCopy;
 import io.lockstep.wire.message.RevertRecord;
 import io.lockstep.wire.message.VolumeRecord;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -29,9 +30,6 @@ final class Reverts {
   private static final Logger LOG = LoggerFactory.getLogger(Reverts.class);
   private static final int ROWS_PER_ENTRY = 256;
   private static final long RETRY_NS = TimeUnit.MILLISECONDS.toNanos(500);
-
-  /** If no copy succeeds for so long, the revert fails, and the volume can be mounted again. */
-  private static final long PATIENCE_NS = TimeUnit.MINUTES.toNanos(1);
 
   // Each try has a new object, so these tokens need only be older than all that lockd gives out.
   private static final Token COPYING = new Token(0, 1);
@@ -70,7 +68,7 @@ final class Reverts {
     return switch (code) {
       case NO_SPACE -> "a disk is full, so delete files or other snapshots";
       case CORRUPT -> "it is damaged on all replicas, so copy the other files out of .snapshots";
-      default -> "the replicas have failed for a minute (" + code + "), see lockstep heal status";
+      default -> "the replicas keep failing (" + code + "), see lockstep heal status";
     };
   }
 
@@ -78,9 +76,10 @@ final class Reverts {
   private final class Run {
     private final VolumeRecord volume;
     private final long requestId;
+    private final RevertPatience patience = new RevertPatience();
 
-    /** Since when all copies have failed; null = one of the last step succeeded. */
-    private Long failingSinceNs;
+    /** The copies that the present step has started. */
+    private final List<ObjectCopy> started = new ArrayList<>();
 
     Run(VolumeRecord volume, long requestId) {
       this.volume = volume;
@@ -118,6 +117,7 @@ final class Reverts {
     }
 
     private void copyAll(List<RevertCopy> copies) {
+      started.clear();
       Map<RevertCopy, ErrorCode> results = new LinkedHashMap<>();
       for (RevertCopy copy : copies) {
         copy(
@@ -139,16 +139,20 @@ final class Reverts {
       }
       ObjectCopy.Order order =
           new ObjectCopy.Order(copy.getFrom(), copy.getTo(), copy.getSize(), COPYING, COPIED);
-      new ObjectCopy(ports, settler, config, order, this::isCurrent, then).start();
+      ObjectCopy next = new ObjectCopy(ports, settler, config, order, this::isCurrent, then);
+      started.add(next);
+      next.start();
     }
 
     private void onCopied(Map<RevertCopy, ErrorCode> results) {
       if (results.containsValue(ErrorCode.OK)) {
-        failingSinceNs = null;
-      } else if (failingSinceNs == null) {
-        failingSinceNs = ports.nowNs();
+        patience.onAdvanced();
+      } else if (started.stream().anyMatch(ObjectCopy::hasProgressed)) {
+        patience.onBroken(ports.nowNs());
+      } else {
+        patience.onStalled(ports.nowNs());
       }
-      boolean tooLong = failingSinceNs != null && ports.nowNs() - failingSinceNs >= PATIENCE_NS;
+      boolean tooLong = patience.isOver(ports.nowNs());
       AdvanceRevert.Builder next = AdvanceRevert.newBuilder();
       results.forEach(
           (copy, code) -> {
