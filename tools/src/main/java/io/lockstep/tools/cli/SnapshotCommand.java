@@ -43,6 +43,9 @@ final class SnapshotCommand extends CommandGroup {
   /** Mounts get 30 s to write back. After that, the storage daemons make the bytes durable. */
   private static final long CREATE_NS = TimeUnit.SECONDS.toNanos(60);
 
+  private static final String SPACE_HELP =
+      "KEPT and OWN count whole files, so they are upper bounds.";
+
   SnapshotCommand() {
     super("command");
   }
@@ -110,7 +113,8 @@ final class SnapshotCommand extends CommandGroup {
       description = {
         "Lists the snapshots of a volume, the oldest first.",
         "KEPT: files that were written or deleted between a snapshot and the next one.",
-        "OWN: those of them that no older snapshot needs. They are deleted with it."
+        "OWN: those of them that no older snapshot needs. They are deleted with it.",
+        SPACE_HELP
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep snapshot list photos"})
@@ -145,7 +149,7 @@ final class SnapshotCommand extends CommandGroup {
 
   @Command(
       name = "info",
-      description = "Shows one snapshot, and the space that it uses on each replica.",
+      description = {"Shows one snapshot, and the space that it uses on each replica.", SPACE_HELP},
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep snapshot info photos before-the-move"})
   static final class Describe implements Callable<Integer> {
