@@ -47,6 +47,7 @@ public final class MasterState {
   private final Namespace namespace;
   private final VolumeOperations volumes;
   private final SnapshotOperations snapshots;
+  private final RevertOperations reverts;
   private final IdentityOperations identities;
 
   public MasterState(Namespace namespace) {
@@ -58,6 +59,7 @@ public final class MasterState {
     this.identities = new IdentityOperations(rules);
     this.volumes = new VolumeOperations(namespace);
     this.snapshots = new SnapshotOperations(namespace);
+    this.reverts = new RevertOperations(namespace);
   }
 
   /** Executes an entry and returns one reply for each operation, in order. */
@@ -125,10 +127,12 @@ public final class MasterState {
       case SNAPSHOT_READY -> snapshots.ready(state, operation.getSnapshotReady());
       case RETIRE_SNAPSHOT -> snapshots.retire(state, operation.getRetireSnapshot());
       case PRUNE_SNAPSHOT -> snapshots.prune(state, operation.getPruneSnapshot(), nowNs);
+      case SCHEDULE_SNAPSHOTS -> Schedules.change(state, operation.getScheduleSnapshots());
+      case REVERT_SNAPSHOT -> reverts.begin(state, operation.getRevertSnapshot());
+      case ADVANCE_REVERT -> reverts.advance(state, operation.getAdvanceRevert(), nowNs);
       case KEEP_OBJECT -> snapshots.keep(state, operation.getKeepObject().getInode(), nowNs);
       case KEPT_OBJECT -> snapshots.kept(state, operation.getKeptObject(), nowNs);
-      case BODY_NOT_SET ->
-          Replies.failure(ErrorCode.NOT_IMPLEMENTED, "the log holds an operation of a newer kind");
+      case BODY_NOT_SET -> throw new AssertionError("the log has passed on an unknown operation");
     };
   }
 
@@ -160,6 +164,9 @@ public final class MasterState {
           ErrorCode.NOT_FOUND, "there is no volume named '" + open.getVolume() + "'");
     }
     Reply checked = identities.checkMount(state, open, volume.getVolume());
+    if (Replies.isOk(checked)) {
+      checked = RevertOperations.checkMount(catalogue.snapshots(volume.getVolume()), open);
+    }
     if (!Replies.isOk(checked)) {
       return checked;
     }

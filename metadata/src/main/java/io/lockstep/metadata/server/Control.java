@@ -6,6 +6,7 @@ import io.lockstep.metadata.catalogue.BadPaths;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.Identities;
 import io.lockstep.metadata.catalogue.KeeperRules;
+import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.Responder;
@@ -22,6 +23,7 @@ import io.lockstep.wire.message.ReportHealed;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.VolumeRecord;
+import io.lockstep.wire.message.VolumeSnapshotsRecord;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
@@ -51,6 +53,8 @@ final class Control {
   private final Status status;
   private final LockdHost lockd;
   private final Snapshots snapshots;
+  private final SnapshotScheduler scheduler;
+  private final Reverts reverts;
   private final LongSupplier lockdTerm;
   private final MasterName name;
   private final CallBacks callBacks;
@@ -86,6 +90,8 @@ final class Control {
     this.status = parts.status();
     this.lockd = lockd;
     this.snapshots = snapshots;
+    this.scheduler = new SnapshotScheduler(ports, snapshots);
+    this.reverts = new Reverts(ports, board, settler);
     this.lockdTerm = lockdTerm;
     this.name = name;
     this.callBacks = new CallBacks(ports);
@@ -110,6 +116,7 @@ final class Control {
     reaper.begin();
     placement.begin();
     snapshots.begin(all);
+    reverts.begin();
     scheduleTick(run);
   }
 
@@ -121,6 +128,7 @@ final class Control {
     reaper.begin();
     placement.begin();
     snapshots.begin(List.of());
+    reverts.begin();
   }
 
   private List<SetRecord> liveSets(List<VolumeRecord> all) {
@@ -146,10 +154,29 @@ final class Control {
             board.tick();
             reaper.tick();
             placement.tick();
-            snapshots.tick();
+            tickSnapshots();
             scheduleTick(started);
           }
         });
+  }
+
+  private void tickSnapshots() {
+    snapshots.tick();
+    List<VolumeRecord> all = ports.catalogue(Catalogue::volumes);
+    if (all == null) {
+      return;
+    }
+    for (VolumeRecord volume : all) {
+      if (volume.getState() != VolumeRecord.State.LIVE) {
+        continue;
+      }
+      VolumeSnapshotsRecord ofVolume = snapshots.snapshots(volume.getVolume());
+      if (Reverting.isUnderWay(ofVolume.getRevert())) {
+        reverts.tick(volume, ofVolume.getRevert());
+      } else {
+        scheduler.tick(volume, ofVolume);
+      }
+    }
   }
 
   // ---- what the log did
@@ -217,8 +244,16 @@ final class Control {
           ports.log(
               LogOperation.newBuilder().setSetHealRate(request.getSetHealRate()), responder::reply);
       case DELETE_VOLUME -> volumes.delete(request.getDeleteVolume(), responder::reply);
-      case CREATE_SNAPSHOT -> snapshots.create(request.getCreateSnapshot(), responder::reply);
+      case CREATE_SNAPSHOT -> snapshots.create(request.getCreateSnapshot(), 0, responder::reply);
       case DELETE_SNAPSHOT -> snapshots.delete(request.getDeleteSnapshot(), responder::reply);
+      case SCHEDULE_SNAPSHOTS ->
+          ports.log(
+              LogOperation.newBuilder().setScheduleSnapshots(request.getScheduleSnapshots()),
+              responder::reply);
+      case REVERT_SNAPSHOT ->
+          ports.log(
+              LogOperation.newBuilder().setRevertSnapshot(request.getRevertSnapshot()),
+              responder::reply);
       case LIST_VOLUMES -> responder.reply(status.volumes());
       case GET_VOLUME -> responder.reply(status.volume(request.getGetVolume().getName()));
       case CLUSTER_STATUS ->

@@ -84,7 +84,8 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
           BodyCase.FIND_PATHS,
           BodyCase.GET_SET_CONFIGS,
           BodyCase.OPEN_INODE,
-          BodyCase.LIST_SNAPSHOTS);
+          BodyCase.LIST_SNAPSHOTS,
+          BodyCase.MEASURE_SNAPSHOT);
 
   private static final Set<BodyCase> MUTATIONS =
       EnumSet.of(
@@ -114,6 +115,8 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
           BodyCase.DELETE_VOLUME,
           BodyCase.CREATE_SNAPSHOT,
           BodyCase.DELETE_SNAPSHOT,
+          BodyCase.SCHEDULE_SNAPSHOTS,
+          BodyCase.REVERT_SNAPSHOT,
           BodyCase.CLUSTER_STATUS,
           BodyCase.RETIRE_DAEMON,
           BodyCase.FORGET_DAEMON,

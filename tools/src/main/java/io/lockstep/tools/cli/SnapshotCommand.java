@@ -1,15 +1,20 @@
 package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.metadata.catalogue.Schedules;
+import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.VolumeSnapshots.View;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.DeleteSnapshot;
-import io.lockstep.wire.message.ListSnapshots;
+import io.lockstep.wire.message.ListSnapshotsReply;
+import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.RevertRecord;
 import io.lockstep.wire.message.SnapshotRow;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
@@ -22,18 +27,24 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "snapshot",
     description = {
-      "Snapshots of a volume: create, list, delete.",
+      "Snapshots of a volume: create, list, info, delete, revert, schedule.",
       "Each mount shows them in the directory .snapshots of the volume, which ls does not list."
     },
     subcommands = {
       SnapshotCommand.Create.class,
       SnapshotCommand.ListAll.class,
+      SnapshotCommand.Describe.class,
       SnapshotCommand.Delete.class,
+      SnapshotCommand.Revert.class,
+      SnapshotScheduleCommand.class,
     },
     footer = {"", "Example: lockstep snapshot create photos before-the-move"})
 final class SnapshotCommand extends CommandGroup {
   /** Mounts get 30 s to write back. After that, the storage daemons make the bytes durable. */
   private static final long CREATE_NS = TimeUnit.SECONDS.toNanos(60);
+
+  private static final String SPACE_HELP =
+      "KEPT and OWN count whole files, so they are upper bounds.";
 
   SnapshotCommand() {
     super("command");
@@ -52,17 +63,15 @@ final class SnapshotCommand extends CommandGroup {
     private String name;
   }
 
-  record SnapshotView(String name, String state, long createdMs) {
-    static SnapshotView of(SnapshotRow row) {
-      return new SnapshotView(
-          row.getName(), row.getState().toLowerCase(Locale.ROOT), row.getCreatedMs());
-    }
-  }
-
-  private static Table table(List<SnapshotView> snapshots) {
-    Table table = new Table("SNAPSHOT", "STATE", "CREATED");
-    for (SnapshotView snapshot : snapshots) {
-      table.row(snapshot.name(), snapshot.state(), Words.time(snapshot.createdMs()));
+  private static Table table(List<View> snapshots) {
+    Table table = new Table("SNAPSHOT", "STATE", "CREATED", "KEPT", "OWN");
+    for (View snapshot : snapshots) {
+      table.row(
+          snapshot.name(),
+          snapshot.state(),
+          Words.time(snapshot.createdMs()),
+          Words.bytes(snapshot.keptBytes()),
+          Words.bytes(snapshot.ownBytes()));
     }
     return table;
   }
@@ -90,12 +99,9 @@ final class SnapshotCommand extends CommandGroup {
                 .setName(named.name)
                 .setRequestId(AdminConnection.newRequestId())
                 .build();
-        SnapshotView made =
-            SnapshotView.of(
-                connection
-                    .ask(Request.newBuilder().setCreateSnapshot(create).build(), CREATE_NS)
-                    .getSnapshot()
-                    .getSnapshot());
+        Reply reply =
+            connection.ask(Request.newBuilder().setCreateSnapshot(create).build(), CREATE_NS);
+        View made = VolumeSnapshots.view(reply.getSnapshot().getSnapshot(), List.of());
         output.print(made, table(List.of(made)));
       }
       return 0;
@@ -104,7 +110,12 @@ final class SnapshotCommand extends CommandGroup {
 
   @Command(
       name = "list",
-      description = "Lists the snapshots of a volume, the oldest first.",
+      description = {
+        "Lists the snapshots of a volume, the oldest first.",
+        "KEPT: files that were written or deleted between a snapshot and the next one.",
+        "OWN: those of them that no older snapshot needs. They are deleted with it.",
+        SPACE_HELP
+      },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep snapshot list photos"})
   static final class ListAll implements Callable<Integer> {
@@ -120,17 +131,47 @@ final class SnapshotCommand extends CommandGroup {
     @Override
     public Integer call() throws UserError, Outcome {
       try (AdminConnection connection = cluster.connect()) {
-        volume.find(connection);
-        ListSnapshots list = ListSnapshots.newBuilder().setVolume(volume.text()).build();
-        List<SnapshotView> snapshots =
-            connection
-                .ask(Request.newBuilder().setListSnapshots(list).build(), ClusterOptions.ASK_NS)
-                .getListSnapshots()
-                .getSnapshotsList()
-                .stream()
-                .map(SnapshotView::of)
-                .toList();
-        output.print(snapshots, table(snapshots));
+        VolumeSnapshots snapshots = new VolumeSnapshots(connection, volume);
+        List<View> views = new ArrayList<>();
+        ListSnapshotsReply all = snapshots.list();
+        for (SnapshotRow row : all.getSnapshotsList()) {
+          views.add(snapshots.measure(row));
+        }
+        output.print(views, table(views));
+        RevertRecord revert = all.getRevert();
+        if (Reverting.isUnderWay(revert) || revert.getPhase() == RevertRecord.Phase.FAILED) {
+          output.err().println("lockstep: " + snapshots.describe(revert));
+        }
+      }
+      return 0;
+    }
+  }
+
+  @Command(
+      name = "info",
+      description = {"Shows one snapshot, and the space that it uses on each replica.", SPACE_HELP},
+      mixinStandardHelpOptions = true,
+      footer = {"", "Example: lockstep snapshot info photos before-the-move"})
+  static final class Describe implements Callable<Integer> {
+    @Mixin private ClusterOptions cluster;
+    @Mixin private OutputOptions output;
+    @Mixin private Named named;
+
+    @Override
+    public Integer call() throws UserError, Outcome {
+      try (AdminConnection connection = cluster.connect()) {
+        VolumeSnapshots snapshots = new VolumeSnapshots(connection, named.volume);
+        View view = snapshots.measure(snapshots.find(named.name));
+        long every = view.everySeconds();
+        output.print(
+            view,
+            new Table("snapshot", Words.oneLine(view.name()))
+                .row("state", view.state())
+                .row("created", Words.time(view.createdMs()))
+                .row("made", every == 0 ? "by hand" : "every " + Schedules.text(every))
+                .row("kept files", view.keptFiles())
+                .row("kept", Words.bytes(view.keptBytes()))
+                .row("own", Words.bytes(view.ownBytes()) + ", which no other snapshot needs"));
       }
       return 0;
     }
@@ -160,6 +201,34 @@ final class SnapshotCommand extends CommandGroup {
             .getOut()
             .println(
                 "deleted snapshot " + Words.oneLine(named.name) + " of " + named.volume.text());
+      }
+      return 0;
+    }
+  }
+
+  @Command(
+      name = "revert",
+      description = {
+        "Makes a volume equal to one of its snapshots. It must not be mounted.",
+        "All snapshots stay, also newer ones. Changes that are in no snapshot are lost.",
+        "The master does the work, and goes on if this command ends."
+      },
+      mixinStandardHelpOptions = true,
+      footer = {"", "Example: lockstep snapshot revert photos before-the-move"})
+  static final class Revert implements Callable<Integer> {
+    @Spec private CommandSpec spec;
+    @Mixin private ClusterOptions cluster;
+    @Mixin private Named named;
+
+    @Override
+    public Integer call() throws UserError, Outcome {
+      try (AdminConnection connection = cluster.connectToDestroy()) {
+        VolumeSnapshots snapshots = new VolumeSnapshots(connection, named.volume);
+        RevertRecord ended = snapshots.revert(named.name, spec.commandLine().getErr()::println);
+        if (ended.getPhase() != RevertRecord.Phase.DONE) {
+          throw UserError.failed("%s", snapshots.describe(ended));
+        }
+        spec.commandLine().getOut().println(snapshots.describe(ended));
       }
       return 0;
     }

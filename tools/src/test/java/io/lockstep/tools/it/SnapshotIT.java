@@ -18,15 +18,22 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
 
 /** Tests snapshots of a volume that programs change on two mounts (P16). */
 @Timeout(value = 5, unit = TimeUnit.MINUTES)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class SnapshotIT extends ClusterCase {
   private static final int FILES = 40;
   private static final int MIB = 1 << 20;
   private static final int CUTS = 5;
+
+  /** So many storage daemons are lost and replaced between two reverts: 3 = all. */
+  private static final int REBUILDS = Integer.getInteger("snapshots.rebuilds", 0);
 
   private static Path here;
   private static Path there;
@@ -197,5 +204,75 @@ class SnapshotIT extends ClusterCase {
     assertThat(Files.readAllBytes(in(there, "before").resolve("big"))).isEqualTo(old);
     provesEqual();
     snapshot("delete", "before");
+  }
+
+  /** Two branches of one volume, each read back through a mount after a revert to it. */
+  @Order(Integer.MAX_VALUE) // The other tests need the first daemons.
+  @Test
+  void revertGoesBackAndForwardAgain() throws Exception {
+    String volume = "branches";
+    cluster.createVolume(volume, 3);
+    Path top = cluster.mount("mount-c", volume);
+    String first = change(top, "mkdir d; seq 99999 >d/a; ln d/a b; seq 9 >c; seq 5 >e; ln -s c l");
+    succeeds("snapshot", "create", volume, "first");
+    String second = change(top, "seq 7 >>b; rm -r d c l; mv e f; chmod 600 f; seq 3 >new");
+    succeeds("snapshot", "create", volume, "second");
+    Said info = succeeds("snapshot", "info", volume, "first", "--output=json");
+    assertThat(info.json().path("keptFiles").asLong()).isPositive();
+    Said refused = cluster.ask("snapshot", "revert", volume, "first");
+    assertThat(refused.exitCode()).isEqualTo(1);
+    assertThat(refused.err()).contains("is mounted on");
+
+    revertAndMount(volume, "first");
+    assertThat(change(top, "true")).isEqualTo(first);
+    assertThat(change(top, "seq 4 >>b; seq 4 >>e; sync b e")).isNotEqualTo(first);
+    assertThat(change(in(top, "first"), "true")).isEqualTo(first);
+    succeeds("snapshot", "delete", volume, "first");
+    for (int lost = 1; lost <= REBUILDS; lost++) {
+      revertWithoutAndReplace(volume, "second", lost);
+      assertThat(change(top, "true")).isEqualTo(second);
+    }
+    revertAndMount(volume, "second");
+    assertThat(change(top, "true")).isEqualTo(second);
+    unmount();
+    succeeds("volume", "delete", volume, "--force");
+  }
+
+  private static void revertAndMount(String volume, String snapshot) throws Exception {
+    unmount();
+    succeeds("snapshot", "revert", volume, snapshot);
+    cluster.mount("mount-c", volume);
+  }
+
+  private static void revertWithoutAndReplace(String volume, String snapshot, int lost)
+      throws Exception {
+    String successor = TestCluster.storage(lost + 3);
+    cluster.startStorage(lost + 3);
+    cluster.ready(successor);
+    cluster.kill(TestCluster.storage(lost));
+    revertAndMount(volume, snapshot);
+    succeeds("storage", "replace", TestCluster.storage(lost), successor);
+    cluster.eventually("no mark is left", 60, cluster::hasNoMark);
+    succeeds("volume", "check", volume);
+  }
+
+  private static void unmount() throws Exception {
+    cluster.stop("mount-c");
+    cluster.eventually(
+        "the session ends",
+        60,
+        () -> !cluster.ask("cluster", "status").out().contains("mount-c-point"));
+  }
+
+  private static Said succeeds(String... words) {
+    Said said = cluster.ask(words);
+    assertThat(said.exitCode()).as(said.out() + said.err()).isZero();
+    return said;
+  }
+
+  /** Runs commands in a directory. Returns the attributes and checksums of all that is in it. */
+  private static String change(Path directory, String commands) throws IOException {
+    String manifest = "find . -mindepth 1 -printf '%p %M %n %s %l\\n' -type f -exec cksum {} +";
+    return TestCluster.shell("cd \"$1\"; " + commands + "; " + manifest + " | sort", directory);
   }
 }

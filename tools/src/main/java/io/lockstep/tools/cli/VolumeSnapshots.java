@@ -1,0 +1,163 @@
+package io.lockstep.tools.cli;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.metadata.namespace.Reverting;
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.wire.message.ListSnapshots;
+import io.lockstep.wire.message.ListSnapshotsReply;
+import io.lockstep.wire.message.MeasureSnapshot;
+import io.lockstep.wire.message.MeasureSnapshotReply;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.RevertRecord;
+import io.lockstep.wire.message.RevertSnapshot;
+import io.lockstep.wire.message.SnapshotRow;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+
+/** Asks the master about the snapshots of one volume. Confined to its command. */
+final class VolumeSnapshots {
+  private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(200);
+  private static final int POLLS_PER_LINE = 25;
+
+  /** Long enough for a master to restart. */
+  private static final long MASTER_NS = TimeUnit.SECONDS.toNanos(60);
+
+  /**
+   * A snapshot, as commands print it.
+   *
+   * @param everySeconds of the schedule that made it; 0 = made by hand
+   * @param keptFiles that were written or deleted between this snapshot and the next one
+   * @param ownBytes the part of {@code keptBytes} that no older snapshot needs
+   */
+  record View(
+      String name,
+      String state,
+      long createdMs,
+      long everySeconds,
+      long keptFiles,
+      long keptBytes,
+      long ownBytes) {}
+
+  private final AdminConnection connection;
+  private final String volume;
+
+  /** Fails if there is no such volume. */
+  VolumeSnapshots(AdminConnection connection, VolumeName volume) throws UserError, Outcome {
+    volume.find(connection);
+    this.connection = connection;
+    this.volume = volume.text();
+  }
+
+  ListSnapshotsReply list() throws Outcome {
+    return list(ClusterOptions.ASK_NS);
+  }
+
+  private ListSnapshotsReply list(long timeoutNs) throws Outcome {
+    ListSnapshots list = ListSnapshots.newBuilder().setVolume(volume).build();
+    Request request = Request.newBuilder().setListSnapshots(list).build();
+    return connection.ask(request, timeoutNs).getListSnapshots();
+  }
+
+  SnapshotRow find(String name) throws UserError, Outcome {
+    for (SnapshotRow row : list().getSnapshotsList()) {
+      if (row.getName().equals(name) && !row.getState().equals("DELETING")) {
+        return row;
+      }
+    }
+    throw UserError.failed(
+        "no snapshot \"%s\" (lockstep snapshot list %s shows what there is)", name, volume);
+  }
+
+  View measure(SnapshotRow row) throws Outcome {
+    MeasureSnapshot.Builder next =
+        MeasureSnapshot.newBuilder().setVolume(volume).setSlot(row.getSlot());
+    List<MeasureSnapshotReply> parts = new ArrayList<>();
+    do {
+      MeasureSnapshotReply part =
+          ask(Request.newBuilder().setMeasureSnapshot(next)).getMeasureSnapshot();
+      parts.add(part);
+      next.setCursor(part.getCursor());
+    } while (next.getCursor() != 0);
+    return view(row, parts);
+  }
+
+  static View view(SnapshotRow row, List<MeasureSnapshotReply> parts) {
+    return new View(
+        row.getName(),
+        row.getState().toLowerCase(Locale.ROOT),
+        row.getCreatedMs(),
+        row.getEverySeconds(),
+        parts.stream().mapToLong(MeasureSnapshotReply::getKeptFiles).sum(),
+        parts.stream().mapToLong(MeasureSnapshotReply::getKeptBytes).sum(),
+        parts.stream().mapToLong(MeasureSnapshotReply::getOwnBytes).sum());
+  }
+
+  /**
+   * Begins a revert and waits for its end. The master ends one that makes no progress.
+   *
+   * @param progress gets a line every few seconds
+   */
+  RevertRecord revert(String name, Consumer<String> progress) throws UserError, Outcome {
+    RevertSnapshot begin =
+        RevertSnapshot.newBuilder()
+            .setVolume(volume)
+            .setName(name)
+            .setRequestId(AdminConnection.newRequestId())
+            .build();
+    try {
+      Request request = Request.newBuilder().setRevertSnapshot(begin).build();
+      return await(connection.ask(request, MASTER_NS).getRevert().getRevert(), progress);
+    } catch (Outcome e) {
+      if (e.code().advice() != ErrorCode.Advice.RETRY) {
+        throw e;
+      }
+      throw UserError.failed(
+          "%s; the revert may go on when a master is back: see lockstep snapshot list %s",
+          e.getMessage(), volume);
+    }
+  }
+
+  private RevertRecord await(RevertRecord begun, Consumer<String> progress)
+      throws UserError, Outcome {
+    RevertRecord revert = begun;
+    for (long polls = 1; Reverting.isUnderWay(revert); polls++) {
+      if (polls % POLLS_PER_LINE == 0) {
+        progress.accept(describe(revert));
+      }
+      LockSupport.parkNanos(POLL_NS);
+      revert = list(MASTER_NS).getRevert();
+      if (revert.getRequestId() != begun.getRequestId()) {
+        throw UserError.failed("another revert has followed this one: %s", describe(revert));
+      }
+    }
+    return revert;
+  }
+
+  String describe(RevertRecord revert) {
+    String what = volume + " to snapshot " + revert.getName();
+    String copied =
+        " (files copied: "
+            + revert.getCopiedFiles()
+            + ", "
+            + Words.bytes(revert.getCopiedBytes())
+            + ")";
+    return Words.oneLine(
+        switch (revert.getPhase()) {
+          case DONE -> "reverted " + what + copied;
+          case DISCARDING, FAILED ->
+              "the revert of " + what + " has changed nothing: " + revert.getFailure();
+          default -> "reverting " + what + copied;
+        });
+  }
+
+  Reply ask(Request.Builder request) throws Outcome {
+    return connection.ask(request.build(), ClusterOptions.ASK_NS);
+  }
+}
