@@ -50,6 +50,7 @@ public final class FileLockTable {
   private final Map<Place, InodeLocks> places = new LinkedHashMap<>();
   private final Map<Holder, Set<Wait>> waits = new LinkedHashMap<>();
   private final AnsweredOperations operations;
+  private final Predecessors predecessors = new Predecessors();
 
   /** Places where a holder may be closing its file. */
   private final Set<Place> closing = new LinkedHashSet<>();
@@ -116,7 +117,7 @@ public final class FileLockTable {
   /** Even an unlock waits until its session has reported its locks: the report could undo it. */
   private boolean isInGrace(LockRequest request) {
     return rules.waitsForGrace()
-        && (untold.contains(request.session()) || (!granting && request.isLock()));
+        && (owesReport(request.session()) || (!granting && request.isLock()));
   }
 
   private void lock(LockRequest request, long nowNs) {
@@ -254,13 +255,18 @@ public final class FileLockTable {
 
   /** Whether a lock request of this session would get IN_GRACE. */
   public boolean isInGrace(long session) {
-    return !granting || untold.contains(session);
+    return !granting || owesReport(session);
+  }
+
+  private boolean owesReport(long session) {
+    return untold.contains(session) || predecessors.await(session);
   }
 
   // ---- sessions
 
   /**
-   * A session reports the locks that it holds from an earlier lockd (P5).
+   * A session reports the locks that it holds from an earlier lockd (P5), or from a predecessor
+   * (P17).
    *
    * @param last whether it has now reported all of them
    * @return the locks that are lost: others hold them, or the grace period is over
@@ -272,7 +278,8 @@ public final class FileLockTable {
     for (LockRequest item : told) {
       InodeLocks there = there(item.place());
       boolean held = there.has(item);
-      if (!held && inTime && there.conflict(item) == null && locks < limits.locksMax()) {
+      boolean free = inTime && there.conflict(item) == null && locks < limits.locksMax();
+      if (!held && (free || predecessors.hold(there, item))) {
         take(there, item);
         // The holder may have closed a descriptor just before, and only the earlier lockd knew.
         mayClose(item.place(), item.holder(), nowNs);
@@ -283,23 +290,40 @@ public final class FileLockTable {
     }
     if (last) {
       untold.remove(session);
+      predecessors.take(session).forEach(former -> takeAway(former, false));
     }
     return refused;
   }
 
   /** The session has ended: frees its locks and drops its waiting requests. */
   public List<LockEffect> onSessionEnded(long session, long nowNs) {
+    forgetRequests(session);
+    if (rules.endTakesLocks()) {
+      takeAway(session, false);
+    }
+    predecessors.take(session).forEach(former -> takeAway(former, false));
+    return finish(nowNs);
+  }
+
+  /** The session has ended, but its locks stay until the successor has reported, or ends (P17). */
+  public List<LockEffect> onSessionReplaced(long session, long successor, long nowNs) {
+    if (untold.contains(session)) {
+      untold.add(successor);
+    }
+    forgetRequests(session);
+    boolean holdsLocks = places.values().stream().anyMatch(there -> there.isHeldBy(session));
+    predecessors.onReplaced(session, successor, holdsLocks);
+    return finish(nowNs);
+  }
+
+  private void forgetRequests(long session) {
     untold.remove(session);
     for (Holder holder : List.copyOf(waits.keySet())) {
       if (holder.session() == session) {
         waitsOf(holder).forEach(this::leave);
       }
     }
-    if (rules.endTakesLocks()) {
-      takeAway(session, false);
-    }
     operations.forget(session);
-    return finish(nowNs);
   }
 
   /** Takes all locks of a session by force, and tells the session. */

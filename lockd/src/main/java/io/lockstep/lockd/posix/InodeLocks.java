@@ -11,6 +11,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 
 /**
  * The locks of one kind on one file: which owner holds which bytes, and the waiting requests in
@@ -143,11 +144,24 @@ final class InodeLocks {
 
   /** Whether the holder already has a lock of the requested kind on the whole range. */
   boolean has(LockRequest request) {
-    LockedRanges ranges = held.get(request.holder());
+    return spans(request.holder(), request, piece -> piece.write() == request.writes());
+  }
+
+  /** Whether that holder has the requested lock, or a stronger one, on the whole range. */
+  boolean covers(Holder holder, LockRequest request) {
+    return spans(holder, request, piece -> piece.write() || !request.writes());
+  }
+
+  boolean isHeldBy(long session) {
+    return held.keySet().stream().anyMatch(holder -> holder.session() == session);
+  }
+
+  private boolean spans(Holder holder, LockRequest request, Predicate<Piece> counts) {
+    LockedRanges ranges = held.get(holder);
     long at = request.start();
     if (ranges != null) {
       for (Piece piece : ranges.overlapping(request.start(), request.end())) {
-        if (piece.start() <= at && piece.write() == request.writes()) {
+        if (piece.start() <= at && counts.test(piece)) {
           at = piece.end();
         }
       }

@@ -74,6 +74,10 @@ final class FileLockService {
     push(table.onSessionEnded(session, nowNs));
   }
 
+  void onSessionReplaced(long session, long successor, long nowNs) {
+    push(table.onSessionReplaced(session, successor, nowNs));
+  }
+
   /** Takes all file locks of the session by force, and tells the session. */
   void clear(long session, long nowNs) {
     push(table.onClear(session, nowNs));

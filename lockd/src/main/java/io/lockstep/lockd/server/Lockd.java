@@ -49,6 +49,12 @@ public interface Lockd {
    */
   void onSessionEnded(long session, boolean clean);
 
+  /**
+   * The log has ended a session and opened its successor (P17). Its leases end unclean. Its file
+   * locks stay until the successor has reported which of them it holds. May be called again.
+   */
+  void onSessionReplaced(long session, long successor);
+
   // ---- directory leases (P14)
 
   /**

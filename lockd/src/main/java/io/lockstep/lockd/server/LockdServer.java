@@ -161,16 +161,27 @@ public final class LockdServer implements Lockd, RequestHandler, AutoCloseable {
     outbox.enter(
         () -> {
           if (leases.isServing()) {
-            endSession(session, clean);
+            fileLocks.onSessionEnded(session, nowNs());
+            endLeases(session, clean);
           }
         });
   }
 
-  private void endSession(long session, boolean clean) {
+  @Override
+  public void onSessionReplaced(long session, long successor) {
+    outbox.enter(
+        () -> {
+          if (leases.isServing()) {
+            fileLocks.onSessionReplaced(session, successor, nowNs());
+            endLeases(session, false);
+          }
+        });
+  }
+
+  private void endLeases(long session, boolean clean) {
     outbox.forgetSession(session);
     pushers.forgetSession(session);
     names.forget(session);
-    fileLocks.onSessionEnded(session, nowNs());
     leases.onSessionEnded(session, clean);
     directories.onSessionEnded(session);
   }

@@ -294,4 +294,45 @@ class FileLockTableTest {
     assertThat(table.onClear(A, nowNs)).containsExactly(new LockEffect.TellLost(A, 1, false, 5, 2));
     assertThat(table.locks()).isZero();
   }
+
+  @Test
+  void locksOfAReplacedSessionWaitForItsSuccessorWhichKeepsWhatItReports() {
+    table.onStarted(List.of(), nowNs);
+    code(request(A, Kind.WRITE, false, 0, 20));
+    table.onSessionReplaced(A, 21, nowNs);
+    table.onSessionReplaced(21, 22, nowNs);
+    assertThat(code(request(B, Kind.READ, false, 10, 20))).isEqualTo(ErrorCode.WOULD_BLOCK);
+    assertThat(code(request(22, Kind.READ, false, 10, 20))).isEqualTo(ErrorCode.IN_GRACE);
+
+    LockRequest neverHeld = request(22, Kind.READ, false, 30, 40);
+    assertThat(
+            table.onReclaim(
+                22, List.of(request(22, Kind.READ, false, 0, 10), neverHeld), true, nowNs))
+        .containsExactly(neverHeld);
+    table.onSessionReplaced(21, 22, nowNs);
+
+    assertThat(table.isInGrace(22)).isFalse();
+    nowNs += S;
+    table.onTick(nowNs);
+    assertThat(code(request(B, Kind.WRITE, false, 0, 10))).isEqualTo(ErrorCode.WOULD_BLOCK);
+    assertThat(code(request(B, Kind.WRITE, false, 10, 20))).isEqualTo(ErrorCode.OK);
+  }
+
+  @Test
+  void locksOfAReplacedSessionEndWithASuccessorThatNeverReports() {
+    table.onStarted(List.of(), nowNs);
+    code(request(A, Kind.WRITE, false, 0, 20));
+    table.onSessionReplaced(A, 21, nowNs);
+    table.onSessionEnded(21, nowNs);
+    assertThat(table.locks()).isZero();
+  }
+
+  @Test
+  void newLockdWaitsForTheSuccessorOfASessionThatHasNotReported() {
+    table.onStarted(List.of(A), nowNs);
+    table.onSessionReplaced(A, 21, nowNs);
+    assertThat(code(request(B, Kind.WRITE, false, 0, 10))).isEqualTo(ErrorCode.IN_GRACE);
+    assertThat(table.onReclaim(21, List.of(request(21, Kind.WRITE, false, 0, 10)), true, nowNs))
+        .isEmpty();
+  }
 }

@@ -7,6 +7,8 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Reply;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 
 /**
  * Keeps the answers to the requests of each session in the state of the log (P11). A repeated
@@ -63,6 +65,23 @@ final class Answers {
     long former = Keys.numberOr0(state.get(Keys.of(Tables.LOW_WATER, session)));
     long water = Long.compareUnsigned(lowWater, former) > 0 ? lowWater : former;
     return Long.compareUnsigned(sequence - water, WINDOW) <= 0;
+  }
+
+  /** Gives the answers of a session to its successor. Returns the highest sequence among them. */
+  static long copy(KvTransaction state, long session, long successor) {
+    Map<Long, byte[]> answers = new TreeMap<>();
+    state.scan(
+        Keys.of(Tables.ANSWER, session),
+        Keys.of(Tables.ANSWER, session + 1),
+        (key, value) -> {
+          answers.put(Keys.number(key, Keys.SECOND_ID), value);
+          return true;
+        });
+    answers.forEach(
+        (sequence, answer) -> state.put(Keys.of(Tables.ANSWER, successor, sequence), answer));
+    long lowWater = Keys.numberOr0(state.get(Keys.of(Tables.LOW_WATER, session)));
+    state.put(Keys.of(Tables.LOW_WATER, successor), Keys.numbers(lowWater));
+    return answers.keySet().stream().reduce(lowWater, Math::max);
   }
 
   static void forget(KvTransaction state, long session) {

@@ -165,6 +165,10 @@ public final class MasterState {
     }
     SessionRecord session = openedBefore(catalogue, open);
     if (session == null) {
+      SessionRecord former = ofSameMount(catalogue, open, volume.getVolume());
+      if (former != null && former.getPredecessors() > open.getPredecessors()) {
+        return Replies.failure(ErrorCode.SESSION_ENDED, "a later process serves this mount");
+      }
       session =
           SessionRecord.newBuilder()
               .setSession(Catalogue.nextId(state))
@@ -177,7 +181,12 @@ public final class MasterState {
               .setOpenedNs(nowNs)
               .setClient(open.getClient())
               .setAttempt(open.getAttempt())
+              .setMount(open.getMount())
+              .setPredecessors(open.getPredecessors())
               .build();
+      if (open.getMount() != 0) {
+        session = replace(state, former, session);
+      }
       Catalogue.put(state, session);
     }
     return Reply.newBuilder()
@@ -186,6 +195,9 @@ public final class MasterState {
                 .setSession(session.getSession())
                 .setVolume(volume.getVolume())
                 .setRoot(volume.getRoot())
+                .setReplaced(session.getReplaced())
+                .setOrigin(session.getOrigin())
+                .setLastSequence(session.getLastSequence())
                 .addAllSets(catalogue.configs(volume)))
         .build();
   }
@@ -200,6 +212,31 @@ public final class MasterState {
         .filter(known -> known.getClient().equals(open.getClient()))
         .findFirst()
         .orElse(null);
+  }
+
+  /** The open session of the mount that asks, or null. No client finds that of another one. */
+  private static @Nullable SessionRecord ofSameMount(
+      Catalogue catalogue, OpenSession open, long volume) {
+    return catalogue.sessions().stream()
+        .filter(known -> open.getMount() != 0 && known.getMount() == open.getMount())
+        .filter(known -> known.getClient().equals(open.getClient()) && known.getVolume() == volume)
+        .findFirst()
+        .orElse(null);
+  }
+
+  /** Ends the former session of a mount, if there is one. The next one gets its answers (P17). */
+  private static SessionRecord replace(
+      KvTransaction state, @Nullable SessionRecord former, SessionRecord next) {
+    if (former == null) {
+      return next.toBuilder().setOrigin(next.getSession()).build();
+    }
+    long lastSequence = Answers.copy(state, former.getSession(), next.getSession());
+    endSession(state, former.getSession());
+    return next.toBuilder()
+        .setReplaced(former.getSession())
+        .setOrigin(former.getOrigin())
+        .setLastSequence(lastSequence)
+        .build();
   }
 
   private static Reply endSession(KvTransaction state, long session) {

@@ -9,6 +9,7 @@ import io.lockstep.wire.message.EndSession;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.RevokeIdentity;
+import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SessionRow;
 import io.lockstep.wire.message.StartLockd;
 import io.lockstep.wire.message.StartLockdReply;
@@ -113,6 +114,19 @@ final class LockdHost implements Master {
             lockd.onSessionEnded(session, clean);
           }
           then.accept(reply);
+        });
+  }
+
+  /** By any thread. If the session replaces another one, tells lockd before {@code then} runs. */
+  void onSessionOpened(SessionReply opened, Runnable then) {
+    if (opened.getReplaced() == 0) {
+      then.run();
+      return;
+    }
+    ports.enter(
+        () -> {
+          lockd.onSessionReplaced(opened.getReplaced(), opened.getSession());
+          then.run();
         });
   }
 

@@ -35,6 +35,7 @@ import io.lockstep.wire.message.AuthorityRecord;
 import io.lockstep.wire.message.GrantMessage;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
@@ -449,7 +450,9 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
         reply -> {
           if (Replies.isOk(reply)) {
             SessionReply.Builder session = reply.getSession().toBuilder().setCluster(cluster());
-            responder.reply(reply.toBuilder().setSession(session).build());
+            lockdHost.onSessionOpened(
+                reply.getSession(),
+                () -> responder.reply(reply.toBuilder().setSession(session).build()));
           } else {
             responder.reply(reply);
           }
@@ -488,8 +491,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
 
     private void onOperation(LogOperation operation, Reply reply) {
       switch (operation.getBodyCase()) {
-        case OPEN_SESSION ->
-            onSessionOpened(reply.getSession(), operation.getOpenSession().getClient());
+        case OPEN_SESSION -> onSessionOpened(reply.getSession(), operation.getOpenSession());
         case END_SESSION -> onSessionEnded(operation.getEndSession().getSession());
         case REVOKE_IDENTITY -> {
           reply.getRevokeIdentity().getSessionsList().forEach(this::onSessionEnded);
@@ -519,16 +521,23 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       }
     }
 
-    private void onSessionOpened(SessionReply opened, String client) {
+    private void onSessionOpened(SessionReply opened, OpenSession open) {
       SessionRecord record =
           SessionRecord.newBuilder()
               .setSession(opened.getSession())
               .setVolume(opened.getVolume())
-              .setClient(client)
+              .setClient(open.getClient())
               .build();
       long set = opened.getSetsCount() == 0 ? 0 : opened.getSets(0).getSet();
       sessions.add(record, set, clock.nowNs());
-      openTable.add(opened.getSession());
+      if (open.getPredecessors() == 0) {
+        openTable.add(opened.getSession());
+      } else {
+        openTable.expect(opened.getSession());
+      }
+      if (opened.getReplaced() != 0) {
+        onSessionEnded(opened.getReplaced());
+      }
     }
 
     private void onSessionEnded(long session) {

@@ -57,6 +57,16 @@ final class OpenTable {
     }
   }
 
+  /** Adds a new session that has inherited open files, and has yet to report them (P17). */
+  void expect(long id) {
+    lock.lock();
+    try {
+      sessions.putIfAbsent(id, new Session());
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** Adds inodes that a session reports as open; {@code complete} = it has reported all. */
   void tell(long id, Collection<Long> inodes, boolean complete) {
     lock.lock();

@@ -371,4 +371,37 @@ class MasterStateTest {
     again.apply(create(sameSession.getSession(), 1, 1, sameSession.getRoot(), "a"));
     assertThat(again.rows()).isEqualTo(first);
   }
+
+  private Reply sessionOfMount(String volume, long predecessors) {
+    return applyOne(
+        LogOperation.newBuilder()
+            .setOpenSession(
+                OpenSession.newBuilder()
+                    .setVolume(volume)
+                    .setMount(77)
+                    .setPredecessors(predecessors)));
+  }
+
+  @Test
+  void successorEndsTheSessionOfItsMountAndGetsItsAnswers() {
+    volume("v");
+    volume("other");
+    SessionReply first = sessionOfMount("v", 0).getSession();
+    Reply made = applyOne(create(first.getSession(), 5, 3, first.getRoot(), "d"));
+    assertThat(sessionOfMount("other", 1).getSession().getReplaced()).isZero();
+
+    SessionReply next = sessionOfMount("v", 2).getSession();
+
+    assertThat(List.of(next.getReplaced(), next.getOrigin())).containsOnly(first.getSession());
+    assertThat(next.getLastSequence()).isEqualTo(5);
+    assertThat(Replies.code(sessionOfMount("v", 1)))
+        .as("a late request of a dead process")
+        .isEqualTo(ErrorCode.SESSION_ENDED);
+    assertThat(Replies.code(applyOne(create(first.getSession(), 6, 3, first.getRoot(), "late"))))
+        .isEqualTo(ErrorCode.SESSION_ENDED);
+    assertThat(applyOne(create(next.getSession(), 5, 5, first.getRoot(), "d"))).isEqualTo(made);
+
+    applyOne(end(next.getSession()));
+    assertThat(sessionOfMount("v", 3).getSession().getOrigin()).isNotEqualTo(first.getOrigin());
+  }
 }

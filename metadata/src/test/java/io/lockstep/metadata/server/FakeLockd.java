@@ -56,6 +56,11 @@ final class FakeLockd implements Lockd {
   public void end() {}
 
   @Override
+  public void onSessionReplaced(long session, long successor) {
+    onSessionEnded(session, false);
+  }
+
+  @Override
   public void onSessionEnded(long session, boolean clean) {
     ended.add(new Ended(session, clean));
   }

@@ -73,6 +73,7 @@ public final class MasterClient implements Peer, AutoCloseable {
   private volatile Supplier<Optional<Totals>> activity = Optional::empty;
   private volatile SessionRenewal renewal;
   private volatile long session;
+  private volatile long origin;
   private volatile boolean ended;
 
   /**
@@ -150,8 +151,45 @@ public final class MasterClient implements Peer, AutoCloseable {
             () -> activity.get(),
             new RenewalListener());
     renewal = begun;
+    origin = opened.getOrigin();
+    sequences.inherit(opened.getLastSequence(), List.of());
     session = opened.getSession();
     enter(begun::start);
+  }
+
+  /** Sends a renewal out of turn, for a listener that has missed the first one. */
+  public void renewNow() {
+    enter(renewal::send);
+  }
+
+  /**
+   * The first of the sessions that have replaced each other up to this one. They share their
+   * sequence numbers (P17).
+   */
+  public long origin() {
+    return origin;
+  }
+
+  /**
+   * Takes a sequence number for {@link #numbered}; 0 = none is free now. The master keeps its
+   * answer until {@link #closeSequence}.
+   */
+  public long tryOpenSequence() {
+    return sequences.tryOpen();
+  }
+
+  /** Takes a number that a replaced session has left open. Call this before the first change. */
+  public void inheritSequence(long sequence) {
+    sequences.inherit(0, List.of(sequence));
+  }
+
+  public void closeSequence(long sequence) {
+    sequences.close(sequence);
+  }
+
+  /** A change of the namespace under a number that the caller has taken. */
+  public Request numbered(Request change, long sequence) {
+    return change.toBuilder().setSequence(sequence).setLowWater(sequences.lowWater()).build();
   }
 
   /**

@@ -1,6 +1,7 @@
 package io.lockstep.wire.master;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.util.Collection;
 import java.util.TreeSet;
 
 /**
@@ -31,6 +32,14 @@ class Sequences {
       last++;
       open.add(last);
       return last;
+    }
+  }
+
+  /** Goes on behind the numbers of a replaced session, some of which are still open (P17). */
+  void inherit(long lastUsed, Collection<Long> stillOpen) {
+    synchronized (lock) {
+      open.addAll(stillOpen);
+      last = stillOpen.stream().reduce(Math.max(last, lastUsed), Math::max);
     }
   }
 

@@ -83,7 +83,7 @@ final class SessionRenewal {
     stopped = true;
   }
 
-  private void send() {
+  void send() {
     RenewSession body = toTell.isEmpty() ? RenewSession.getDefaultInstance() : toTell.peek();
     RenewSession.Builder renewal = body.toBuilder();
     activity.get().ifPresent(totals -> renewal.setActivity(Convert.message(totals, way.nowNs())));
