@@ -126,7 +126,7 @@ class BehavioursTest {
     for (int i = 1; i <= 11; i++) {
       expected.add("I" + i);
     }
-    for (int i = 1; i <= 16; i++) {
+    for (int i = 1; i <= 17; i++) {
       expected.add("P" + i);
     }
     assertThat(rules).containsExactlyElementsOf(expected);

@@ -42,6 +42,8 @@ public interface FuseLibrary extends LibFuse {
 
   Pointer fuse_chan_new(Pointer operations, int fd, long bufferBytes, Pointer data);
 
+  Pointer fuse_kern_chan_new(int fd);
+
   void fuse_chan_destroy(Pointer channel);
 
   int fuse_chan_send(Pointer channel, long vectors, long count);

@@ -41,6 +41,7 @@ final class FuseOperations {
   private final XattrOperations xattrs;
   private final MovedDirectories moved;
   private final RequestFrame frame;
+  private final Journal journal;
 
   /**
    * @param keepSeconds how long the kernel may keep names and attributes; see {@link MountOptions}
@@ -51,15 +52,17 @@ final class FuseOperations {
       Vfs vfs,
       KernelCache kernelCache,
       double keepSeconds,
-      BooleanSupplier mountsBelow) {
+      BooleanSupplier mountsBelow,
+      Journal journal) {
     this.fuse = fuse;
     this.vfs = vfs;
+    this.journal = journal;
     this.kernelCache = kernelCache;
     this.kernelSizes = new KernelSizes(vfs.clock());
     this.keepSeconds = keepSeconds;
     this.moved = new MovedDirectories(PLACES_MAX, mountsBelow);
     this.frame = new RequestFrame(fuse, vfs, moved);
-    this.locks = new LockOperations(fuse, frame, vfs.locks());
+    this.locks = new LockOperations(fuse, frame, vfs.locks(), journal);
     this.xattrs = new XattrOperations(fuse, frame, vfs);
     // Reads of a descriptor that lost a lock must fail, so the kernel may not answer them from its
     // pages.
@@ -312,6 +315,7 @@ final class FuseOperations {
                       t.name(name),
                       mode & 07777,
                       LinuxFlags.mode(flags));
+          journal.onOpened(created.handle());
           FuseRequest.opened(fileInfo, created.handle(), LinuxFlags.bypassesPages(flags));
           Attributes attributes = created.attributes();
           // The file may have existed, and another mount may be writing it: the kernel must not
@@ -342,6 +346,7 @@ final class FuseOperations {
             // The size that the kernel keeps may be older than a close on another mount.
             kernelCache.dropAttributes(node);
           }
+          journal.onOpened(handle);
           FuseRequest.opened(fileInfo, handle, LinuxFlags.bypassesPages(flags));
           if (t.replied(fuse.fuse_reply_open(request, fileInfo)) == -ENOENT) {
             vfs.files().release(handle);
@@ -379,12 +384,13 @@ final class FuseOperations {
           kernelSizes.writeBegins(node);
           boolean written = false;
           try {
-            vfs.files()
-                .write(
-                    FuseRequest.handle(fileInfo),
-                    append ? Files.APPEND : offset,
-                    t.memory().view(buffer, (int) size),
-                    LinuxFlags.isSync(flags));
+            ByteBuffer bytes = t.memory().view(buffer, (int) size);
+            boolean sync = LinuxFlags.isSync(flags);
+            if (!append || !journal.wasAppended(bytes, sync)) {
+              long at = append ? Files.APPEND : offset;
+              vfs.files().write(FuseRequest.handle(fileInfo), at, bytes, sync);
+            }
+            journal.onWritten();
             t.replied(fuse.fuse_reply_write(request, size));
             written = true;
             vfs.operations().onWritten(size);
@@ -409,6 +415,7 @@ final class FuseOperations {
         t -> {
           try {
             vfs.files().flush(FuseRequest.handle(fileInfo));
+            journal.onWritten();
           } finally {
             // Only after the flush: the next holder of the locks must see what was written under
             // them.
@@ -437,6 +444,7 @@ final class FuseOperations {
         node,
         t -> {
           vfs.files().fsync(FuseRequest.handle(fileInfo), dataOnly == 0);
+          journal.onWritten();
           ok(t);
         });
   }
@@ -491,6 +499,7 @@ final class FuseOperations {
         node,
         t -> {
           long handle = vfs.directories().open(inode(node));
+          journal.onDirectoryOpened(handle, inode(node));
           FuseRequest.opened(fileInfo, handle, false);
           if (t.replied(fuse.fuse_reply_open(request, fileInfo)) == -ENOENT) {
             vfs.directories().release(handle);

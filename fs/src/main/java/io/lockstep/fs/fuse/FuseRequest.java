@@ -78,10 +78,13 @@ final class FuseRequest implements AutoCloseable {
   private ByteBuffer dataBuffer;
   private Caller caller = Caller.getDefaultInstance();
 
-  FuseRequest(int requestBytes) {
+  /**
+   * @param request the address of the kernel's message; the caller owns that memory
+   */
+  FuseRequest(long request, int requestBytes) {
     Check.that(ENTRY_BYTES <= REPLY, "an entry takes %d bytes", ENTRY_BYTES);
     this.requestBytes = requestBytes;
-    this.request = MEMORY.allocateMemory(requestBytes, false);
+    this.request = request;
     this.requestBuffer = MEMORY.newDirectByteBuffer(request, requestBytes);
     growData(DATA_BYTES);
   }
@@ -283,7 +286,6 @@ final class FuseRequest implements AutoCloseable {
   @Override
   public void close() {
     MEMORY.freeMemory(structs);
-    MEMORY.freeMemory(request);
     MEMORY.freeMemory(data);
   }
 }

@@ -43,6 +43,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   private final FuseLibrary fuse;
   private final Vfs vfs;
   private final MountOptions options;
+  private final Journal journal;
   private final LibC libC = LibC.load();
   private final KernelCache kernelCache = new KernelCache(new Invalidation());
   private final FuseOperations operations;
@@ -71,13 +72,14 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   private Pointer session;
   private RawRequests rawRequests;
 
-  FuseSession(FuseLibrary fuse, Vfs vfs, MountOptions options) {
+  FuseSession(FuseLibrary fuse, Vfs vfs, MountOptions options, Journal journal) {
     this.fuse = fuse;
     this.vfs = vfs;
     this.options = options;
+    this.journal = journal;
     this.operations =
         new FuseOperations(
-            fuse, vfs, kernelCache, options.keepSeconds(), () -> hasMountsBelow(options));
+            fuse, vfs, kernelCache, options.keepSeconds(), () -> hasMountsBelow(options), journal);
     this.table = new OperationTable(operations, initialized::countDown);
   }
 
@@ -97,6 +99,31 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
     if (channel == null) {
       throw new MountFailed("libfuse could not mount " + options.mountPoint());
     }
+    newSession();
+    startThreads(options.threads());
+  }
+
+  /** Begins to serve a connection that an earlier process has mounted. */
+  void resume(Journal.Connection connection) throws MountFailed {
+    mountPoint = text(options.mountPoint().toString());
+    channel = fuse.fuse_kern_chan_new(connection.device());
+    Check.that(channel != null, "libfuse has no memory for a channel");
+    newSession();
+    // libfuse serves nothing before FUSE_INIT. The kernel ignores the second answer to it.
+    int sizeBytes = connection.init().size();
+    try (FuseRequest init = new FuseRequest(memory(sizeBytes).address(), sizeBytes)) {
+      connection.init().copyTo(init.view(init.address(), sizeBytes));
+      InitReply.serve(fuse, session, channel, init);
+    }
+    startThreads(options.threads() + connection.requests());
+  }
+
+  /** The descriptor of /dev/fuse. */
+  int device() {
+    return fuse.fuse_chan_fd(channel);
+  }
+
+  private void newSession() throws MountFailed {
     String sessionOptions = SESSION_OPTIONS + ",max_background=" + readsMax(options.threadsMax());
     session =
         fuse.fuse_lowlevel_new(arguments(sessionOptions), table.memory(), table.sizeBytes(), null);
@@ -106,8 +133,11 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
     }
     fuse.fuse_session_add_chan(session, channel);
     rawRequests = new RawRequests(fuse, channel, operations, vfs);
+  }
+
+  private void startThreads(int count) {
     kernelCache.start();
-    for (int i = 0; i < options.threads(); i++) {
+    for (int i = 0; i < count; i++) {
       startThread();
     }
   }
@@ -156,7 +186,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
       threadsStarted++;
       threadsAlive++;
       idle.incrementAndGet();
-      new FuseThread(this, vfs.operations(), threadsStarted).start();
+      new FuseThread(this, vfs.operations(), journal.takeSlot(), threadsStarted).start();
     } finally {
       lock.unlock();
     }
@@ -165,22 +195,29 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   // ---- on the threads of this session
 
   @Override
-  public int receive(Pointer channelSlot, FuseRequest into) {
+  public int receive(Pointer channelSlot, FuseRequest into, Journal.Slot in) {
     channelSlot.putPointer(0, channel);
-    int size = fuse.fuse_chan_recv(channelSlot.address(), into.address(), into.sizeBytes());
+    int size =
+        in.takeInherited()
+            ? into.length()
+            : fuse.fuse_chan_recv(channelSlot.address(), into.address(), into.sizeBytes());
     if (size > 0 && idle.decrementAndGet() == 0) {
       startThread();
     }
     return size;
   }
 
-  @Override
-  public boolean process(FuseRequest request) {
+  private void serve(FuseRequest request) {
     if (request.opcode() == InitReply.OPCODE) {
       InitReply.serve(fuse, session, channel, request);
     } else if (!rawRequests.serve(request)) {
       fuse.fuse_session_process(session, request.address(), request.length(), channel);
     }
+  }
+
+  @Override
+  public boolean process(FuseRequest request, Journal.Slot in) {
+    in.serve(() -> serve(request));
     if (idle.incrementAndGet() <= options.threadsIdleMax()) {
       return true;
     }

@@ -20,10 +20,10 @@ final class FuseThread extends Thread {
   /** Where the threads of a mount get their requests. Safe for threads. */
   interface Source {
     /** Waits for a request. Returns its size, 0 at the end of the mount, or a negative errno. */
-    int receive(Pointer channelSlot, FuseRequest into);
+    int receive(Pointer channelSlot, FuseRequest into, Journal.Slot in);
 
     /** Serves the request. False if too many threads are idle, so that the calling one must end. */
-    boolean process(FuseRequest request);
+    boolean process(FuseRequest request, Journal.Slot in);
 
     /**
      * A thread ends.
@@ -35,6 +35,7 @@ final class FuseThread extends Thread {
 
   private final Source source;
   private final OperationLog operations;
+  private final Journal.Slot requestSlot;
   private final FuseRequest memory;
   private final Pointer channelSlot;
   private final Pointer statvfs;
@@ -42,12 +43,13 @@ final class FuseThread extends Thread {
   private long request;
   private boolean replied;
 
-  FuseThread(Source source, OperationLog operations, int number) {
+  FuseThread(Source source, OperationLog operations, Journal.Slot requestSlot, int number) {
     super("fuse-" + number);
     setDaemon(true);
     this.source = source;
     this.operations = operations;
-    this.memory = new FuseRequest(FuseRequest.BYTES_MAX);
+    this.requestSlot = requestSlot;
+    this.memory = new FuseRequest(requestSlot.address(), FuseRequest.BYTES_MAX);
     Runtime runtime = Runtime.getSystemRuntime();
     this.channelSlot = runtime.getMemoryManager().allocateDirect(Long.BYTES, true);
     this.statvfs = runtime.getMemoryManager().allocateDirect(StatLayout.STATVFS_BYTES, true);
@@ -68,15 +70,16 @@ final class FuseThread extends Thread {
     try {
       boolean more = true;
       while (more && !spare) {
-        int size = source.receive(channelSlot, memory);
+        int size = source.receive(channelSlot, memory, requestSlot);
         if (size > 0) {
-          spare = !source.process(memory);
+          spare = !source.process(memory, requestSlot);
         }
         more = size > 0 || size == -EINTR || size == -EAGAIN;
       }
     } finally {
       operations.retire(slot);
       memory.close();
+      requestSlot.close();
       source.onThreadEnd(this, spare);
     }
   }

@@ -6,7 +6,7 @@ import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.RenameMode;
 
 /** Decodes the flags in Linux requests, with the values of this machine. Immutable. */
-final class LinuxFlags {
+public final class LinuxFlags {
   private static final int O_ACCMODE = 3;
   private static final int O_WRONLY = 1;
   private static final int O_RDWR = 2;
@@ -72,7 +72,7 @@ final class LinuxFlags {
    * mount could land between the pieces. And the kernel does not know where other mounts have moved
    * the end.
    */
-  static boolean bypassesPages(int flags) {
+  public static boolean bypassesPages(int flags) {
     return isDirect(flags) || isAppend(flags);
   }
 

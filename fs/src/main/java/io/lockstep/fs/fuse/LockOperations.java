@@ -50,13 +50,19 @@ final class LockOperations {
 
   /** A request that the kernel waits for. */
   private static final class Pending {
+    final Runnable onAnswered;
     LockOperation operation;
     boolean interrupted;
+
+    Pending(Runnable onAnswered) {
+      this.onAnswered = onAnswered;
+    }
   }
 
   private final FuseLibrary fuse;
   private final RequestFrame frame;
   private final Locks locks;
+  private final Journal journal;
   private final ConcurrentHashMap<Long, Pending> pending = new ConcurrentHashMap<>();
   private final AtomicLong lastNumber = new AtomicLong();
   private final AtomicLong unanswered = new AtomicLong();
@@ -66,10 +72,11 @@ final class LockOperations {
           .getClosureManager()
           .getClosurePointer(Callbacks.With2.class, onInterrupt);
 
-  LockOperations(FuseLibrary fuse, RequestFrame frame, Locks locks) {
+  LockOperations(FuseLibrary fuse, RequestFrame frame, Locks locks, Journal journal) {
     this.fuse = fuse;
     this.frame = frame;
     this.locks = locks;
+    this.journal = journal;
   }
 
   // ---- requests
@@ -111,7 +118,7 @@ final class LockOperations {
       FuseThread t, long request, long handle, LockSpec spec, LockAction action, int sleep)
       throws Outcome {
     long number = lastNumber.incrementAndGet();
-    Pending entry = new Pending();
+    Pending entry = new Pending(journal.onDeferred());
     pending.put(number, entry);
     unanswered.incrementAndGet();
     // From here on, the callback answers the request, or the code below if there is no operation.
@@ -138,8 +145,9 @@ final class LockOperations {
 
   /** Replies to the kernel. Any thread may call. */
   private void answer(long request, long number, ErrorCode code) {
-    pending.remove(number);
+    Pending entry = pending.remove(number);
     fuse.fuse_reply_err(request, RequestFrame.errno(code));
+    entry.onAnswered.run();
     unanswered.decrementAndGet();
   }
 
@@ -167,6 +175,7 @@ final class LockOperations {
         t -> {
           LockAction action = action(MEMORY.getShort(lock + TYPE));
           LockSpec spec = spec(node, fileInfo, lock);
+          Runnable onAnswered = journal.onDeferred();
           unanswered.incrementAndGet();
           t.replied(0);
           locks.test(
@@ -178,6 +187,7 @@ final class LockOperations {
                 } else {
                   fuse.fuse_reply_err(request, RequestFrame.errno(code));
                 }
+                onAnswered.run();
                 unanswered.decrementAndGet();
               });
         });

@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -48,7 +49,10 @@ public final class Mount implements CacheDropper, AutoCloseable {
   private final Vfs vfs;
   private final FuseSession session;
   private final long connection;
-  private final DeathWatch deathWatch;
+
+  /** Null if the connection shall outlive this process. */
+  private final @Nullable DeathWatch deathWatch;
+
   private final ReentrantLock lock = new ReentrantLock();
 
   @GuardedBy("lock")
@@ -59,13 +63,12 @@ public final class Mount implements CacheDropper, AutoCloseable {
       Vfs vfs,
       FuseSession session,
       long connection,
-      List<String> deathWatchCommand)
-      throws InterruptedException {
+      @Nullable DeathWatch deathWatch) {
     this.options = options;
     this.vfs = vfs;
     this.session = session;
     this.connection = connection;
-    this.deathWatch = DeathWatch.start(connection, deathWatchCommand);
+    this.deathWatch = deathWatch;
   }
 
   /**
@@ -81,15 +84,31 @@ public final class Mount implements CacheDropper, AutoCloseable {
   /** With another command for {@link DeathWatch}, for tests. */
   static Mount mount(MountOptions options, Vfs vfs, List<String> deathWatchCommand)
       throws MountFailed {
+    return mount(options, vfs, Journal.NONE, deathWatchCommand);
+  }
+
+  /**
+   * Mounts so that another process can {@link #resume}. The caller has to keep {@link #device} open
+   * for it.
+   */
+  public static Mount mount(MountOptions options, Vfs vfs, Journal journal) throws MountFailed {
+    return mount(options, vfs, journal, List.of());
+  }
+
+  private static Mount mount(
+      MountOptions options, Vfs vfs, Journal journal, List<String> deathWatchCommand)
+      throws MountFailed {
     prepare(options);
-    FuseSession session = new FuseSession(FuseSystem.library(), vfs, options);
+    FuseSession session = new FuseSession(FuseSystem.library(), vfs, options, journal);
     session.open();
     try {
       boolean ready = session.awaitInitialized(options.readyNs());
       MountTable.Row row = MountTable.read().on(options.mountPoint()).orElse(null);
       if (ready && row != null && row.type().equals(MountTable.LOCKSTEP)) {
         FuseSystem.readAhead(row.device());
-        return new Mount(options, vfs, session, row.device(), deathWatchCommand);
+        DeathWatch watch =
+            deathWatchCommand.isEmpty() ? null : DeathWatch.start(row.device(), deathWatchCommand);
+        return new Mount(options, vfs, session, row.device(), watch);
       }
     } catch (IOException e) {
       LOG.warn("the mount table cannot be read: {}", e.toString());
@@ -99,6 +118,15 @@ public final class Mount implements CacheDropper, AutoCloseable {
     FuseSystem.unmount(options.mountPoint(), true, COMMAND_NS);
     throw new MountFailed(
         "the mount at " + options.mountPoint() + " did not answer in time and was taken back");
+  }
+
+  /** Goes on with a mount whose process has ended (P17). */
+  public static Mount resume(
+      MountOptions options, Vfs vfs, Journal journal, Journal.Connection connection)
+      throws MountFailed {
+    FuseSession session = new FuseSession(FuseSystem.library(), vfs, options, journal);
+    session.resume(connection);
+    return new Mount(options, vfs, session, connection.number(), null);
   }
 
   /**
@@ -118,6 +146,16 @@ public final class Mount implements CacheDropper, AutoCloseable {
 
   public Path mountPoint() {
     return options.mountPoint();
+  }
+
+  /** The descriptor of /dev/fuse. */
+  public int device() {
+    return session.device();
+  }
+
+  /** The kernel's number of the connection. */
+  public long connection() {
+    return connection;
   }
 
   /** False once it is unmounted, by this class or by anybody else. */
@@ -166,7 +204,9 @@ public final class Mount implements CacheDropper, AutoCloseable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
-    deathWatch.close();
+    if (deathWatch != null) {
+      deathWatch.close();
+    }
     session.close();
     become(State.CLOSING, State.CLOSED);
   }

@@ -9,6 +9,7 @@ import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.SessionEvents;
 import io.lockstep.wire.message.FileLockRow;
+import io.lockstep.wire.message.KeptLocks;
 import io.lockstep.wire.message.LockAction;
 import io.lockstep.wire.message.LockSettled;
 import io.lockstep.wire.message.LocksLost;
@@ -20,6 +21,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -57,6 +59,7 @@ public final class FileLocks implements SessionEvents {
   private final AbandonedLocks abandoned;
   private final LockRequests requests;
   private final LockReclaim reclaim;
+  private final CompletableFuture<Void> reported = new CompletableFuture<>();
 
   /**
    * The newest position that lockd has reported. An operation that begins now is executed behind
@@ -87,6 +90,19 @@ public final class FileLocks implements SessionEvents {
    */
   public void onLost(Consumer<Collection<Long>> listener) {
     abandoned.onLost(listener);
+  }
+
+  /**
+   * Begins with the locks of an earlier process of the mount (P17). Call this before the first
+   * event of the session.
+   *
+   * @param journal gets the locks of an owner after each change, on the agent: a new lock before
+   *     the application has it, a release before lockd knows of it
+   * @return completes when lockd has taken or refused each of them
+   */
+  public CompletableFuture<Void> inherit(List<KeptLocks> inherited, Consumer<KeptLocks> journal) {
+    agent.deliver(() -> held.inherit(inherited, journal, agent));
+    return reported;
   }
 
   // ---- by any thread
@@ -407,6 +423,7 @@ public final class FileLocks implements SessionEvents {
 
   /** The new lockd knows what this mount holds, so operations go on. */
   private void onReclaimed() {
+    reported.complete(null);
     requests.resume();
     abandoned.release();
   }

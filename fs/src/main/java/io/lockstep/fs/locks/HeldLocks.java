@@ -1,7 +1,9 @@
 package io.lockstep.fs.locks;
 
+import io.lockstep.core.Agent;
 import io.lockstep.core.LockedRanges.Piece;
 import io.lockstep.fs.locks.LockSpec.Whose;
+import io.lockstep.wire.message.KeptLocks;
 import io.lockstep.wire.message.LockAction;
 import io.lockstep.wire.message.SetLock;
 import java.util.ArrayList;
@@ -30,6 +32,30 @@ final class HeldLocks {
 
   /** Open files through which locks were asked for. Any thread may read this. */
   private final Set<Long> usedHandles = ConcurrentHashMap.newKeySet();
+
+  private Consumer<Whose> onChanged = key -> {};
+  private Consumer<Whose> onForgotten = key -> {};
+
+  /** Begins with inherited locks, and passes each change from now on to the journal (P17). */
+  void inherit(List<KeptLocks> inherited, Consumer<KeptLocks> journal, Agent agent) {
+    for (KeptLocks kept : inherited) {
+      usedHandles.addAll(kept.getHandlesList());
+      apply(
+          new Whose(kept.getInode(), kept.getFlock(), kept.getOwner()), mine -> mine.inherit(kept));
+    }
+    onChanged = key -> journal.accept(describe(key));
+    // Lost locks stay in the journal until their descriptors are marked there.
+    onForgotten = key -> agent.deliver(() -> onChanged.accept(key));
+  }
+
+  private KeptLocks describe(Whose key) {
+    KeptLocks.Builder kept =
+        KeptLocks.newBuilder().setInode(key.inode()).setFlock(key.flock()).setOwner(key.owner());
+    if (owned.containsKey(key)) {
+      owned.get(key).describe(kept);
+    }
+    return kept.build();
+  }
 
   /** By any thread: false if no lock was asked for through this open file. */
   boolean isUsed(long handle) {
@@ -121,11 +147,17 @@ final class HeldLocks {
       return Set.of();
     }
     Set<Long> handles = mine.handles();
-    update(key, change);
+    apply(key, change);
+    onForgotten.accept(key);
     return handles;
   }
 
   private void update(Whose key, Consumer<OwnerLocks> change) {
+    apply(key, change);
+    onChanged.accept(key);
+  }
+
+  private void apply(Whose key, Consumer<OwnerLocks> change) {
     OwnerLocks mine = owned.computeIfAbsent(key, k -> new OwnerLocks());
     boolean wasHeld = mine.isHeld();
     change.accept(mine);

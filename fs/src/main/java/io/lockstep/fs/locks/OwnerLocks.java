@@ -2,6 +2,7 @@ package io.lockstep.fs.locks;
 
 import io.lockstep.core.LockedRanges;
 import io.lockstep.core.LockedRanges.Piece;
+import io.lockstep.wire.message.KeptLocks;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
@@ -89,6 +90,26 @@ final class OwnerLocks {
   /** True if what is held was locked through this one alone. */
   boolean removeHandle(long handle) {
     return handles.remove(handle) && handles.isEmpty();
+  }
+
+  /** Begins with the locks that an earlier process of the mount held. */
+  void inherit(KeptLocks kept) {
+    for (KeptLocks.Range range : kept.getRangesList()) {
+      base.set(new Piece(range.getStart(), range.getEnd(), range.getWrite(), range.getPid()));
+    }
+    handles.addAll(kept.getHandlesList());
+  }
+
+  /** Adds what is surely held to {@code kept}. */
+  void describe(KeptLocks.Builder kept) {
+    for (Piece piece : pieces()) {
+      kept.addRangesBuilder()
+          .setStart(piece.start())
+          .setEnd(piece.end())
+          .setWrite(piece.write())
+          .setPid(piece.pid());
+    }
+    kept.addAllHandles(handles);
   }
 
   /** From now on lockd may execute the operation. */

@@ -74,12 +74,17 @@ public final class Directories {
     this.lookups = lookups;
     this.contents = contents;
     this.root = options.root();
-    this.handles = new HandleTable<>(options.handlesMax());
+    this.handles = new HandleTable<>(options);
   }
 
   public long open(long inode) throws Outcome {
     handles.reserve();
     return handles.add(new OpenDirectory(inode));
+  }
+
+  /** Opens a directory under the handle that an earlier process of the mount gave it (P17). */
+  public void inherit(long handle, long inode) throws Outcome {
+    handles.inherit(handle, new OpenDirectory(inode));
   }
 
   public void release(long handle) throws Outcome {

@@ -48,39 +48,6 @@ public final class Files {
   /** The file that {@link #create} made or found, and the handle that is open on it. */
   public record Created(Attributes attributes, long handle) {}
 
-  private record OpenFile(long inode, FileContent content, Descriptor descriptor, OpenMode mode) {
-    /**
-     * Fails if a lock that was taken through this descriptor is lost. Fails each time, not only
-     * once: the kernel may swallow the first error, because it belongs to a read-ahead.
-     */
-    void checkLocks() throws Outcome {
-      check(descriptor.begin());
-    }
-
-    /**
-     * Does something for which the application may rely on a lock. A mount that was suspended may
-     * learn only meanwhile that the lock is lost.
-     */
-    <T> T underLocks(Question<T> question) throws Outcome {
-      Descriptor.Begun begun = descriptor.begin();
-      check(begun);
-      T answer = question.ask();
-      check(begun);
-      return answer;
-    }
-
-    private static void check(Descriptor.Begun begun) throws Outcome {
-      if (!begun.hasItsLocks()) {
-        throw new Outcome(ErrorCode.IO_ERROR, "a lock of this descriptor was lost");
-      }
-    }
-  }
-
-  /** Asks for the content of a file. */
-  private interface Question<T> {
-    T ask() throws Outcome;
-  }
-
   /** The file that the master has made or found, and the lease that was proposed on it, if any. */
   private record Opening(
       Attributes attributes, @Nullable LeaseProposal proposal, LeaseGrant grant) {
@@ -95,6 +62,13 @@ public final class Files {
   private final Names names;
   private final OpenInodes openInodes;
   private final boolean readOnly;
+
+  /**
+   * Not if programs outlive this process: nothing could tell them that times of a closed file are
+   * lost.
+   */
+  private final boolean holdsTimes;
+
   private final HandleTable<OpenFile> handles;
 
   Files(
@@ -110,7 +84,8 @@ public final class Files {
     this.lookups = lookups;
     this.openInodes = openInodes;
     this.readOnly = options.readOnly();
-    this.handles = new HandleTable<>(options.handlesMax());
+    this.handles = new HandleTable<>(options);
+    this.holdsTimes = options.process() == 0;
   }
 
   /** Opens an existing file; the handle is good until {@link #release}. */
@@ -266,14 +241,14 @@ public final class Files {
   }
 
   private void truncateOrLeave(Caller caller, OpenFile file) throws Outcome {
-    if (file.mode.truncate()) {
+    if (file.mode().truncate()) {
       boolean cut = false;
       try {
         OperationLog.phase("content");
-        file.content.truncate(0, caller);
+        file.content().truncate(0, caller);
         cut = true;
       } finally {
-        names.touched(file.inode);
+        names.touched(file.inode());
         if (!cut) {
           leave(file);
         }
@@ -284,7 +259,7 @@ public final class Files {
   private OpenFile enter(long inode, OpenMode mode) throws Outcome {
     if (SnapshotTree.contains(inode)) {
       FileContent content = lookups.snapshots().open(inode);
-      return new OpenFile(inode, content, content.newDescriptor(mode.direct()), mode);
+      return new OpenFile(inode, 0, content, content.newDescriptor(mode.direct()), mode);
     }
     return openContent(register(inode, mode), mode);
   }
@@ -340,7 +315,12 @@ public final class Files {
               ? contents.open(attributes)
               : contents.open(attributes, opening.proposal, opening.grant);
       file =
-          new OpenFile(attributes.getInode(), content, content.newDescriptor(mode.direct()), mode);
+          new OpenFile(
+              attributes.getInode(),
+              attributes.getSet(),
+              content,
+              content.newDescriptor(mode.direct()),
+              mode);
       return file;
     } finally {
       if (file == null) {
@@ -351,17 +331,38 @@ public final class Files {
 
   private void leave(OpenFile file) {
     try {
-      file.content.close(file.descriptor);
+      file.content().close(file.descriptor());
     } finally {
-      if (!SnapshotTree.contains(file.inode)) {
-        openInodes.leave(file.inode);
+      if (!SnapshotTree.contains(file.inode())) {
+        openInodes.leave(file.inode());
       }
     }
   }
 
+  /**
+   * Opens a file under the handle that an earlier process of the mount gave it (P17). The master
+   * learns of it with the session's list of open inodes.
+   */
+  public void inherit(long handle, long inode, long set, OpenMode mode) throws Outcome {
+    if (SnapshotTree.contains(inode)) {
+      handles.inherit(handle, enter(inode, mode));
+      return;
+    }
+    if (openInodes.enter(inode, master.deadlineNs())) {
+      openInodes.registered(inode);
+    }
+    Attributes file =
+        Attributes.newBuilder().setInode(inode).setSet(set).setType(FileType.REGULAR).build();
+    handles.inherit(handle, openContent(Opening.of(file), mode));
+  }
+
+  public OpenFile get(long handle) throws Outcome {
+    return handles.get(handle);
+  }
+
   /** The inode that the handle is open on. */
   public long inode(long handle) throws Outcome {
-    return handles.get(handle).inode;
+    return handles.get(handle).inode();
   }
 
   /**
@@ -375,13 +376,13 @@ public final class Files {
     // Asks once, even if the answer is short. A second question for the rest might wait for the
     // next lease. The kernel would keep the pages of the first answer locked until then, which
     // holds up other mounts, and would keep their old bytes afterwards.
-    return file.underLocks(() -> file.content.read(offset, target));
+    return file.underLocks(() -> file.content().read(offset, target));
   }
 
   /** Whether any handle of this mount may both read and write the file. */
   public boolean isOpenToReadAndWrite(long inode) {
     return handles.all().stream()
-        .anyMatch(file -> file.inode == inode && file.mode.read() && file.mode.write());
+        .anyMatch(file -> file.inode() == inode && file.mode().read() && file.mode().write());
   }
 
   /**
@@ -394,7 +395,7 @@ public final class Files {
       throw new Outcome(ErrorCode.NO_SUCH_DEVICE_OR_ADDRESS, "offset " + offset);
     }
     OperationLog.phase("content");
-    return file.underLocks(() -> file.content.seek(offset, hole));
+    return file.underLocks(() -> file.content().seek(offset, hole));
   }
 
   /**
@@ -406,13 +407,13 @@ public final class Files {
    */
   public long write(long handle, long offset, ByteBuffer source, boolean sync) throws Outcome {
     OpenFile file = handles.get(handle);
-    if (!file.mode.write()) {
+    if (!file.mode().write()) {
       throw new Outcome(ErrorCode.BAD_HANDLE, "handle is not open for writing");
     }
     file.checkLocks();
     checkEnd(offset, source.remaining());
     OperationLog.phase("content");
-    return file.content.write(offset, source, sync, file.descriptor);
+    return file.content().write(offset, source, sync, file.descriptor());
   }
 
   /**
@@ -421,7 +422,7 @@ public final class Files {
    */
   void checkLocks(long handle) throws Outcome {
     OpenFile file = handles.get(handle);
-    if (file.descriptor.takeLostLocks()) {
+    if (file.descriptor().takeLostLocks()) {
       throw new Outcome(ErrorCode.IO_ERROR, "a lock of this descriptor was lost");
     }
   }
@@ -432,9 +433,9 @@ public final class Files {
     for (long handle : lost) {
       OpenFile file = handles.find(handle);
       if (file != null) {
-        LOG.warn("locks of inode {} are lost: its descriptor is told", file.inode);
-        file.descriptor.loseLocks();
-        inodes.add(file.inode);
+        LOG.warn("locks of inode {} are lost: its descriptor is told", file.inode());
+        file.descriptor().loseLocks();
+        inodes.add(file.inode());
       }
     }
     return inodes;
@@ -443,14 +444,14 @@ public final class Files {
   public void flush(long handle) throws Outcome {
     OpenFile file = handles.get(handle);
     OperationLog.phase("content");
-    file.content.flush(file.descriptor);
+    file.content().flush(file.descriptor());
   }
 
   /** fsync(2), or without {@code times} fdatasync(2). */
   public void fsync(long handle, boolean times) throws Outcome {
     OpenFile file = handles.get(handle);
     OperationLog.phase("content");
-    file.content.fsync(file.descriptor, times);
+    file.content().fsync(file.descriptor(), times);
   }
 
   public void release(long handle) throws Outcome {
@@ -462,7 +463,7 @@ public final class Files {
       long handle, long offset, long length, boolean keepSize, boolean punch, boolean zero)
       throws Outcome {
     OpenFile file = handles.get(handle);
-    if (!file.mode.write()) {
+    if (!file.mode().write()) {
       throw new Outcome(ErrorCode.BAD_HANDLE, "handle is not open for writing");
     }
     if (offset < 0 || length <= 0) {
@@ -471,7 +472,7 @@ public final class Files {
     file.checkLocks();
     checkEnd(offset, length);
     OperationLog.phase("content");
-    file.content.allocate(offset, length, keepSize, punch, zero, file.descriptor);
+    file.content().allocate(offset, length, keepSize, punch, zero, file.descriptor());
   }
 
   /**
@@ -489,7 +490,7 @@ public final class Files {
       if (change.hasSize()) {
         file.checkLocks();
       }
-      return setAttributes(of, change, file.content, file.descriptor);
+      return setAttributes(of, change, file.content(), file.descriptor());
     }
     FileContent content = contents.open(of);
     Descriptor descriptor = content.newDescriptor(false);
@@ -503,7 +504,7 @@ public final class Files {
   private Attributes setAttributes(
       Attributes of, SetAttributes change, FileContent content, Descriptor descriptor)
       throws Outcome {
-    return content.trySetTimes(change)
+    return holdsTimes && content.trySetTimes(change)
         ? contents.overlay(of)
         : content.setAttributes(change, descriptor);
   }
@@ -516,9 +517,9 @@ public final class Files {
         return;
       }
       try {
-        file.content.fsync(file.descriptor, true);
+        file.content().fsync(file.descriptor(), true);
       } catch (Outcome e) {
-        LOG.warn("inode {} could not be written back: {}", file.inode, e.code());
+        LOG.warn("inode {} could not be written back: {}", file.inode(), e.code());
       }
     }
   }

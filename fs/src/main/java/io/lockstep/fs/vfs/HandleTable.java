@@ -15,12 +15,22 @@ import java.util.concurrent.atomic.AtomicLong;
  * released handle is never taken for an open one. Guarded by its concurrent map and its counters.
  */
 final class HandleTable<T> {
+  /** The bits above these say which process of the mount gave the number. */
+  private static final int PROCESS_SHIFT = 44;
+
   private final ConcurrentHashMap<Long, T> open = new ConcurrentHashMap<>();
-  private final AtomicLong last = new AtomicLong();
+  private final AtomicLong last;
   private final Semaphore free;
 
-  HandleTable(int openMax) {
-    this.free = new Semaphore(openMax);
+  HandleTable(VfsOptions options) {
+    this.last = new AtomicLong(options.process() << PROCESS_SHIFT);
+    this.free = new Semaphore(options.handlesMax());
+  }
+
+  /** Adds a handle that an earlier process of the mount gave. */
+  void inherit(long handle, T opened) throws Outcome {
+    reserve();
+    open.put(handle, opened);
   }
 
   /** Takes a place, to be filled by {@link #add} or given back by {@link #cancel}. */

@@ -198,7 +198,7 @@ class VfsTest {
 
   @Test
   void handlesAreBounded() throws Outcome {
-    VfsOptions few = new VfsOptions(MemoryMaster.VOLUME, root, false, 1_000_000_000L, 2);
+    VfsOptions few = new VfsOptions(MemoryMaster.VOLUME, root, false, 1_000_000_000L, 2, 0);
     try (Vfs small =
         new Vfs(master, new MemoryContents(master), memory.locks(), few, SystemClock.INSTANCE)) {
       long inode = create("f").attributes().getInode();

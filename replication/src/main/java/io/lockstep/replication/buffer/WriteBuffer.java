@@ -8,6 +8,7 @@ import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.SetAttributes;
 import java.nio.ByteBuffer;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongConsumer;
 
 /**
  * Holds what only this mount knows of a file: bytes that the members have not received, and size
@@ -77,6 +78,23 @@ public final class WriteBuffer {
     lock.lock();
     try {
       return open ? put(offset, source, wallTimeNs) : null;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * As {@link #tryWrite} at the end of the file. {@code at} gets the offset before the agent can
+   * send the bytes, under the lock.
+   */
+  public Written tryAppend(ByteBuffer source, long wallTimeNs, LongConsumer at) {
+    lock.lock();
+    try {
+      if (!open) {
+        return null;
+      }
+      at.accept(size);
+      return put(size, source, wallTimeNs);
     } finally {
       lock.unlock();
     }

@@ -101,6 +101,19 @@ public interface FileContent {
    */
   Attributes attributes(Attributes fromMaster);
 
+  /**
+   * Whether writes were accepted that are neither on all members nor counted in {@link #losses}.
+   * Never blocks.
+   */
+  default boolean hasUnsentWrites() {
+    return false;
+  }
+
+  /** How often accepted writes were lost. Never blocks. */
+  default long losses() {
+    return 0;
+  }
+
   /** Ends the descriptor. Neither flushes nor waits. */
   void close(Descriptor descriptor);
 }

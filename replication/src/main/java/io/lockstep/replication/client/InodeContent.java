@@ -142,7 +142,10 @@ final class InodeContent implements FileContent {
     budget.take(length, deadlineNs - session.nowNs());
     // Waiting for the budget may have taken a while.
     if (session.isLeaseValid() && begun.hasItsLocks()) {
-      Written written = file.buffer().tryWrite(offset, piece, session.wallTimeNs());
+      Written written =
+          offset < 0
+              ? file.buffer().tryAppend(piece, session.wallTimeNs(), begun.descriptor()::appendsAt)
+              : file.buffer().tryWrite(offset, piece, session.wallTimeNs());
       if (written != null) {
         session.counters().add(Counters.Phase.BUFFERED_WRITES);
         budget.give(length - written.grownBytes());
@@ -279,6 +282,16 @@ final class InodeContent implements FileContent {
   @Override
   public Attributes attributes(Attributes fromMaster) {
     return file.buffer().overlay(fromMaster);
+  }
+
+  @Override
+  public boolean hasUnsentWrites() {
+    return !file.buffer().isEmpty();
+  }
+
+  @Override
+  public long losses() {
+    return file.losses().soFar().count();
   }
 
   @Override

@@ -252,6 +252,11 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     }
   }
 
+  /** By any thread. Whether any file has writes that not all members have received. */
+  public boolean hasUnsentWrites() {
+    return entries.values().stream().anyMatch(entry -> entry.content.hasUnsentWrites());
+  }
+
   /** How often each phase was done since the start, by name. */
   public Map<String, Long> counters() {
     return session.counters().snapshot();

@@ -2,6 +2,7 @@ package io.lockstep.replication.writes;
 
 import io.lockstep.core.Limits;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongConsumer;
 
 /**
  * One open(2) of a file. It remembers which lost writes it has reported, and whether file locks
@@ -34,6 +35,7 @@ public final class Descriptor {
   private static final int PAGE_BYTES = 4096;
 
   private static final long NOWHERE = -1;
+  private static final long ANYWHERE = -2;
 
   private final boolean direct;
   private final AtomicLong lossesSeen;
@@ -45,6 +47,8 @@ public final class Descriptor {
   private final AtomicLong locksLost = new AtomicLong();
 
   private final AtomicLong locksLostKnown = new AtomicLong();
+
+  private volatile LongConsumer appendListener = offset -> {};
 
   public Descriptor(boolean direct, long lossesAtOpen) {
     this.direct = direct;
@@ -72,7 +76,7 @@ public final class Descriptor {
    */
   public boolean takeLossBeforeWrite(long losses, long offset) {
     long piece = nextPiece.getAndSet(NOWHERE);
-    boolean maybePiece = piece != NOWHERE && (offset < 0 || offset == piece);
+    boolean maybePiece = piece != NOWHERE && (offset < 0 || offset == piece || piece == ANYWHERE);
     return maybePiece ? lossesSeen.get() < losses : takeLoss(losses);
   }
 
@@ -98,5 +102,37 @@ public final class Descriptor {
   public void wrote(long end, int length) {
     boolean maybeCut = end % PAGE_BYTES == 0 || length == Limits.PAYLOAD_BYTES_MAX;
     nextPiece.set(maybeCut ? end : NOWHERE);
+  }
+
+  // ---- for a mount that outlives its process (P17)
+
+  /** Whether there is a loss that this descriptor has not reported. */
+  public boolean owesLoss(long losses) {
+    return lossesSeen.get() < losses;
+  }
+
+  /** Whether the next write may be a later part of the last one. */
+  public boolean mayBeSplit() {
+    return nextPiece.get() != NOWHERE;
+  }
+
+  /**
+   * Writes were lost with an earlier process of the mount.
+   *
+   * @param split what {@link #mayBeSplit} said there
+   */
+  public void inheritLoss(boolean split) {
+    lossesSeen.decrementAndGet();
+    nextPiece.set(split ? ANYWHERE : NOWHERE);
+  }
+
+  /** Sets the listener for the offset of each append. It must neither block nor take a lock. */
+  public void onAppend(LongConsumer listener) {
+    appendListener = listener;
+  }
+
+  /** An append has got its offset. No member has its bytes yet. */
+  public void appendsAt(long offset) {
+    appendListener.accept(offset);
   }
 }

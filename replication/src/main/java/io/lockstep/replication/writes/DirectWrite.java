@@ -53,6 +53,9 @@ public final class DirectWrite extends LockOp<Long> {
       file.lease().finish(this, Result.OK);
       return;
     }
+    if (offset < 0) {
+      begun.descriptor().appendsAt(at);
+    }
     session.counters().add(Counters.Phase.DIRECT_WRITES);
     long doneBefore = file.cycles().durable().done();
     file.cycles()

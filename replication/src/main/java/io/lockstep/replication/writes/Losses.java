@@ -22,7 +22,7 @@ public final class Losses {
   private final Counters counters;
   private final WriteBuffer buffer;
   private final LongConsumer attributesListener;
-  private final AtomicReference<Loss> loss = new AtomicReference<>(new Loss(0, ErrorCode.OK));
+  private final AtomicReference<Loss> loss = new AtomicReference<>(new Loss(0, ErrorCode.IO_ERROR));
 
   /**
    * @param attributesListener is told when the size of the file is no longer known here

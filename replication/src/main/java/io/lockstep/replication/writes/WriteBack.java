@@ -155,6 +155,9 @@ public final class WriteBack {
     session.counters().add(Counters.Phase.BUFFERED_WRITES);
     pages.begins(write);
     Written written = buffer.write(write.offset(), write.bytes(), session.wallTimeNs());
+    if (write.offset() < 0) {
+      write.begun().descriptor().appendsAt(written.offset());
+    }
     budget.give(write.length() - written.grownBytes());
     write.writtenAt().complete(written.offset());
   }
@@ -212,11 +215,12 @@ public final class WriteBack {
 
   /** The lease is lost, and with it all bytes that were not sent. */
   public void drop() {
-    long bytes = buffer.drop();
-    budget.give(bytes);
-    if (bytes > 0) {
+    buffer.close();
+    // The loss first: a thread that finds the buffer empty and no loss takes all for received.
+    if (buffer.hasRipe(Long.MAX_VALUE)) {
       losses.add(ErrorCode.IO_ERROR);
     }
+    budget.give(buffer.drop());
     if (hold != null) {
       ending = true;
     }
@@ -333,6 +337,10 @@ public final class WriteBack {
     }
 
     private void onDone(long cycle, long doneBefore, TransactionEffect.Done done) {
+      if (!done.code().isOk()) {
+        // First, as in drop().
+        losses.add(done.code());
+      }
       budget.give(extent.capacity());
       buffer.flushed(extent);
       slots.give();
@@ -342,8 +350,6 @@ public final class WriteBack {
         } else {
           cycles.wroteDurably(cycle, done, doneBefore, durability == Durability.DATA_AND_TIMES);
         }
-      } else {
-        losses.add(done.code());
       }
       // Even if nothing was sent, the size here counts bytes that no member has: they must settle.
       boolean failed = !done.code().isOk() && !done.leaseLost();

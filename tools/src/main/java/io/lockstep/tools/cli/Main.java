@@ -5,6 +5,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import java.io.IOException;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
@@ -89,11 +90,13 @@ public final class Main implements Callable<Integer> {
             .findFirst()
             .orElse("");
     boolean all = !COMMANDS.containsKey(named) || named.equals("completion");
+    boolean upgrade = named.equals("mount") && MountUpgradeCommand.isNamedBy(List.of(words));
     CommandLine lockstep = new CommandLine(new Main());
     COMMANDS.forEach(
         (name, command) -> {
           if (all || name.equals(named) || name.equals(HELP)) {
-            lockstep.addSubcommand(name, command);
+            lockstep.addSubcommand(
+                name, upgrade && name.equals(named) ? MountUpgradeCommand.Parent.class : command);
           }
         });
     return lockstep

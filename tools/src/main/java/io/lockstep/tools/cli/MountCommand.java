@@ -1,6 +1,7 @@
 package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.handover.Handover;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
@@ -24,7 +25,8 @@ import picocli.CommandLine.Option;
     name = "mount",
     description = {
       "Mounts a volume.",
-      "Returns when the mount answers, or with what went wrong. --foreground stays."
+      "Returns when the mount answers, or with what went wrong. --foreground stays.",
+      "With -o handover, programs go on if its process dies or is replaced: see lockstep help mount upgrade."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep mount photos ~/photos -o ro"})
@@ -44,6 +46,10 @@ final class MountCommand implements Callable<Integer> {
       description = "for the master to be there (default: ${DEFAULT-VALUE})")
   private int waitS;
 
+  /** For a keeper: the descriptors of /dev/fuse and of the state memory. */
+  @Option(names = "--inherit", arity = "2", hidden = true)
+  private int[] inherited;
+
   /** Fails at once if the volume does not exist. The mount itself would wait for it. */
   private void refuseIfUnknown(MountSettings settings) throws UserError {
     ClusterAddress address = new ClusterAddress(settings.masters(), settings.secretFile());
@@ -58,6 +64,13 @@ final class MountCommand implements Callable<Integer> {
   public Integer call() throws UserError, IOException, Outcome, InterruptedException {
     Bounds.within("--wait", waitS, 0, WAIT_S_MAX);
     MountSettings settings = mount.settings(TimeUnit.SECONDS.toNanos(waitS));
+    if (inherited != null) {
+      Handover.Descriptors kept = new Handover.Descriptors(inherited[0], inherited[1]);
+      Lifetime.run(
+          false,
+          lifetime -> MountProcess.takeOver(settings, ClusterDirectory.state(), kept, lifetime));
+      return 0;
+    }
     new MountPoint(settings.directory()).clearIfDead(ClusterDirectory.state());
     MountFlags.parse(settings.directory(), settings.options()).prepare();
     if (!foreground) {

@@ -7,12 +7,14 @@ import io.lockstep.tools.cluster.RootOwner;
 import io.lockstep.tools.process.MountPoint;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.ProcessIdentity;
+import io.lockstep.tools.records.ReadyFile;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -54,14 +56,21 @@ final class UmountCommand implements Callable<Integer> {
     refuseIfOfAnother(row.get(), RootOwner.ofThisUser().getUid());
     Optional<ProcessIdentity> process =
         MountRecord.find(ClusterDirectory.state(), mount.directory());
+    Optional<ProcessIdentity> keeper =
+        MountRecord.keptOn(ClusterDirectory.state(), mount.directory())
+            .flatMap(ReadyFile::liveKeeper);
     if (force) {
+      // First, or it would start a successor.
+      keeper.ifPresent(ProcessIdentity::terminate);
       process.ifPresent(ProcessIdentity::kill);
     }
     mount.unmount(force ? MountPoint.How.FORCE : lazy ? MountPoint.How.LAZY : MountPoint.How.PLAIN);
-    if (!lazy && process.isPresent() && !awaitEnd(process.get())) {
-      throw UserError.failed(
-          "unmounted, but process %d is still writing after %d s; see its log",
-          process.get().pid(), TimeUnit.NANOSECONDS.toSeconds(END_NS));
+    for (ProcessIdentity each : Stream.concat(process.stream(), keeper.stream()).toList()) {
+      if (!lazy && !awaitEnd(each)) {
+        throw UserError.failed(
+            "unmounted, but process %d is still writing after %d s; see its log",
+            each.pid(), TimeUnit.NANOSECONDS.toSeconds(END_NS));
+      }
     }
     return 0;
   }

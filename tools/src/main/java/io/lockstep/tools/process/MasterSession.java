@@ -5,6 +5,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.core.Totals;
+import io.lockstep.fs.handover.Handover;
 import io.lockstep.fs.vfs.MasterPort;
 import io.lockstep.fs.vfs.OperationLog;
 import io.lockstep.wire.Payload;
@@ -46,11 +47,11 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
   private final List<String> masters;
   private final PeerDirectory peers;
   private final Agent agent;
-  private final OpenSession request;
 
   /** Requests since the start, by kind: shows what an operation costs in messages. */
   private final ConcurrentHashMap<Request.BodyCase, LongAdder> asked = new ConcurrentHashMap<>();
 
+  private volatile OpenSession request;
   private volatile MasterClient current;
   private volatile boolean closed;
   private volatile SessionEvents listener;
@@ -58,11 +59,10 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
   private volatile Supplier<? extends Collection<Long>> openInodes = List::of;
   private volatile Supplier<Optional<Totals>> activity = Optional::empty;
 
-  MasterSession(List<String> masters, PeerDirectory peers, Agent agent, OpenSession request) {
+  MasterSession(List<String> masters, PeerDirectory peers, Agent agent) {
     this.masters = List.copyOf(masters);
     this.peers = peers;
     this.agent = agent;
-    this.request = request;
     this.current = newClient();
   }
 
@@ -72,6 +72,10 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
     client.setOpenInodes(() -> openInodes.get());
     client.setActivity(() -> activity.get());
     return client;
+  }
+
+  MasterClient client() {
+    return current;
   }
 
   /** The session id that connections to servers announce; 0 = none yet. */
@@ -91,8 +95,11 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
    * Opens the first session. Waits until the master answers and the volume exists.
    *
    * @param waitNs 0 = fail if the volume does not exist now
+   * @param inherited the inodes that are open already
    */
-  SessionReply open(long waitNs) throws Outcome {
+  SessionReply open(OpenSession asked, long waitNs, List<Long> inherited) throws Outcome {
+    request = asked;
+    openInodes = () -> inherited;
     long deadlineNs = System.nanoTime() + waitNs;
     while (true) {
       try {
@@ -143,7 +150,8 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
   @Override
   public Reply mutate(Request.Builder mutation, long timeoutNs) throws Outcome {
     count(mutation.getBodyCase());
-    return current.mutate(mutation, timeoutNs);
+    MasterClient client = current;
+    return client.ask(Handover.number(client, mutation.build()), timeoutNs);
   }
 
   /** Sends these totals with each renewal, for {@code lockstep top}. */

@@ -21,8 +21,9 @@ import java.util.concurrent.TimeUnit;
  * @param mount where and how to mount
  * @param client how the mount buffers writes and keeps leases
  * @param metrics where to serve metrics, or null
+ * @param handover whether the mount outlives its process
  */
-public record MountFlags(MountOptions mount, ReplicationOptions client, HostPort metrics) {
+public record MountFlags(MountOptions mount, ReplicationOptions client, HostPort metrics, boolean handover) {
   private static final String LEASE_IDLE = "lease-idle=";
   private static final String METRICS = "metrics=";
 
@@ -59,7 +60,7 @@ public record MountFlags(MountOptions mount, ReplicationOptions client, HostPort
           "group", List.of("nosuid", "nodev"));
 
   private static final String KNOWN =
-      "ro, rw, allow_other, nonempty, cache=coherent|loose, writeback=on|off, lease-idle=SECONDS, "
+      "ro, rw, allow_other, nonempty, handover, cache=coherent|loose, writeback=on|off, lease-idle=SECONDS, "
           + "metrics=[HOST:]PORT, "
           + String.join(", ", KERNEL.stream().sorted().toList())
           + ", and those of fstab";
@@ -69,12 +70,14 @@ public record MountFlags(MountOptions mount, ReplicationOptions client, HostPort
     ReplicationOptions client = ReplicationOptions.DEFAULT;
     List<String> kernel = new ArrayList<>();
     Entries values = new Entries("mount option", Map.of());
+    boolean handover = false;
     for (String option : options) {
       switch (option) {
         case "ro" -> mount = mount.withReadOnly(true);
         case "rw" -> mount = mount.withReadOnly(false);
         case "allow_other" -> mount = mount.withAllowOther(true);
         case "nonempty" -> mount = mount.withNonEmpty(true);
+        case "handover" -> handover = true;
         case "cache=coherent" -> mount = mount.withKeepSeconds(0);
         case "cache=loose" -> mount = mount.withKeepSeconds(LOOSE_SECONDS);
         case "writeback=on" -> client = client.withWriteback(true);
@@ -105,7 +108,7 @@ public record MountFlags(MountOptions mount, ReplicationOptions client, HostPort
         }
       }
     }
-    return new MountFlags(mount.withKernelOptions(kernel), client, values.listenAddress("metrics"));
+    return new MountFlags(mount.withKernelOptions(kernel), client, values.listenAddress("metrics"), handover);
   }
 
   private static long secondsNs(String text) throws UserError {

@@ -111,6 +111,7 @@ public final class MountPoint {
         throw silent("of process " + mount.process().pid());
       }
       elsewhere.add(mount.process().pid());
+      mount.liveKeeper().ifPresent(keeper -> elsewhere.add(keeper.pid()));
     }
     List<Long> servers = FuseServers.of(row.device(), elsewhere);
     if (!servers.isEmpty()) {

@@ -8,6 +8,8 @@ import io.lockstep.core.SystemClock;
 import io.lockstep.core.Times;
 import io.lockstep.fs.fuse.Mount;
 import io.lockstep.fs.fuse.MountFailed;
+import io.lockstep.fs.fuse.MountOptions;
+import io.lockstep.fs.handover.Handover;
 import io.lockstep.fs.locks.FileLocks;
 import io.lockstep.fs.vfs.Contents;
 import io.lockstep.fs.vfs.Names;
@@ -23,6 +25,7 @@ import io.lockstep.tools.config.MountSettings;
 import io.lockstep.tools.config.SecretFile;
 import io.lockstep.tools.metrics.MountSampler;
 import io.lockstep.tools.records.MountRecord;
+import io.lockstep.tools.records.ProcessIdentity;
 import io.lockstep.tools.records.ReadyFile;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Replies;
@@ -30,6 +33,7 @@ import io.lockstep.wire.SessionEvents;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.GetVolume;
 import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.Reply;
@@ -42,8 +46,12 @@ import io.lockstep.wire.netty.Credentials;
 import io.lockstep.wire.netty.Identity;
 import io.lockstep.wire.netty.NettyPeers;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Runs the process {@code lockstep mount}: builds session, files, vfs and mount, in this order. The
@@ -53,18 +61,31 @@ import java.util.List;
  * reference each.
  */
 public final class MountProcess {
+  private static final Logger LOG = LoggerFactory.getLogger(MountProcess.class);
   private static final int INBOX_MAX = 65_536;
 
   private final MountSettings settings;
   private final MountFlags flags;
   private final MountParts parts;
+
+  /** What the keeper has passed on; null in the first process of a mount. */
+  private final Handover.@Nullable Descriptors inherited;
+
+  /** Null if the mount ends with this process. Set before the session opens. */
+  private @Nullable Handover handover;
+
   private volatile MasterSession master;
   private volatile Mount mount;
 
-  private MountProcess(MountSettings settings, MountFlags flags, MountParts parts) {
+  private MountProcess(
+      MountSettings settings,
+      MountFlags flags,
+      MountParts parts,
+      Handover.@Nullable Descriptors inherited) {
     this.settings = settings;
     this.flags = flags;
     this.parts = parts;
+    this.inherited = inherited;
   }
 
   /**
@@ -83,7 +104,20 @@ public final class MountProcess {
   public static void start(MountSettings settings, Path state, MountParts parts, Lifetime lifetime)
       throws IOException, UserError, Outcome {
     MountFlags flags = MountFlags.parse(settings.directory(), settings.options());
-    new MountProcess(settings, flags, parts).run(state, lifetime);
+    new MountProcess(settings, flags, parts, null).run(state, lifetime);
+  }
+
+  /** Returns when this process serves the mount of the keeper that has started it (P17). */
+  public static void takeOver(
+      MountSettings settings, Path state, Handover.Descriptors inherited, Lifetime lifetime)
+      throws IOException, UserError, Outcome {
+    MountFlags flags = MountFlags.parse(settings.directory(), settings.options());
+    try {
+      new MountProcess(settings, flags, MountParts.PRODUCTION, inherited).run(state, lifetime);
+    } catch (IOException | UserError | Outcome e) {
+      LOG.error("this process cannot take over: {}", e.getMessage());
+      throw e;
+    }
   }
 
   private void run(Path state, Lifetime lifetime) throws IOException, UserError, Outcome {
@@ -101,8 +135,9 @@ public final class MountProcess {
                     this::session,
                     (address, push) -> onPush(push),
                     Fatal.INSTANCE)));
-    MasterSession session = new MasterSession(settings.masters(), peers, agent, request());
+    MasterSession session = new MasterSession(settings.masters(), peers, agent);
     master = session;
+    handover = handover(session);
     SessionReply opened = openSession(session);
     lifetime.closes(session);
     ReplicationClient files =
@@ -117,21 +152,13 @@ public final class MountProcess {
                 Threads.REAL.waits(),
                 parts.lockSeam()));
     files.cacheDropper(this::drop);
-    VfsOptions options =
-        VfsOptions.of(opened.getVolume(), root(session, opened))
-            .withReadOnly(flags.mount().readOnly());
+    VfsOptions options = options(session, opened);
     Contents contents = parts.contents(Contents.over(files));
     FileLocks locks = new FileLocks(session, agent, Times.DEFAULT);
     Names names = new Names(SystemClock.INSTANCE, Times.DEFAULT, request -> tell(session, request));
     files.attributesListener(names::touched);
     Vfs vfs = lifetime.closes(new Vfs(session, contents, locks, options, Threads.REAL, names));
-    session.serve(
-        new SessionUsers(names, files, locks),
-        reopened -> {
-          files.onSessionReopened(reopened);
-          locks.onSessionReopened();
-        },
-        vfs::openInodes);
+    serve(session, vfs, new SessionUsers(names, files, locks, handover));
     CertificateRenewal.start(agent, session, settings.secretFile(), secret, peers::renew);
     session.report(vfs.operations());
     MetricsPort.open(flags.metrics(), lifetime)
@@ -142,8 +169,47 @@ public final class MountProcess {
     MountAdmin admin = lifetime.closes(MountAdmin.start(files, locks, vfs, this::session, secret));
     ReadyFile.Mounted mounted =
         new ReadyFile.Mounted(admin.address(), opened.getCluster(), settings.source().volume());
-    Ready.write("mount", address, mounted, MountRecord.own(state)).write(settings.readyFile());
+    Ready.write("mount", address, mounted, keeper(), MountRecord.own(state)).write(readyFile());
     endWithMount(lifetime);
+  }
+
+  private @Nullable Handover handover(MasterSession session) throws IOException, Outcome {
+    if (inherited == null) {
+      return flags.handover() ? Handover.first() : null;
+    }
+    GetVolume volume = GetVolume.newBuilder().setName(settings.source().volume()).build();
+    Request probe = Request.newBuilder().setGetVolume(volume).build();
+    return Handover.inherit(inherited, () -> session.ask(probe, Times.DEFAULT.leaseLifeNs()));
+  }
+
+  private VfsOptions options(MasterSession session, SessionReply opened) throws UserError, Outcome {
+    long root = inherited == null ? root(session, opened) : handover.root();
+    VfsOptions options =
+        VfsOptions.of(opened.getVolume(), root).withReadOnly(flags.mount().readOnly());
+    return handover == null ? options : handover.options(options);
+  }
+
+  private void serve(MasterSession session, Vfs vfs, SessionUsers users) throws IOException {
+    if (handover != null) {
+      handover.restore(vfs, users.locks, session.client(), users.files::hasUnsentWrites);
+    }
+    session.serve(users, users::onReopened, vfs::openInodes);
+    if (inherited != null) {
+      // Programs wait until the locks are reported, which follows a renewal.
+      session.client().renewNow();
+    }
+  }
+
+  private @Nullable ProcessIdentity keeper() {
+    return handover == null
+        ? null
+        : ProcessIdentity.of(handover.keeper().process().pid()).orElse(null);
+  }
+
+  /** A successor does not bring back a ready file that its reader has deleted. */
+  private @Nullable Path readyFile() {
+    Path file = settings.readyFile();
+    return inherited != null && file != null && !Files.exists(file) ? null : file;
   }
 
   private OpenSession request() {
@@ -159,7 +225,9 @@ public final class MountProcess {
 
   private SessionReply openSession(MasterSession session) throws UserError, Outcome {
     try {
-      return session.open(settings.waitNs());
+      return handover == null
+          ? session.open(request(), settings.waitNs(), List.of())
+          : session.open(handover.naming(request()), settings.waitNs(), handover.openInodes());
     } catch (Outcome e) {
       if (e.code() == ErrorCode.NOT_FOUND) {
         throw UserError.failed(
@@ -197,10 +265,21 @@ public final class MountProcess {
         String.join("/", names), settings.source().volume());
   }
 
-  private void mount(Vfs vfs, Lifetime lifetime) throws UserError {
+  private void mount(Vfs vfs, Lifetime lifetime) throws IOException, UserError {
+    MountOptions options = flags.mount().withSource(settings.source().device());
     try {
-      mount =
-          lifetime.closes(Mount.mount(flags.mount().withSource(settings.source().device()), vfs));
+      if (handover == null) {
+        mount = lifetime.closes(Mount.mount(options, vfs));
+      } else {
+        mount =
+            lifetime.closes(
+                handover.mount(
+                    options,
+                    vfs,
+                    Successor.program(),
+                    kept -> Successor.arguments(settings, kept)));
+        lifetime.closes(handover);
+      }
     } catch (MountFailed e) {
       throw UserError.failed("%s", e.getMessage());
     }
@@ -256,11 +335,23 @@ public final class MountProcess {
    * Passes the events of the session to its users. Names come first: they must be dropped before
    * the files report to a new lockd that this session has reported everything. Immutable.
    */
-  private record SessionUsers(Names names, ReplicationClient files, FileLocks locks)
+  private record SessionUsers(
+      Names names, ReplicationClient files, FileLocks locks, @Nullable Handover handover)
       implements SessionEvents {
+    void onReopened(SessionReply reopened) {
+      files.onSessionReopened(reopened);
+      locks.onSessionReopened();
+      if (handover != null) {
+        handover.onSessionOpened(reopened.getOrigin());
+      }
+    }
+
     @Override
     public void onRenewed(long sentNs, long lockdTerm, List<SetEpoch> epochs) {
-      names.onRenewed(sentNs, lockdTerm, epochs);
+      // No name is cached before the first renewal.
+      if (handover == null || !handover.isRepeatingChanges()) {
+        names.onRenewed(sentNs, lockdTerm, epochs);
+      }
       files.onRenewed(sentNs, lockdTerm, epochs);
       locks.onRenewed(sentNs, lockdTerm, epochs);
     }

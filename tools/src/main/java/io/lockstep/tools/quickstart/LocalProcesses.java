@@ -171,6 +171,7 @@ public final class LocalProcesses {
     for (ReadyFile mount : MountRecord.ofCluster(ClusterDirectory.state(), clusterId())) {
       directories.add(Path.of(mount.address()));
       mounts.add(mount.process());
+      mount.liveKeeper().ifPresent(mounts::add);
     }
     for (Path each : directories) {
       List<String> users = MountUsers.of(each);

@@ -7,6 +7,7 @@ import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -50,6 +51,18 @@ public final class MountRecord {
   /** The ready files of this user's live mounts. */
   public static List<ReadyFile> live(Path state) throws IOException {
     return all(state).stream().filter(mount -> mount.process().isAlive()).toList();
+  }
+
+  /** The mounts of this user that have a keeper. Their processes may be dead for the moment. */
+  public static List<ReadyFile> kept(Path state) throws IOException {
+    return all(state).stream().filter(mount -> mount.liveKeeper().isPresent()).toList();
+  }
+
+  /** The one of them on {@code mountPoint}. */
+  public static Optional<ReadyFile> keptOn(Path state, Path mountPoint) throws IOException {
+    return kept(state).stream()
+        .filter(mount -> Path.of(mount.address()).equals(mountPoint))
+        .max(Comparator.comparingLong(mount -> mount.keeper().startTicks()));
   }
 
   /** The mounts of one cluster: the live ones, and dead ones that nobody has taken away. */

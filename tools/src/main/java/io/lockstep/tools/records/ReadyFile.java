@@ -19,10 +19,16 @@ import java.util.Optional;
  * @param address host:port, or the mount point
  * @param startMs time from the start of the JVM until ready
  * @param mount what a mount adds; null for others
+ * @param keeper starts the next process of a mount; null without {@code -o handover}
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record ReadyFile(
-    String role, ProcessIdentity process, String address, long startMs, Mounted mount) {
+    String role,
+    ProcessIdentity process,
+    String address,
+    long startMs,
+    Mounted mount,
+    ProcessIdentity keeper) {
   /**
    * What is mounted.
    *
@@ -31,6 +37,11 @@ public record ReadyFile(
   public record Mounted(String admin, long cluster, String volume) {}
 
   private static final ObjectMapper JSON = new ObjectMapper();
+
+  /** The keeper of a mount that outlives its process, if it lives. */
+  public Optional<ProcessIdentity> liveKeeper() {
+    return Optional.ofNullable(keeper).filter(ProcessIdentity::isAlive);
+  }
 
   /** Writes the file, unless {@code file} is null. */
   public void write(Path file) throws IOException {

@@ -64,6 +64,7 @@ class MainTest {
         "lock clear --older-than 5w | \"5w\" is no age, expected one like 500ms",
         "top --interval 1 | --interval is 1, expected 2 to 3600",
         "master --data d --secret-file s --metrics here | metrics is \"here\", expected [HOST:]PORT",
+        "mount upgrade | upgrade what? give either DIR or --all",
         "bench none | none is not a directory",
         "repro | which bug? one of: eager-lock, create-verify, crash-loop, snapshot-apply (see:"
             + " lockstep help repro)",
@@ -141,6 +142,7 @@ class MainTest {
   static Stream<List<String>> commands() {
     List<List<String>> found = new ArrayList<>();
     collect(Main.commandLine(), List.of(), found);
+    found.add(List.of("mount", "upgrade"));
     return found.stream();
   }
 

@@ -1,0 +1,82 @@
+package io.lockstep.fs.fuse;
+
+import com.google.protobuf.ByteString;
+import com.kenai.jffi.MemoryIO;
+import io.lockstep.core.Outcome;
+import java.nio.ByteBuffer;
+
+/**
+ * Notes what another process needs to go on with this mount (P17). The default methods note
+ * nothing, for a mount that ends with its process. Methods about a request are called on its
+ * thread, before the kernel has the answer. Safe for threads.
+ */
+public interface Journal {
+  Journal NONE = new Journal() {};
+
+  /** The room that one request needs. */
+  int REQUEST_BYTES = FuseRequest.BYTES_MAX;
+
+  /**
+   * A connection that an earlier process has served. Immutable.
+   *
+   * @param device the descriptor of /dev/fuse
+   * @param number the kernel's number of the connection
+   * @param init the kernel's first request
+   * @param requests so many of the next slots hold a request already
+   */
+  record Connection(int device, long number, ByteString init, int requests) {}
+
+  /** The memory in which one thread receives its requests. Confined to that thread. */
+  interface Slot {
+    long address();
+
+    /**
+     * Whether the slot now holds a request of an earlier process, so that the kernel must not be
+     * asked.
+     */
+    default boolean takeInherited() {
+      return false;
+    }
+
+    /** Runs the code that serves the request in this slot. */
+    default void serve(Runnable code) {
+      code.run();
+    }
+
+    void close();
+  }
+
+  default Slot takeSlot() {
+    long address = MemoryIO.getInstance().allocateMemory(REQUEST_BYTES, false);
+    return new Slot() {
+      @Override
+      public long address() {
+        return address;
+      }
+
+      @Override
+      public void close() {
+        MemoryIO.getInstance().freeMemory(address);
+      }
+    };
+  }
+
+  /** Another thread will answer the request, and then run the result. */
+  default Runnable onDeferred() {
+    return () -> {};
+  }
+
+  default void onOpened(long handle) throws Outcome {}
+
+  default void onDirectoryOpened(long handle, long inode) {}
+
+  /**
+   * Whether an earlier process has appended these bytes for this request. If not, the caller does.
+   */
+  default boolean wasAppended(ByteBuffer bytes, boolean sync) throws Outcome {
+    return false;
+  }
+
+  /** A write, flush or fsync has succeeded. */
+  default void onWritten() {}
+}

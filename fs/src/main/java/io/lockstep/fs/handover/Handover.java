@@ -1,0 +1,233 @@
+package io.lockstep.fs.handover;
+
+import io.lockstep.core.Outcome;
+import io.lockstep.fs.fuse.Journal;
+import io.lockstep.fs.fuse.Mount;
+import io.lockstep.fs.fuse.MountFailed;
+import io.lockstep.fs.fuse.MountOptions;
+import io.lockstep.fs.locks.FileLocks;
+import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.fs.vfs.VfsOptions;
+import io.lockstep.replication.pages.WaitingRequests;
+import io.lockstep.replication.session.Waits;
+import io.lockstep.wire.master.MasterClient;
+import io.lockstep.wire.message.OpenSession;
+import io.lockstep.wire.message.Request;
+import java.io.IOException;
+import java.security.SecureRandom;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The part of one process in a mount that outlives it (P17). The first process and each successor
+ * take the same steps:
+ *
+ * <ol>
+ *   <li>{@link #first}, or {@link #inherit}, which returns when the predecessor has ended.
+ *   <li>Open a session with {@link #naming}. It replaces that of the predecessor.
+ *   <li>Make a vfs with {@link #options}, and {@link #restore} handles and locks in it.
+ *   <li>Pass on the events of the session, and {@link #mount}.
+ * </ol>
+ *
+ * <p>Confined to the main thread until it has mounted. Any thread may call it afterwards.
+ */
+public final class Handover implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(Handover.class);
+
+  /** The descriptors that a keeper passes on: /dev/fuse and the state memory. Immutable. */
+  public record Descriptors(int device, int memory) {}
+
+  /** Asks the cluster something that a successor will need. */
+  public interface Probe {
+    void run() throws Outcome;
+  }
+
+  private final StateMemory memory;
+  private final EntryLog log;
+  private final Takeover.Left left;
+
+  /** Null in the first process. */
+  private final @Nullable Device inherited;
+
+  // Set once, by restore and mount.
+  private Requests requests;
+  private Watch watch;
+  private CompletableFuture<Void> locksReported;
+  private Keeper keeper;
+
+  private Handover(
+      StateMemory memory, EntryLog log, Takeover.Left left, @Nullable Device inherited) {
+    this.memory = memory;
+    this.log = log;
+    this.left = left;
+    this.inherited = inherited;
+  }
+
+  public static Handover first() throws IOException {
+    StateMemory memory = StateMemory.create();
+    memory.mount().set(new SecureRandom().nextLong() | 1);
+    memory.server().set(ProcessHandle.current().pid());
+    return new Handover(memory, new EntryLog(memory.log()), Takeover.Left.NOTHING, null);
+  }
+
+  /**
+   * @param beforeUpgrade runs if the predecessor lives, which goes on if this fails
+   */
+  public static Handover inherit(Descriptors descriptors, Probe beforeUpgrade)
+      throws IOException, Outcome {
+    Keeper keeper = Keeper.parent();
+    StateMemory memory = StateMemory.inherit(descriptors.memory);
+    if (!Takeover.hasEnded(memory.server().get())) {
+      beforeUpgrade.run();
+    }
+    Takeover.awaitTurn(memory);
+    EntryLog log = new EntryLog(memory.log());
+    Device device = new Device(descriptors.device);
+    try {
+      Handover handover =
+          new Handover(memory, log, new Takeover(memory, log, device).run(), device);
+      handover.keeper = keeper;
+      return handover;
+    } catch (Device.Unmounted e) {
+      keeper.process().destroy();
+      throw e;
+    }
+  }
+
+  /** The request for a session, with what tells the master which one it replaces. */
+  public OpenSession naming(OpenSession request) {
+    return request.toBuilder()
+        .setMount(memory.mount().get())
+        .setPredecessors(memory.predecessors().get())
+        .build();
+  }
+
+  /**
+   * The open inodes that the master has to know of, until the vfs has them. Those in snapshots are
+   * negative.
+   */
+  public List<Long> openInodes() {
+    return log.openFiles().stream().filter(inode -> inode > 0).toList();
+  }
+
+  /** The inode of the mounted directory; 0 = nothing is mounted yet. */
+  public long root() {
+    return memory.root().get();
+  }
+
+  public VfsOptions options(VfsOptions usual) {
+    return usual.withProcess(memory.predecessors().get() + 1);
+  }
+
+  /**
+   * Opens the handles of the predecessor, and takes its locks and the numbers of its changes.
+   *
+   * @param unsent whether any file has writes that not all members have received
+   */
+  public void restore(Vfs vfs, FileLocks locks, MasterClient master, BooleanSupplier unsent)
+      throws IOException {
+    if (master.origin() == 0) {
+      throw new IOException("the master is too old for -o handover: upgrade the masters first");
+    }
+    if (inherited != null && memory.volume().get() != vfs.options().volume()) {
+      throw new IOException("the mounted volume was deleted, and another one has its name");
+    }
+    memory.volume().set(vfs.options().volume());
+    memory.root().set(vfs.options().root());
+    boolean cutOff = inherited != null && memory.origin().get() != master.origin();
+    if (cutOff) {
+      LOG.warn("the session ended before this process took over: its file locks are lost");
+    }
+    Handles handles = new Handles(vfs, log);
+    handles.inherit();
+    vfs.locks().onLost(handles::onLocksLost);
+    locksReported = locks.inherit(handles.inheritLocks(cutOff), handles::onLocksChanged);
+    onSessionOpened(master.origin());
+    requests = new Requests(memory, log, handles, left, master);
+    watch = new Watch(memory.successor(), requests, handles, unsent);
+  }
+
+  /** Locks belong to a session of this origin from now on. */
+  public void onSessionOpened(long origin) {
+    memory.origin().set(origin);
+  }
+
+  /**
+   * Whether changes of the predecessor are being repeated. Their answers may be old, so no names
+   * may be cached.
+   */
+  public boolean isRepeatingChanges() {
+    return requests.isRepeatingChanges();
+  }
+
+  /**
+   * Gives a change of the calling thread a number that a successor finds. In other mounts, returns
+   * the change as it is.
+   */
+  public static Request number(MasterClient master, Request change) throws Outcome {
+    return Requests.number(master, change);
+  }
+
+  /**
+   * Mounts and starts the keeper, or goes on with the mount of the predecessor.
+   *
+   * @param program the words for env(1) that start a successor
+   * @param arguments those of a successor, the mount point last
+   */
+  public Mount mount(
+      MountOptions options,
+      Vfs vfs,
+      List<String> program,
+      Function<Descriptors, List<String>> arguments)
+      throws IOException, MountFailed {
+    Mount mount;
+    if (inherited == null) {
+      mount = Mount.mount(options, vfs, requests);
+      memory.connection().set(mount.connection());
+      Descriptors kept = new Descriptors(mount.device(), memory.descriptor());
+      try {
+        keeper = Keeper.start(kept.device, memory, program, arguments.apply(kept));
+      } catch (IOException e) {
+        mount.close();
+        throw e;
+      }
+    } else {
+      mount = resume(options, vfs);
+    }
+    watch.start();
+    return mount;
+  }
+
+  private Mount resume(MountOptions options, Vfs vfs) throws IOException, MountFailed {
+    // No program may go on under a lock that lockd is about to refuse.
+    if (!Waits.PARK.await(locksReported, vfs.options().operationNs())) {
+      throw new IOException("lockd does not say which file locks the mount still holds");
+    }
+    Journal.Connection connection =
+        new Journal.Connection(
+            inherited.descriptor(), memory.connection().get(), left.init(), left.slots().size());
+    Mount mount = Mount.resume(options, vfs, requests, connection);
+    keeper.onServing();
+    for (long inode : left.undropped()) {
+      LOG.warn("the kernel still keeps pages of inode {} that others may write now", inode);
+      mount.drop(inode, WaitingRequests.NONE, () -> {});
+    }
+    return mount;
+  }
+
+  public Keeper keeper() {
+    return keeper;
+  }
+
+  /** Has the keeper end with this process, which is about to unmount. */
+  @Override
+  public void close() {
+    watch.interrupt();
+    keeper.process().destroy();
+  }
+}

@@ -1,0 +1,88 @@
+package io.lockstep.fs.handover;
+
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Notes which writes have been sent, and ends the process when a successor asks for an upgrade.
+ * Runs on a thread of its own.
+ */
+final class Watch extends Thread {
+  private static final Logger LOG = LoggerFactory.getLogger(Watch.class);
+  private static final long TICK_MS = 50;
+  private static final int TICKS_FOR_ALL = 20;
+
+  /**
+   * How long new requests wait for an upgrade to begin, in each try. A request under way may be
+   * waiting for the page of a new one, so one long pause would not do.
+   */
+  private static final List<Integer> PAUSES_S = List.of(1, 2, 4);
+
+  private final Word successor;
+  private final Requests requests;
+  private final Handles handles;
+  private final BooleanSupplier unsent;
+
+  /**
+   * @param unsent whether any file has writes that not all members have received
+   */
+  Watch(Word successor, Requests requests, Handles handles, BooleanSupplier unsent) {
+    super("fuse-handover");
+    setDaemon(true);
+    this.successor = successor;
+    this.requests = requests;
+    this.handles = handles;
+    this.unsent = unsent;
+  }
+
+  @Override
+  public void run() {
+    try {
+      for (long tick = 1; ; tick++) {
+        Thread.sleep(TICK_MS);
+        handles.refreshWritten();
+        if (tick % TICKS_FOR_ALL == 0) {
+          handles.refreshAll();
+        }
+        long pid = successor.get();
+        if (pid != 0) {
+          for (int pauseS : PAUSES_S) {
+            maybeGiveWay(pid, TimeUnit.SECONDS.toNanos(pauseS));
+            Thread.sleep(TICK_MS);
+          }
+          LOG.warn(
+              "no upgrade: requests or writes did not end in time, or process {} has ended", pid);
+          successor.set(0);
+        }
+      }
+    } catch (InterruptedException unmounted) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /**
+   * An upgrade is a crash at a moment at which nothing can be lost. Returns if no such moment
+   * comes.
+   */
+  private void maybeGiveWay(long pid, long pauseNs) throws InterruptedException {
+    long startNs = System.nanoTime();
+    if (!requests.tryPause(pauseNs)) {
+      return;
+    }
+    try {
+      while (unsent.getAsBoolean() && System.nanoTime() - startNs < pauseNs) {
+        Thread.sleep(TICK_MS);
+      }
+      if (!unsent.getAsBoolean() && !Takeover.hasEnded(pid) && !isInterrupted()) {
+        handles.refreshAll();
+        LOG.info("giving way to process {}", pid);
+        Runtime.getRuntime().halt(0);
+      }
+    } finally {
+      requests.resume();
+    }
+  }
+}

@@ -1,0 +1,45 @@
+package io.lockstep.fs.vfs;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.replication.client.FileContent;
+import io.lockstep.replication.writes.Descriptor;
+
+/**
+ * What a handle of a regular file stands for. Immutable.
+ *
+ * @param set the replica set of the file; 0 in a snapshot
+ */
+public record OpenFile(
+    long inode, long set, FileContent content, Descriptor descriptor, OpenMode mode) {
+  /** Asks for the content of a file. */
+  interface Question<T> {
+    T ask() throws Outcome;
+  }
+
+  /**
+   * Fails if a lock that was taken through this descriptor is lost. Fails each time, not only once:
+   * the kernel may swallow the first error, because it belongs to a read-ahead.
+   */
+  void checkLocks() throws Outcome {
+    check(descriptor.begin());
+  }
+
+  /**
+   * Does something for which the application may rely on a lock. A mount that was suspended may
+   * learn only meanwhile that the lock is lost.
+   */
+  <T> T underLocks(Question<T> question) throws Outcome {
+    Descriptor.Begun begun = descriptor.begin();
+    check(begun);
+    T answer = question.ask();
+    check(begun);
+    return answer;
+  }
+
+  private static void check(Descriptor.Begun begun) throws Outcome {
+    if (!begun.hasItsLocks()) {
+      throw new Outcome(ErrorCode.IO_ERROR, "a lock of this descriptor was lost");
+    }
+  }
+}

@@ -1,0 +1,217 @@
+package io.lockstep.tools.it;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.lockstep.fs.fuse.Liveness;
+import io.lockstep.fs.fuse.Posix;
+import io.lockstep.tools.it.TestCluster.Said;
+import io.lockstep.tools.process.MountPoint;
+import io.lockstep.tools.records.ProcessIdentity;
+import io.lockstep.tools.records.ReadyFile;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.Timeout;
+
+/** Tests mounts that outlive their processes (P17). The last tests end the mounts. */
+@Timeout(300)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+class HandoverIT extends ClusterCase {
+  private static final String HERE = "mount-here";
+  private static final String THERE = "mount-there";
+  private static final String STORAGE = TestCluster.storage(1);
+  private static final int KILLS = Integer.getInteger("handover.kills", 2);
+  private static final int REPLICAS = Integer.getInteger("handover.replicas", 1);
+  private static final int LOCK_EX = 2;
+  private static final int LOCK_UN = 8;
+
+  private static Path here;
+  private static Path there;
+
+  @BeforeAll
+  static void start() throws Exception {
+    start("handover", REPLICAS);
+    here = cluster.mount(HERE, VOLUME, "handover");
+    there = cluster.mount(THERE, VOLUME, "handover");
+    recordKeeper(HERE);
+    recordKeeper(THERE);
+  }
+
+  private static void recordKeeper(String role) throws Exception {
+    cluster.directory().records().started(keeper(role), cluster.ready(role).keeper());
+  }
+
+  private static String keeper(String role) {
+    return role + "-keeper";
+  }
+
+  /** Waits for the next process of the first mount, and records it in place of the last one. */
+  private static void awaitSuccessor() throws Exception {
+    Path file = cluster.directory().readyFile(HERE);
+    cluster.eventually("a successor serves", 35, () -> ReadyFile.readLive(file).isPresent());
+    cluster.directory().records().started(HERE, ReadyFile.readLive(file).orElseThrow().process());
+  }
+
+  private static int open(Path file) throws Posix.Failed {
+    return Posix.open(file.toString(), Posix.O_RDWR | Posix.O_CREAT);
+  }
+
+  private static void write(int fd, String text) throws Posix.Failed {
+    Posix.check("write", Posix.C.write(fd, text.getBytes(StandardCharsets.UTF_8), text.length()));
+  }
+
+  private static String read(int fd, int length) throws Posix.Failed {
+    byte[] bytes = new byte[length];
+    Posix.check("pread", Posix.C.pread(fd, bytes, length, 0));
+    return new String(bytes, StandardCharsets.UTF_8);
+  }
+
+  @Test
+  @Order(1)
+  void openFilesAndLocksSurviveAndUnsentWritesAreReportedOnce() throws Exception {
+    Files.writeString(there.resolve("cached"), "old");
+    assertThat(cluster.ask("snapshot", "create", VOLUME, "before").exitCode()).isZero();
+    int inSnapshot = Posix.open(here + "/.snapshots/before/cached", Posix.O_RDONLY);
+    int nameless = open(here.resolve("nameless"));
+    int unsent = open(here.resolve("unsent"));
+    int beside = open(here.resolve("unsent"));
+    int cached = open(here.resolve("cached"));
+    int rival = open(there.resolve("cached"));
+    int holder = open(there.resolve("awaited"));
+    int waiter = open(here.resolve("awaited"));
+    try (DirectoryStream<Path> listing = Files.newDirectoryStream(here)) {
+      Files.delete(here.resolve("nameless"));
+      write(nameless, "one ");
+      assertThat(Posix.C.fsync(nameless)).isZero();
+      assertThat(Posix.C.flock(cached, LOCK_EX)).isZero();
+      assertThat(Posix.C.flock(holder, LOCK_EX)).isZero();
+      FutureTask<Integer> waiting = new FutureTask<>(() -> Posix.C.flock(waiter, LOCK_EX));
+      new Thread(waiting).start();
+      cluster.eventually("two hold and one waits", 20, () -> fileLocks() == 3);
+      assertThat(read(cached, 3)).isEqualTo("old");
+
+      cluster.freeze(STORAGE);
+      try {
+        write(unsent, "doubtful");
+        cluster.kill(HERE);
+      } finally {
+        cluster.resume(STORAGE);
+      }
+      write(rival, "new");
+      assertThat(read(cached, 3)).as("the kernel's pages went before the lease").isEqualTo("new");
+      awaitSuccessor();
+
+      for (int fd : List.of(unsent, beside)) {
+        assertThatThrownBy(() -> Posix.check("fsync", Posix.C.fsync(fd)))
+            .hasMessage("fsync: errno " + Posix.EIO);
+        assertThat(Posix.C.fsync(fd)).isZero();
+      }
+      write(nameless, "two");
+      assertThat(read(nameless, 7)).isEqualTo("one two");
+      assertThat(read(inSnapshot, 3)).isEqualTo("old");
+      assertThat(listing).contains(here.resolve("cached"));
+      assertThat(Posix.C.flock(rival, Posix.LOCK_EX_NB)).isNegative();
+      assertThat(waiting.isDone()).isFalse();
+      assertThat(Posix.C.flock(holder, LOCK_UN)).isZero();
+      assertThat(waiting.get(30, TimeUnit.SECONDS)).isZero();
+    } finally {
+      List.of(inSnapshot, nameless, unsent, beside, cached, rival, holder, waiter)
+          .forEach(Posix.C::close);
+    }
+    cluster.eventually("inherited locks end with their files", 20, () -> fileLocks() == 0);
+  }
+
+  private static int fileLocks() throws IOException {
+    return cluster.ask("lock", "list", "--output=json").json().path("fileLocks").size();
+  }
+
+  @Test
+  @Order(2)
+  @Timeout(value = 3, unit = TimeUnit.HOURS)
+  void programsGoOnThroughAnUpgradeAndKills() throws Exception {
+    try (HandoverLoad load =
+        new HandoverLoad(here, there, Files.createDirectory(cluster.top().resolve("tar")))) {
+      cluster.eventually("all programs work", 60, load.progress());
+      for (int i = 0; i <= KILLS / 10; i++) {
+        ProcessIdentity before = cluster.process(HERE);
+        Said said = TestCluster.run(Map.of(), List.of("mount", "upgrade", here.toString()));
+        assertThat(said.exitCode()).as(said.err()).isZero();
+        assertThat(before.isAlive()).isFalse();
+        awaitSuccessor();
+        cluster.eventually("all programs go on", 60, load.progress());
+      }
+      assertThat(load.errors()).as("errors after upgrades").isZero();
+      long longestMs = 0;
+      for (int i = 0; i < KILLS; i++) {
+        long errors = load.errors();
+        cluster.kill(HERE);
+        longestMs =
+            Math.max(longestMs, cluster.eventually("all programs go on", 60, load.progress()));
+        awaitSuccessor();
+        assertThat(load.errors() - errors).as("errors after one kill").isLessThanOrEqualTo(1);
+      }
+      load.finish();
+      System.out.printf(
+          "%d kills, %d with EIO; all went on after %d ms at most%n",
+          KILLS, load.errors(), longestMs);
+    }
+    assertThat(cluster.directory().logFile(HERE))
+        .content()
+        .as("requests were under way, else INCONCLUSIVE")
+        .containsPattern("taking over [2-9] requests");
+    if (REPLICAS > 1) {
+      provesEqual();
+    }
+  }
+
+  @Test
+  @Order(3)
+  void forcedUnmountEndsTheKeeperToo() throws Exception {
+    Said said = TestCluster.run(Map.of(), List.of("umount", "--force", here.toString()));
+    assertThat(said.exitCode()).as(said.err()).isZero();
+    assertThat(cluster.directory().records().live(keeper(HERE))).isEmpty();
+    assertThat(cluster.directory().records().live(HERE)).isEmpty();
+    assertThat(new MountPoint(here).isThere()).isFalse();
+  }
+
+  /** As {@code quickstart stop} does, which may not know the newest process. */
+  @Test
+  @Order(4)
+  void stoppingTheKeeperEndsTheMount() throws Exception {
+    cluster.mount(HERE, VOLUME, "handover");
+    recordKeeper(HERE);
+    cluster.stop(keeper(HERE));
+    assertThat(cluster.directory().records().live(HERE)).isEmpty();
+    assertThat(new MountPoint(here).isThere()).isFalse();
+  }
+
+  @Test
+  @Order(5)
+  void programsGetErrorsIfNoSuccessorComes() throws Exception {
+    ProcessIdentity keeper = cluster.process(keeper(THERE));
+    ProcessHandle parent = ProcessHandle.of(keeper.pid()).orElseThrow();
+    // Without it, no successor can serve before it is killed.
+    Files.delete(cluster.directory().secretFile());
+    cluster.kill(THERE);
+    cluster.eventually(
+        "the keeper gives up",
+        40,
+        () -> {
+          parent.children().forEach(ProcessHandle::destroyForcibly);
+          return !keeper.isAlive();
+        });
+    assertThat(Liveness.of(there)).isEqualTo(Liveness.DEAD);
+  }
+}
