@@ -110,7 +110,8 @@ final class Handles {
     log.put(KeptEntry.newBuilder().setLocks(locks).setRemoved(locks.getRangesCount() == 0).build());
   }
 
-  void onLocksLost(long inode) {
+  /** Brings the notes of all handles of a file up to date. */
+  void refreshFile(long inode) {
     files.values().stream().filter(kept -> kept.file.inode() == inode).forEach(this::refresh);
   }
 
@@ -127,12 +128,18 @@ final class Handles {
             .setDirect(file.mode().direct())
             .build();
     log.put(KeptFile.entry(kept));
-    files.put(handle, new KeptFile(file, kept, log));
+    KeptFile opened = new KeptFile(file, kept, log);
+    files.put(handle, opened);
+    refresh(opened);
   }
 
   void onReleased(long handle) {
     KeptFile kept = files.remove(handle);
     if (kept != null) {
+      // Its notes may be the only ones that know of these writes.
+      if (kept.refresh() || kept.file.content().losses() > 0) {
+        refreshFile(kept.file.inode());
+      }
       kept.release();
     }
   }

@@ -145,7 +145,7 @@ public final class Handover implements AutoCloseable {
     }
     Handles handles = new Handles(vfs, log);
     handles.inherit();
-    vfs.locks().onLost(handles::onLocksLost);
+    vfs.locks().onLost(handles::refreshFile);
     locksReported = locks.inherit(handles.inheritLocks(cutOff), handles::onLocksChanged);
     onSessionOpened(master.origin());
     requests = new Requests(memory, log, handles, left, master);

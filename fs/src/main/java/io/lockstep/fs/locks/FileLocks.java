@@ -101,7 +101,12 @@ public final class FileLocks implements SessionEvents {
    * @return completes when lockd has taken or refused each of them
    */
   public CompletableFuture<Void> inherit(List<KeptLocks> inherited, Consumer<KeptLocks> journal) {
-    agent.deliver(() -> held.inherit(inherited, journal, agent));
+    agent.deliver(
+        () -> {
+          held.inherit(inherited, journal, agent);
+          // Opening the handles may have taken long. lockd judges these locks before their use.
+          untilNs = nowNs() + times.holderLifeNs() / 2;
+        });
     return reported;
   }
 

@@ -110,13 +110,19 @@ public final class MountProcess {
   /** Returns when this process serves the mount of the keeper that has started it (P17). */
   public static void takeOver(
       MountSettings settings, Path state, Handover.Descriptors inherited, Lifetime lifetime)
-      throws IOException, UserError, Outcome {
+      throws UserError {
     MountFlags flags = MountFlags.parse(settings.directory(), settings.options());
+    MountProcess process = new MountProcess(settings, flags, MountParts.PRODUCTION, inherited);
     try {
-      new MountProcess(settings, flags, MountParts.PRODUCTION, inherited).run(state, lifetime);
-    } catch (IOException | UserError | Outcome e) {
-      LOG.error("this process cannot take over: {}", e.getMessage());
-      throw e;
+      process.run(state, lifetime);
+    } catch (IOException | UserError | Outcome | RuntimeException e) {
+      if (process.mount == null) {
+        LOG.error("this process cannot take over: {}", e.toString());
+        // An orderly end would close the session, whose locks and answers the next try needs.
+        Runtime.getRuntime().halt(1);
+      }
+      LOG.warn("the mount goes on, but commands may not find its process: {}", e.toString());
+      process.endWithMount(lifetime);
     }
   }
 

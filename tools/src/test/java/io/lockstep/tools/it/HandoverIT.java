@@ -170,7 +170,7 @@ class HandoverIT extends ClusterCase {
     assertThat(cluster.directory().logFile(HERE))
         .content()
         .as("requests were under way, else INCONCLUSIVE")
-        .containsPattern("taking over [2-9] requests");
+        .containsPattern("taking over ([2-9]|\\d\\d+) requests");
     if (REPLICAS > 1) {
       provesEqual();
     }
