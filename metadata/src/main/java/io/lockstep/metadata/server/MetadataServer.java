@@ -533,24 +533,11 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       if (open.getPredecessors() == 0) {
         openTable.add(opened.getSession());
       } else {
-        expectOpenInodes(opened.getSession());
+        openTable.inherit(opened.getSession(), opened.getReplaced());
       }
       if (opened.getReplaced() != 0) {
         onSessionEnded(opened.getReplaced());
       }
-    }
-
-    /** Nothing is deleted until a successor has reported, so one that does not is ended. */
-    private void expectOpenInodes(long session) {
-      openTable.expect(session);
-      long changes = leadershipChanges.get();
-      agent.schedule(
-          options.times().operationNs(),
-          () -> {
-            if (leading && changes == leadershipChanges.get() && !openTable.isComplete(session)) {
-              lockdHost.endSession(session, "it has not reported its open files", () -> {});
-            }
-          });
     }
 
     private void onSessionEnded(long session) {

@@ -21,6 +21,16 @@ final class OpenTable {
   private static final class Session {
     final Set<Long> inodes = new HashSet<>();
     boolean complete;
+
+    /** What its predecessors had open. These count as open until it has reported all. */
+    final Set<Long> inherited = new HashSet<>();
+
+    /** Whether the two sets hold all that has to be kept for it, even without a report. */
+    boolean covered;
+
+    boolean isKnown() {
+      return complete || covered;
+    }
   }
 
   private final ReentrantLock lock = new ReentrantLock();
@@ -57,11 +67,28 @@ final class OpenTable {
     }
   }
 
-  /** Adds a new session that has inherited open files, and has yet to report them (P17). */
-  void expect(long id) {
+  /**
+   * Adds the session of a successor, which has yet to report (P17). Until then it keeps what the
+   * replaced session had open, so it holds up the deletion of no other inode.
+   *
+   * @param replaced 0 = that session has ended before, and nothing is kept for it
+   */
+  void inherit(long id, long replaced) {
     lock.lock();
     try {
-      sessions.putIfAbsent(id, new Session());
+      Session next = new Session();
+      if (sessions.putIfAbsent(id, next) != null) {
+        return;
+      }
+      Session former = sessions.get(replaced);
+      next.covered = former == null || former.isKnown();
+      if (former != null) {
+        next.inherited.addAll(former.inodes);
+        next.inherited.addAll(former.inherited);
+        for (long inode : next.inherited) {
+          openings.merge(inode, 1, Integer::sum);
+        }
+      }
     } finally {
       lock.unlock();
     }
@@ -77,6 +104,9 @@ final class OpenTable {
           enter(session, inode);
         }
         session.complete = complete;
+        if (complete) {
+          leaveAll(session.inherited);
+        }
       }
     } finally {
       lock.unlock();
@@ -94,11 +124,11 @@ final class OpenTable {
     }
   }
 
-  /** Whether every session has reported all its open inodes. */
+  /** Whether the open inodes of every session are known. */
   boolean isComplete() {
     lock.lock();
     try {
-      return sessions.values().stream().allMatch(session -> session.complete);
+      return sessions.values().stream().allMatch(Session::isKnown);
     } finally {
       lock.unlock();
     }
@@ -149,9 +179,8 @@ final class OpenTable {
     try {
       Session session = sessions.remove(id);
       if (session != null) {
-        for (long inode : session.inodes) {
-          leave(inode);
-        }
+        leaveAll(session.inodes);
+        leaveAll(session.inherited);
       }
     } finally {
       lock.unlock();
@@ -165,7 +194,7 @@ final class OpenTable {
   boolean tryCondemn(long inode) {
     lock.lock();
     try {
-      boolean told = sessions.values().stream().allMatch(session -> session.complete);
+      boolean told = sessions.values().stream().allMatch(Session::isKnown);
       return told && !openings.containsKey(inode) && condemned.add(inode);
     } finally {
       lock.unlock();
@@ -199,6 +228,14 @@ final class OpenTable {
       openings.merge(inode, 1, Integer::sum);
     }
     return added;
+  }
+
+  @GuardedBy("lock")
+  private void leaveAll(Set<Long> inodes) {
+    for (long inode : inodes) {
+      leave(inode);
+    }
+    inodes.clear();
   }
 
   @GuardedBy("lock")
