@@ -44,8 +44,8 @@ class MasterSessionTest {
         (request, payload, timeoutNs, then) -> then.onReply(answer(request), Payload.EMPTY);
     OpenSession open = OpenSession.getDefaultInstance();
     try (MasterSession session =
-        new MasterSession(List.of("m:1"), address -> master, agent, open)) {
-      session.open(0);
+        new MasterSession(List.of("m:1"), address -> master, agent)) {
+      session.open(open, 0, List.of());
       session.serve(new NoUsers(), reopened -> {}, List::of);
       agent.advance(10_000);
       Thread thread = opener.get(60, TimeUnit.SECONDS);
