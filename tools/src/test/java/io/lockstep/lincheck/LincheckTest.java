@@ -101,7 +101,8 @@ class LincheckTest {
           Map.entry("wire.netty.Strangers", "connections of Netty"),
           Map.entry("storage.store.StorageDirectory", "a disk"),
           Map.entry("storage.store.RocksRows", "RocksDB"),
-          Map.entry("tools.stress.OpenFile", "the kernel; its lock is one that readers share"),
+          Map.entry(
+              "tools.stress.SharedDescriptor", "the kernel; its lock is one that readers share"),
           Map.entry(
               "tools.stress.BlockHistory",
               "a write and a read are two steps each, and what is between them matters"),

@@ -90,6 +90,16 @@ class ModulesTest {
         .check(PRODUCTION);
   }
 
+  /** A reader who searches for a name finds one class. Generated messages are not counted. */
+  @Test
+  void noTwoClassesShareAName() {
+    assertThat(PRODUCTION.stream())
+        .filteredOn(each -> each.isTopLevelClass() && !each.getPackageName().endsWith(".message"))
+        .map(JavaClass::getSimpleName)
+        .filteredOn(name -> !name.equals("package-info"))
+        .doesNotHaveDuplicates();
+  }
+
   @Test
   void packagesHaveNoCirclesButTheNamedOnes() {
     Map<String, Map<String, Set<String>>> packages = new TreeMap<>();

@@ -65,7 +65,7 @@ public final class AttributeChange {
 
   /** Whether the mode that it sets has setuid or setgid. */
   boolean setsPrivileges() {
-    return mode != null && (mode & Permissions.PRIVILEGES) != 0;
+    return mode != null && (mode & PermissionBits.PRIVILEGES) != 0;
   }
 
   SetAttributes.Builder message(long inode) {

@@ -232,7 +232,7 @@ public final class Files {
 
   private OpenFile enterExisting(Caller caller, Attributes attributes, OpenMode mode)
       throws Outcome {
-    Permissions.checkOpen(caller, attributes, mode);
+    PermissionBits.checkOpen(caller, attributes, mode);
     // The inode is registered again. A message of this mount that closed it may have overtaken the
     // registration that came with the answer.
     OpenFile file = enter(attributes.getInode(), mode);

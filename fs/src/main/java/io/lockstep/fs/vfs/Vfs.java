@@ -196,7 +196,7 @@ public final class Vfs implements AutoCloseable {
     if ((wanted & 2) != 0) {
       checkWritable(inode);
     }
-    Permissions.check(caller, attributes, wanted);
+    PermissionBits.check(caller, attributes, wanted);
   }
 
   // ---- changes
@@ -383,7 +383,7 @@ public final class Vfs implements AutoCloseable {
     }
     long mark = unprivileged.mark();
     Attributes now = attributes(inode);
-    int dropped = now.getMode() & ~Permissions.privileges(now.getMode());
+    int dropped = now.getMode() & ~PermissionBits.privileges(now.getMode());
     if (dropped != now.getMode()) {
       SnapshotTree.checkChange(inode);
       AttributeChange change = new AttributeChange().mode(dropped);

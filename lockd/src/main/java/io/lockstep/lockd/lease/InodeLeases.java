@@ -293,7 +293,7 @@ final class InodeLeases {
   }
 
   /** Takes over a lease that an earlier lockd granted (P5). False if that is not possible. */
-  boolean onReclaim(long session, HeldLease item, long nowNs) {
+  boolean onReclaim(long session, ReclaimedLease item, long nowNs) {
     if (isHeldBy(session, item.lease())) {
       return true;
     }

@@ -178,11 +178,11 @@ public final class LeaseTable {
    * @param last whether the session has now reported all its leases
    */
   public List<LeaseEffect> onReclaim(
-      long session, List<HeldLease> items, boolean last, long nowNs) {
+      long session, List<ReclaimedLease> items, boolean last, long nowNs) {
     requireStarted();
     List<Long> refused = new ArrayList<>();
     boolean inTime = phase == TermPhase.GRACE && untold.contains(session);
-    for (HeldLease item : items) {
+    for (ReclaimedLease item : items) {
       if (!isRefused(session)) {
         on(item.inode(), leases -> onReclaim(leases, session, item, inTime, refused, nowNs));
       } else {
@@ -199,7 +199,7 @@ public final class LeaseTable {
   private void onReclaim(
       InodeLeases leases,
       long session,
-      HeldLease item,
+      ReclaimedLease item,
       boolean inTime,
       List<Long> refused,
       long nowNs) {

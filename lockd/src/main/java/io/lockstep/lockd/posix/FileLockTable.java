@@ -2,9 +2,9 @@ package io.lockstep.lockd.posix;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.LockedRanges.Piece;
+import io.lockstep.lockd.posix.FileLockEffect.Answer;
+import io.lockstep.lockd.posix.FileLockEffect.Tell;
 import io.lockstep.lockd.posix.InodeLocks.Wait;
-import io.lockstep.lockd.posix.LockEffect.Answer;
-import io.lockstep.lockd.posix.LockEffect.Tell;
 import io.lockstep.lockd.posix.LockRequest.Holder;
 import io.lockstep.lockd.posix.LockRequest.Kind;
 import io.lockstep.lockd.posix.LockRequest.Place;
@@ -58,7 +58,7 @@ public final class FileLockTable {
   /** Sessions from before this term that have not reported all their locks yet. */
   private final Set<Long> untold = new HashSet<>();
 
-  private List<LockEffect> effects = new ArrayList<>();
+  private List<FileLockEffect> effects = new ArrayList<>();
   private boolean granting;
   private long graceEndNs;
   private int locks;
@@ -79,7 +79,7 @@ public final class FileLockTable {
    *
    * @param sessions those that may hold locks of an earlier lockd
    */
-  public List<LockEffect> onStarted(Collection<Long> sessions, long nowNs) {
+  public List<FileLockEffect> onStarted(Collection<Long> sessions, long nowNs) {
     untold.addAll(sessions);
     graceEndNs = nowNs + limits.graceNs();
     return finish(nowNs);
@@ -88,7 +88,7 @@ public final class FileLockTable {
   // ---- what sessions ask
 
   /** Executes a lock, unlock or drop request, or repeats its answer. */
-  public List<LockEffect> onRequest(LockRequest request, long nowNs) {
+  public List<FileLockEffect> onRequest(LockRequest request, long nowNs) {
     ErrorCode before = answered(request);
     if (before != null) {
       answer(request, before);
@@ -196,7 +196,8 @@ public final class FileLockTable {
    * Ends the wait of this operation, because the program was interrupted. The answer is OK if the
    * lock was granted before. Otherwise it is INTERRUPTED, and the lock is never granted.
    */
-  public List<LockEffect> onCancel(long session, long operation, long answeredBelow, long nowNs) {
+  public List<FileLockEffect> onCancel(
+      long session, long operation, long answeredBelow, long nowNs) {
     ErrorCode before = operations.answered(session, operation, answeredBelow);
     if (before != null) {
       effects.add(new Answer(session, operation, before, false));
@@ -296,7 +297,7 @@ public final class FileLockTable {
   }
 
   /** The session has ended: frees its locks and drops its waiting requests. */
-  public List<LockEffect> onSessionEnded(long session, long nowNs) {
+  public List<FileLockEffect> onSessionEnded(long session, long nowNs) {
     forgetRequests(session);
     if (rules.endTakesLocks()) {
       takeAway(session, false);
@@ -306,7 +307,7 @@ public final class FileLockTable {
   }
 
   /** The session has ended, but its locks stay until the successor has reported, or ends (P17). */
-  public List<LockEffect> onSessionReplaced(long session, long successor, long nowNs) {
+  public List<FileLockEffect> onSessionReplaced(long session, long successor, long nowNs) {
     if (untold.contains(session)) {
       untold.add(successor);
     }
@@ -327,7 +328,7 @@ public final class FileLockTable {
   }
 
   /** Takes all locks of a session by force, and tells the session. */
-  public List<LockEffect> onClear(long session, long nowNs) {
+  public List<FileLockEffect> onClear(long session, long nowNs) {
     takeAway(session, true);
     return finish(nowNs);
   }
@@ -342,7 +343,7 @@ public final class FileLockTable {
           there.unlock(holder, 0, Long.MAX_VALUE);
           if (tell) {
             effects.add(
-                new LockEffect.TellLost(
+                new FileLockEffect.TellLost(
                     session,
                     place.inode(),
                     place.flock(),
@@ -357,7 +358,7 @@ public final class FileLockTable {
   }
 
   /** To be called every few tens of milliseconds. */
-  public List<LockEffect> onTick(long nowNs) {
+  public List<FileLockEffect> onTick(long nowNs) {
     for (Set<Wait> ofHolder : List.copyOf(waits.values())) {
       for (Wait wait : List.copyOf(ofHolder)) {
         if (nowNs - wait.deadlineNs >= 0) {
@@ -380,12 +381,12 @@ public final class FileLockTable {
     return finish(nowNs);
   }
 
-  private List<LockEffect> finish(long nowNs) {
+  private List<FileLockEffect> finish(long nowNs) {
     if (!granting && (untold.isEmpty() || nowNs - graceEndNs >= 0)) {
       granting = true;
       untold.clear();
     }
-    List<LockEffect> taken = effects;
+    List<FileLockEffect> taken = effects;
     effects = new ArrayList<>();
     return taken;
   }

@@ -1,9 +1,9 @@
 package io.lockstep.lockd.server;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.lockd.posix.FileLockEffect;
 import io.lockstep.lockd.posix.FileLockLimits;
 import io.lockstep.lockd.posix.FileLockTable;
-import io.lockstep.lockd.posix.LockEffect;
 import io.lockstep.lockd.posix.LockRequest;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.Responder;
@@ -162,9 +162,9 @@ final class FileLockService {
     };
   }
 
-  private void answer(List<LockEffect> effects, Responder responder) {
-    for (LockEffect effect : effects) {
-      if (effect instanceof LockEffect.Answer it) {
+  private void answer(List<FileLockEffect> effects, Responder responder) {
+    for (FileLockEffect effect : effects) {
+      if (effect instanceof FileLockEffect.Answer it) {
         responder.reply(
             Reply.newBuilder()
                 .setCode(it.code().number())
@@ -180,7 +180,7 @@ final class FileLockService {
     push(effects);
   }
 
-  private void count(LockEffect.Answer answer) {
+  private void count(FileLockEffect.Answer answer) {
     if (answer.code() == ErrorCode.DEADLOCK) {
       counters.add("file_lock_deadlocks");
     } else if (answer.code() == ErrorCode.INTERRUPTED) {
@@ -188,9 +188,9 @@ final class FileLockService {
     }
   }
 
-  private void push(List<LockEffect> effects) {
-    for (LockEffect effect : effects) {
-      if (effect instanceof LockEffect.Tell it) {
+  private void push(List<FileLockEffect> effects) {
+    for (FileLockEffect effect : effects) {
+      if (effect instanceof FileLockEffect.Tell it) {
         counters.add("file_lock_waits_settled");
         pushers.push(
             it.session(),
@@ -202,7 +202,7 @@ final class FileLockService {
                         .setLockdTerm(term)
                         .setPosition(table.position(it.session(), it.operation())))
                 .build());
-      } else if (effect instanceof LockEffect.TellLost it) {
+      } else if (effect instanceof FileLockEffect.TellLost it) {
         counters.add("file_locks_cleared");
         pushers.push(
             it.session(),

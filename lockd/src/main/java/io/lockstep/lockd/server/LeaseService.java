@@ -4,10 +4,10 @@ import io.lockstep.core.Check;
 import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Token;
-import io.lockstep.lockd.lease.HeldLease;
 import io.lockstep.lockd.lease.LeaseRequest;
 import io.lockstep.lockd.lease.LeaseTable;
 import io.lockstep.lockd.lease.LeaseView;
+import io.lockstep.lockd.lease.ReclaimedLease;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.AcquireLease;
@@ -157,14 +157,14 @@ final class LeaseService {
       responder.fail(ErrorCode.CONFLICT, "this is lockd of term " + term);
       return;
     }
-    List<HeldLease> items = new ArrayList<>();
+    List<ReclaimedLease> items = new ArrayList<>();
     for (ReclaimLeases.Item it : request.getLeasesList()) {
       if (!isMode(it.getMode()) || it.getInode() == 0) {
         responder.fail(ErrorCode.BAD_REQUEST, "reclaim of inode " + it.getInode());
         return;
       }
       Token token = it.getMode() == LeaseMode.EXCLUSIVE ? Convert.token(it.getToken()) : Token.NONE;
-      items.add(new HeldLease(it.getInode(), it.getLease(), it.getMode(), token, it.getSet()));
+      items.add(new ReclaimedLease(it.getInode(), it.getLease(), it.getMode(), token, it.getSet()));
     }
     outbox.awaitReclaim(responder::reply);
     outbox.run(table.onReclaim(session, items, request.getLast(), nowNs()));

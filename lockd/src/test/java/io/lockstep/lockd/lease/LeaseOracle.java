@@ -131,8 +131,8 @@ final class LeaseOracle {
     }
   }
 
-  void onReclaimed(long session, List<HeldLease> items, boolean last, List<Long> refused) {
-    for (HeldLease item : items) {
+  void onReclaimed(long session, List<ReclaimedLease> items, boolean last, List<Long> refused) {
+    for (ReclaimedLease item : items) {
       if (!refused.contains(item.inode())) {
         Held same = held(session, item.inode());
         if (same == null || same.lease != item.lease()) {

@@ -139,8 +139,8 @@ final class LeaseScript {
         .replace("]", "");
   }
 
-  private static List<HeldLease> reclaims(String items) {
-    List<HeldLease> reclaims = new ArrayList<>();
+  private static List<ReclaimedLease> reclaims(String items) {
+    List<ReclaimedLease> reclaims = new ArrayList<>();
     if (items == null) {
       return reclaims;
     }
@@ -148,7 +148,7 @@ final class LeaseScript {
       String[] part = item.split(":");
       String[] token = part[3].split("\\.");
       reclaims.add(
-          new HeldLease(
+          new ReclaimedLease(
               Long.parseLong(part[0]),
               Long.parseLong(part[1]),
               mode(part[2]),

@@ -223,7 +223,7 @@ class LeaseTableTest {
   void lostReclaimUnderAnotherHolderMakesThatEndUnclean() {
     serve();
     acquire(11, FILE, 1, LeaseMode.EXCLUSIVE);
-    HeldLease lost = new HeldLease(FILE, 9, LeaseMode.EXCLUSIVE, new Token(9, 1), 3);
+    ReclaimedLease lost = new ReclaimedLease(FILE, 9, LeaseMode.EXCLUSIVE, new Token(9, 1), 3);
     List<LeaseEffect> effects = table.onReclaim(12, List.of(lost), true, nowNs);
     assertThat(effects).containsExactly(new LeaseEffect.AnswerReclaim(12, List.of(FILE)));
     effects = table.onRelease(11, FILE, 1, true, nowNs);
@@ -234,7 +234,7 @@ class LeaseTableTest {
   void releaseThatOvertakesTheReclaimOfItsLeaseWins() {
     table.onStarted(10, List.of(11L), nowNs);
     table.onRelease(11, FILE, 4, true, nowNs);
-    HeldLease released = new HeldLease(FILE, 4, LeaseMode.EXCLUSIVE, new Token(9, 1), 3);
+    ReclaimedLease released = new ReclaimedLease(FILE, 4, LeaseMode.EXCLUSIVE, new Token(9, 1), 3);
     assertThat(table.onReclaim(11, List.of(released), false, nowNs))
         .containsExactly(new LeaseEffect.AnswerReclaim(11, List.of(FILE)));
     assertThat(table.leases()).isZero();
@@ -243,7 +243,7 @@ class LeaseTableTest {
   @Test
   void repeatOfARefusedReclaimIsNotSettledTwice() {
     serve();
-    HeldLease late = new HeldLease(FILE, 4, LeaseMode.EXCLUSIVE, new Token(9, 1), 3);
+    ReclaimedLease late = new ReclaimedLease(FILE, 4, LeaseMode.EXCLUSIVE, new Token(9, 1), 3);
     List<LeaseEffect> effects = table.onReclaim(11, List.of(late), true, nowNs);
     table.onSettled(FILE, find(effects, LeaseEffect.AskSettle.class).token(), true, nowNs);
     assertThat(table.onReclaim(11, List.of(late), true, nowNs))

@@ -156,11 +156,11 @@ final class LeaseWorld {
      * its own clock.
      */
     void sendReclaim(boolean last) {
-      List<HeldLease> items = new ArrayList<>();
+      List<ReclaimedLease> items = new ArrayList<>();
       held.forEach(
           (inode, it) -> {
             if (last || random.nextBoolean()) {
-              items.add(new HeldLease(inode, it.lease(), it.mode(), it.token(), it.set()));
+              items.add(new ReclaimedLease(inode, it.lease(), it.mode(), it.token(), it.set()));
             }
           });
       send(

@@ -2,8 +2,8 @@ package io.lockstep.lockd.posix;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Times;
-import io.lockstep.lockd.posix.LockEffect.Answer;
-import io.lockstep.lockd.posix.LockEffect.Tell;
+import io.lockstep.lockd.posix.FileLockEffect.Answer;
+import io.lockstep.lockd.posix.FileLockEffect.Tell;
 import io.lockstep.lockd.posix.LockRequest.Holder;
 import io.lockstep.lockd.posix.LockRequest.Kind;
 import io.lockstep.lockd.posix.LockRequest.Place;
@@ -44,9 +44,9 @@ final class FileLockModel {
 
   private final Map<Long, TreeMap<Long, ErrorCode>> answered = new HashMap<>();
   private final Map<Long, Long> below = new HashMap<>();
-  private List<LockEffect> effects = new ArrayList<>();
+  private List<FileLockEffect> effects = new ArrayList<>();
 
-  List<LockEffect> request(LockRequest request, long nowNs) {
+  List<FileLockEffect> request(LockRequest request, long nowNs) {
     effects = new ArrayList<>();
     ErrorCode before = before(request.session(), request.operation(), request.answeredBelow());
     if (before != null) {
@@ -125,7 +125,7 @@ final class FileLockModel {
     }
   }
 
-  List<LockEffect> tick(long nowNs) {
+  List<FileLockEffect> tick(long nowNs) {
     effects = new ArrayList<>();
     closing.values().removeIf(untilNs -> untilNs <= nowNs);
     refuse(request -> isHopeless(request) || briefly.get(request) <= nowNs);
@@ -141,7 +141,7 @@ final class FileLockModel {
     }
   }
 
-  List<LockEffect> cancel(long session, long operation, long answeredBelow) {
+  List<FileLockEffect> cancel(long session, long operation, long answeredBelow) {
     effects = new ArrayList<>();
     ErrorCode code = before(session, operation, answeredBelow);
     if (code == null) {
@@ -153,7 +153,7 @@ final class FileLockModel {
     return effects;
   }
 
-  List<LockEffect> end(long session) {
+  List<FileLockEffect> end(long session) {
     effects = new ArrayList<>();
     waiting.removeIf(other -> other.session() == session);
     bytes.keySet().removeIf(slot -> slot.holder().session() == session);

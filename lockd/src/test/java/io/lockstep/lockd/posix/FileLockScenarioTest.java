@@ -132,13 +132,13 @@ class FileLockScenarioTest {
     return out.isEmpty() ? "nothing\n" : out.toString();
   }
 
-  private static String render(List<LockEffect> effects) {
+  private static String render(List<FileLockEffect> effects) {
     StringBuilder out = new StringBuilder();
-    for (LockEffect effect : effects) {
-      if (effect instanceof LockEffect.Answer it) {
+    for (FileLockEffect effect : effects) {
+      if (effect instanceof FileLockEffect.Answer it) {
         out.append("answer s=" + it.session() + " op=" + it.operation() + " ")
             .append(it.waiting() ? "WAITING\n" : it.code() + "\n");
-      } else if (effect instanceof LockEffect.Tell it) {
+      } else if (effect instanceof FileLockEffect.Tell it) {
         out.append("tell s=" + it.session() + " op=" + it.operation() + " " + it.code() + "\n");
       } else {
         out.append(effect + "\n");

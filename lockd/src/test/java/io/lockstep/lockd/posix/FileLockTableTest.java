@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.LockedRanges;
-import io.lockstep.lockd.posix.LockEffect.Answer;
-import io.lockstep.lockd.posix.LockEffect.Tell;
+import io.lockstep.lockd.posix.FileLockEffect.Answer;
+import io.lockstep.lockd.posix.FileLockEffect.Tell;
 import io.lockstep.lockd.posix.LockRequest.Kind;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -36,7 +36,7 @@ class FileLockTableTest {
     return answer(table.onRequest(request, nowNs)).code();
   }
 
-  private static Answer answer(List<LockEffect> effects) {
+  private static Answer answer(List<FileLockEffect> effects) {
     return effects.stream()
         .filter(Answer.class::isInstance)
         .map(Answer.class::cast)
@@ -69,7 +69,7 @@ class FileLockTableTest {
     assertThat(answer(table.onRequest(first, nowNs)).waiting()).isTrue();
     LockRequest second = request(13, Kind.WRITE, true, 5, 10);
     table.onRequest(second, nowNs);
-    List<LockEffect> effects = table.onRequest(request(A, Kind.UNLOCK, false, 0, 10), nowNs);
+    List<FileLockEffect> effects = table.onRequest(request(A, Kind.UNLOCK, false, 0, 10), nowNs);
     assertThat(effects).contains(new Tell(B, first.operation(), ErrorCode.OK)).hasSize(2);
     assertThat(table.waiters()).isEqualTo(1);
     effects = table.onSessionEnded(B, nowNs);
@@ -194,7 +194,7 @@ class FileLockTableTest {
     table.onRequest(theirs, nowNs);
     LockRequest more = flock(A, Kind.WRITE, true);
     assertThat(answer(table.onRequest(more, nowNs)).waiting()).isTrue();
-    List<LockEffect> effects = table.onRequest(flock(B, Kind.WRITE, true), nowNs);
+    List<FileLockEffect> effects = table.onRequest(flock(B, Kind.WRITE, true), nowNs);
     assertThat(effects).contains(new Tell(A, more.operation(), ErrorCode.OK));
     assertThat(answer(effects).waiting()).isTrue();
   }
@@ -291,7 +291,8 @@ class FileLockTableTest {
   void clearedLocksAreToldAndGone() {
     table.onStarted(List.of(), nowNs);
     table.onRequest(request(A, Kind.WRITE, false, 5, 10), nowNs);
-    assertThat(table.onClear(A, nowNs)).containsExactly(new LockEffect.TellLost(A, 1, false, 5, 2));
+    assertThat(table.onClear(A, nowNs))
+        .containsExactly(new FileLockEffect.TellLost(A, 1, false, 5, 2));
     assertThat(table.locks()).isZero();
   }
 

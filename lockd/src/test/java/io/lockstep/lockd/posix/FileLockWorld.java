@@ -171,12 +171,12 @@ final class FileLockWorld {
     }
   }
 
-  private void compare(List<LockEffect> actual, List<LockEffect> expected) {
+  private void compare(List<FileLockEffect> actual, List<FileLockEffect> expected) {
     assertThat(actual).as(at()).containsExactlyInAnyOrderElementsOf(expected);
-    for (LockEffect effect : actual) {
-      if (effect instanceof LockEffect.Answer it && !it.waiting()) {
+    for (FileLockEffect effect : actual) {
+      if (effect instanceof FileLockEffect.Answer it && !it.waiting()) {
         ended(it.session(), it.operation(), it.code());
-      } else if (effect instanceof LockEffect.Tell it) {
+      } else if (effect instanceof FileLockEffect.Tell it) {
         ended(it.session(), it.operation(), it.code());
       }
     }

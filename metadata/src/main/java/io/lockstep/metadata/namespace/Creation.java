@@ -36,7 +36,7 @@ final class Creation {
     Inode parent = change.inode(asked.getParent());
     ByteString name = asked.getName();
     code = checkNewName(parent, name);
-    if (code == ErrorCode.EXISTS && asked.getExistingOk() && !NameRules.isSpecial(name)) {
+    if (code == ErrorCode.EXISTS && asked.getExistingOk() && !EntryNames.isSpecial(name)) {
       return existing(change.dentry(parent, name));
     }
     if (code.isOk()) {
@@ -85,19 +85,19 @@ final class Creation {
     if (target.size() > Limits.PATH_BYTES_MAX) {
       return ErrorCode.NAME_TOO_LONG;
     }
-    return NameRules.contains(target, '\0') ? ErrorCode.BAD_REQUEST : ErrorCode.OK;
+    return EntryNames.contains(target, '\0') ? ErrorCode.BAD_REQUEST : ErrorCode.OK;
   }
 
   /** OK if the name can be made in this directory. */
   private ErrorCode checkNewName(Inode parent, ByteString name) {
     ErrorCode code = CommonReplies.directory(parent);
     if (code.isOk()) {
-      code = NameRules.check(name);
+      code = EntryNames.check(name);
     }
     if (!code.isOk()) {
       return code;
     }
-    if (NameRules.isSpecial(name) || change.dentry(parent, name) != null) {
+    if (EntryNames.isSpecial(name) || change.dentry(parent, name) != null) {
       return ErrorCode.EXISTS;
     }
     return parent.isDead() ? ErrorCode.NOT_FOUND : ErrorCode.OK;

@@ -88,15 +88,15 @@ final class NamespaceQueries {
 
   private static ErrorCode checkStep(Inode directory, ByteString name) {
     ErrorCode code = CommonReplies.directory(directory);
-    return code.isOk() ? NameRules.check(name) : code;
+    return code.isOk() ? EntryNames.check(name) : code;
   }
 
   /** The inode that {@code name} leads to, or null. */
   private Inode step(Inode directory, ByteString name) {
-    if (name.equals(NameRules.SELF)) {
+    if (name.equals(EntryNames.SELF)) {
       return directory;
     }
-    if (name.equals(NameRules.PARENT)) {
+    if (name.equals(EntryNames.PARENT)) {
       return directory.isDead() ? null : rows.inode(rows.parent(directory.id()));
     }
     Dentry dentry = rows.dentry(directory.id(), name);

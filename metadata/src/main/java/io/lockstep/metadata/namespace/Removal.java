@@ -34,17 +34,17 @@ final class Removal {
     if (!code.isOk()) {
       return code;
     }
-    if (NameRules.isSpecial(name)) {
+    if (EntryNames.isSpecial(name)) {
       return special(name, directory);
     }
-    return NameRules.check(name);
+    return EntryNames.check(name);
   }
 
   private static ErrorCode special(ByteString name, boolean directory) {
     if (!directory) {
       return ErrorCode.IS_DIRECTORY;
     }
-    return name.equals(NameRules.SELF) ? ErrorCode.INVALID_ARGUMENT : ErrorCode.NOT_EMPTY;
+    return name.equals(EntryNames.SELF) ? ErrorCode.INVALID_ARGUMENT : ErrorCode.NOT_EMPTY;
   }
 
   private static ErrorCode checkInode(Inode inode, boolean directory) {

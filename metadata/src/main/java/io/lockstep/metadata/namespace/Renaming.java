@@ -83,13 +83,13 @@ final class Renaming {
   }
 
   private ErrorCode findSource() {
-    if (NameRules.isSpecial(asked.getName())) {
+    if (EntryNames.isSpecial(asked.getName())) {
       return ErrorCode.RESOURCE_BUSY;
     }
-    if (NameRules.isSpecial(asked.getNewName())) {
+    if (EntryNames.isSpecial(asked.getNewName())) {
       return asked.getNoReplace() ? ErrorCode.EXISTS : ErrorCode.RESOURCE_BUSY;
     }
-    ErrorCode code = NameRules.check(asked.getName());
+    ErrorCode code = EntryNames.check(asked.getName());
     if (!code.isOk()) {
       return code;
     }
@@ -102,7 +102,7 @@ final class Renaming {
   }
 
   private ErrorCode findTarget() {
-    ErrorCode code = NameRules.check(asked.getNewName());
+    ErrorCode code = EntryNames.check(asked.getNewName());
     if (!code.isOk()) {
       return code;
     }

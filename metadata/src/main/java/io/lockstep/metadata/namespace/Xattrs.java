@@ -116,7 +116,7 @@ final class Xattrs {
     if (name.isEmpty() || name.size() > Limits.XATTR_NAME_BYTES_MAX) {
       return ErrorCode.OUT_OF_RANGE;
     }
-    if (NameRules.contains(name, '\0')) {
+    if (EntryNames.contains(name, '\0')) {
       return ErrorCode.BAD_REQUEST;
     }
     for (ByteString prefix : new ByteString[] {USER, TRUSTED, SECURITY}) {

@@ -25,9 +25,9 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * Sends the buffered writes of one file to the members. The buffer is open while a {@link Hold}
- * owns the lease. That hold ends when the buffer has stayed empty, or when the lease is needed
- * elsewhere.
+ * Sends the buffered writes of one file to the members. The buffer is open while a {@link
+ * BufferOwnership} owns the lease. That hold ends when the buffer has stayed empty, or when the
+ * lease is needed elsewhere.
  *
  * <p>Confined to the replication agent, but for {@link #notePending}.
  */
@@ -48,10 +48,10 @@ public final class WriteBack {
   private final Runnable pump = this::pump;
 
   /** Owns the lease; null = none. */
-  private Hold hold;
+  private BufferOwnership hold;
 
   /** Waits for the lease; null = none. */
-  private Hold next;
+  private BufferOwnership next;
 
   /** The hold ends as soon as the buffer is empty; the buffer is closed. */
   private boolean ending;
@@ -109,12 +109,12 @@ public final class WriteBack {
     }
     pending.add(write);
     if (next == null) {
-      next = new Hold();
+      next = new BufferOwnership();
       lease.arrive(next);
     }
   }
 
-  private void onHold(Hold started) {
+  private void onHold(BufferOwnership started) {
     hold = started;
     next = null;
     ending = false;
@@ -246,11 +246,11 @@ public final class WriteBack {
     return extent.firstWrite > wantedTimes ? Durability.DATA : Durability.DATA_AND_TIMES;
   }
 
-  private void armFlush(Hold of) {
+  private void armFlush(BufferOwnership of) {
     session.schedule(session.options().flushAgeNs(), () -> onFlushTimer(of));
   }
 
-  private void onFlushTimer(Hold of) {
+  private void onFlushTimer(BufferOwnership of) {
     if (of != hold || ending) {
       return;
     }
@@ -265,7 +265,7 @@ public final class WriteBack {
 
   private void maybeEnd() {
     if (hold != null && ending && buffer.isEmpty()) {
-      Hold ended = hold;
+      BufferOwnership ended = hold;
       hold = null;
       ending = false;
       lease.finish(ended, Result.OK);
@@ -285,8 +285,8 @@ public final class WriteBack {
    * Owns the lease for the buffer: bytes may wait in the buffer as long as this operation runs. It
    * blocks operations that bypass the buffer, whatever their range.
    */
-  private final class Hold extends LockOp<Void> {
-    Hold() {
+  private final class BufferOwnership extends LockOp<Void> {
+    BufferOwnership() {
       super(Kind.HOLD, Range.ALL, Long.MAX_VALUE);
     }
 

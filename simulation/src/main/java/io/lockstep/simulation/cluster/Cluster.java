@@ -29,7 +29,7 @@ public final class Cluster implements AutoCloseable {
   private final Fibers fibers = new Fibers();
   private final Random random;
   private final SimNetwork network;
-  private final Masters masters;
+  private final MasterNodes masters;
   private final List<StorageNode> storages = new ArrayList<>();
   private final List<MountNode> mounts = new ArrayList<>();
   private final SimHost people;
@@ -44,7 +44,7 @@ public final class Cluster implements AutoCloseable {
   public Cluster(long seed, int masterCount, int storageCount, int mountCount, Variants variants) {
     this.random = new Random(seed);
     this.network = new SimNetwork(time, fork(), variants.lines);
-    this.masters = new Masters(masterCount, this::newHost, network, this::fork, variants);
+    this.masters = new MasterNodes(masterCount, this::newHost, network, this::fork, variants);
     for (int i = 1; i <= storageCount; i++) {
       SimHost host = newHost("storage" + i);
       SimDisk disk = new SimDisk(time, host, fork());
@@ -82,7 +82,7 @@ public final class Cluster implements AutoCloseable {
     return network;
   }
 
-  public Masters masters() {
+  public MasterNodes masters() {
     return masters;
   }
 

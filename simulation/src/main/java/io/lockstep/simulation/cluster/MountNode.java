@@ -51,7 +51,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   private final Fibers fibers;
   private final Random random;
   private final Variants variants;
-  private final Masters masters;
+  private final MasterNodes masters;
   private PeerDirectory peers;
   private io.lockstep.core.Agent agent;
   private MasterClient master;
@@ -68,7 +68,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
       Fibers fibers,
       Random random,
       Variants variants,
-      Masters masters) {
+      MasterNodes masters) {
     this.masters = masters;
     this.host = host;
     this.network = network;

@@ -27,7 +27,7 @@ public final class StorageNode {
   private final SimDisk disk;
   private final Random random;
   private final Variants variants;
-  private final Masters masters;
+  private final MasterNodes masters;
   private final int number;
   private StorageDaemon daemon;
   private boolean losesPower = true;
@@ -39,7 +39,7 @@ public final class StorageNode {
       SimDisk disk,
       Random random,
       Variants variants,
-      Masters masters,
+      MasterNodes masters,
       int number) {
     this.masters = masters;
     this.host = host;

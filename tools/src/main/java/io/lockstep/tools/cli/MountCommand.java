@@ -34,7 +34,7 @@ final class MountCommand implements Callable<Integer> {
   private static final int WAIT_S_MAX = 3600;
   private static final long ASK_NS = TimeUnit.SECONDS.toNanos(5);
 
-  @Mixin private MountOptions mount;
+  @Mixin private MountArguments mount;
 
   @Option(names = "--foreground", description = "stay in the foreground until SIGTERM")
   private boolean foreground;

@@ -122,7 +122,7 @@ final class ReproCommand extends CommandGroup {
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep repro eager-lock"})
   static final class Mount implements Callable<Integer> {
-    @Mixin private MountOptions mount;
+    @Mixin private MountArguments mount;
     @Mixin private VariantOption variant;
     @Mixin private DelayOptions delay;
 

@@ -56,7 +56,7 @@ final class FsyncedFile {
     Files.createFile(path);
     this.confirmed = new long[count];
     this.tried = new long[count];
-    this.channel = OpenFile.open(path);
+    this.channel = SharedDescriptor.open(path);
   }
 
   /** Writes random blocks until the process ends. */
@@ -104,7 +104,7 @@ final class FsyncedFile {
   @GuardedBy("lock")
   private void reopen() {
     try {
-      FileChannel next = OpenFile.open(path);
+      FileChannel next = SharedDescriptor.open(path);
       channel.close();
       channel = next;
     } catch (IOException e) {

@@ -32,9 +32,9 @@ public final class Stress {
 
   private final StressOptions options;
   private final Consumer<StressReport> progress;
-  private final Tally tally = new Tally();
+  private final StressCounters tally = new StressCounters();
   private final List<BlockHistory> histories = new ArrayList<>();
-  private final List<OpenFile> files = new ArrayList<>();
+  private final List<SharedDescriptor> files = new ArrayList<>();
   private final String name;
   private long hanging;
   private volatile boolean stopping;
@@ -81,7 +81,7 @@ public final class Stress {
   public StressReport run(Enough enough) throws IOException, InterruptedException {
     for (int i = 0; i < options.descriptors(); i++) {
       Path directory = options.directories().get(i % options.directories().size());
-      files.add(new OpenFile(directory.resolve(name)));
+      files.add(new SharedDescriptor(directory.resolve(name)));
     }
     List<Thread> threads = new ArrayList<>();
     CountDownLatch running = new CountDownLatch(options.threads());
@@ -100,7 +100,7 @@ public final class Stress {
     stopping = true;
     hanging = join(threads);
     if (hanging == 0) {
-      for (OpenFile file : files) {
+      for (SharedDescriptor file : files) {
         closeLast(file);
       }
     }
@@ -145,7 +145,7 @@ public final class Stress {
     return hanging;
   }
 
-  private void closeLast(OpenFile file) {
+  private void closeLast(SharedDescriptor file) {
     try {
       file.close();
     } catch (IOException e) {
@@ -155,7 +155,7 @@ public final class Stress {
 
   private void compare(Path path) {
     ByteBuffer buffer = ByteBuffer.allocateDirect(BlockStamp.BLOCK_BYTES);
-    try (FileChannel channel = OpenFile.open(path)) {
+    try (FileChannel channel = SharedDescriptor.open(path)) {
       for (int block = 0; block < options.blocks(); block++) {
         check(channel, block, buffer, path.toString());
       }
@@ -205,7 +205,7 @@ public final class Stress {
 
     void run() {
       while (!stopping) {
-        OpenFile file = files.get(random.nextInt(files.size()));
+        SharedDescriptor file = files.get(random.nextInt(files.size()));
         int block = random.nextInt(options.blocks());
         int dice = random.nextInt(100);
         long fromNs = System.nanoTime();
@@ -218,7 +218,7 @@ public final class Stress {
       }
     }
 
-    private void step(OpenFile file, int block, int dice) throws IOException {
+    private void step(SharedDescriptor file, int block, int dice) throws IOException {
       if (dice < options.closePercent()) {
         file.reopen();
         tally.closes.increment();
@@ -234,7 +234,7 @@ public final class Stress {
       }
     }
 
-    private void write(OpenFile file, int block) throws IOException {
+    private void write(SharedDescriptor file, int block) throws IOException {
       sequence++;
       BlockStamp stamp = new BlockStamp(writer, sequence, block);
       stamp.write(buffer);

@@ -43,8 +43,7 @@ class MasterSessionTest {
     Peer master =
         (request, payload, timeoutNs, then) -> then.onReply(answer(request), Payload.EMPTY);
     OpenSession open = OpenSession.getDefaultInstance();
-    try (MasterSession session =
-        new MasterSession(List.of("m:1"), address -> master, agent)) {
+    try (MasterSession session = new MasterSession(List.of("m:1"), address -> master, agent)) {
       session.open(open, 0, List.of());
       session.serve(new NoUsers(), reopened -> {}, List::of);
       agent.advance(10_000);

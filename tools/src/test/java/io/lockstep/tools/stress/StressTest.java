@@ -45,7 +45,7 @@ class StressTest {
   }
 
   private static void write(Path file, long block, ByteBuffer bytes) throws IOException {
-    try (FileChannel channel = OpenFile.open(file)) {
+    try (FileChannel channel = SharedDescriptor.open(file)) {
       channel.write(bytes, block * BlockStamp.BLOCK_BYTES);
     }
   }
@@ -80,7 +80,7 @@ class StressTest {
   void blockInAnothersPlaceIsFound() throws Exception {
     Stress stress = loaded();
     ByteBuffer moved = ByteBuffer.allocate(BlockStamp.BLOCK_BYTES);
-    try (FileChannel channel = OpenFile.open(stress.file())) {
+    try (FileChannel channel = SharedDescriptor.open(stress.file())) {
       channel.read(moved, 0);
     }
     write(stress.file(), 1, moved.flip());

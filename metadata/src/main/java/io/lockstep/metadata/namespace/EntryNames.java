@@ -5,11 +5,11 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 
 /** Checks names of directory entries: any bytes but '/' and NUL. Immutable. */
-final class NameRules {
+final class EntryNames {
   static final ByteString SELF = ByteString.copyFromUtf8(".");
   static final ByteString PARENT = ByteString.copyFromUtf8("..");
 
-  private NameRules() {}
+  private EntryNames() {}
 
   /** Whether it is "." or "..": every directory has them, and no request can change them. */
   static boolean isSpecial(ByteString name) {

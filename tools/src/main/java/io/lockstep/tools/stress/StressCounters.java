@@ -5,7 +5,7 @@ import java.util.concurrent.atomic.LongAccumulator;
 import java.util.concurrent.atomic.LongAdder;
 
 /** Counts the operations and problems of all threads of a run. Guarded by its own counters. */
-final class Tally {
+final class StressCounters {
   final LongAdder writes = new LongAdder();
   final LongAdder reads = new LongAdder();
   final LongAdder closes = new LongAdder();

@@ -17,14 +17,14 @@ import java.util.function.Supplier;
  * All masters of a simulated cluster: one, or three that elect a leader. Confined to the thread of
  * the simulation.
  */
-public final class Masters {
+public final class MasterNodes {
   private final SimNetwork network;
   private final List<MasterNode> nodes = new ArrayList<>();
 
   /** The log that has executed most. */
   private ModelLog newest;
 
-  Masters(
+  MasterNodes(
       int count,
       Function<String, SimHost> hosts,
       SimNetwork network,

@@ -14,7 +14,7 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.TypeConversionException;
 
 /** The arguments of a mount and the options of its process. Confined to its command. */
-final class MountOptions {
+final class MountArguments {
   @Mixin private ClusterOptions cluster;
   @Mixin private ProcessOptions process;
 

@@ -4,7 +4,7 @@ import io.lockstep.core.Token;
 import io.lockstep.wire.message.LeaseMode;
 
 /** A lease that an earlier lockd granted and that the session still holds. Immutable. */
-public record HeldLease(long inode, long lease, LeaseMode mode, Token token, long set) {
+public record ReclaimedLease(long inode, long lease, LeaseMode mode, Token token, long set) {
   LeaseRequest asRequest(long session) {
     return new LeaseRequest(session, inode, lease, mode, set, 0);
   }

@@ -7,17 +7,17 @@ import io.lockstep.core.ErrorCode;
  * order of the list. Each message may get lost: when an operation is repeated, its answer is sent
  * again. Immutable.
  */
-public sealed interface LockEffect {
+public sealed interface FileLockEffect {
   /**
    * Answers the current request. A transition answers no other one.
    *
    * @param waiting the lock is not granted yet: {@link Tell} follows, or the answer to a repeat
    */
   record Answer(long session, long operation, ErrorCode code, boolean waiting)
-      implements LockEffect {}
+      implements FileLockEffect {}
 
   /** Tells the session that the wait of this operation is over. */
-  record Tell(long session, long operation, ErrorCode code) implements LockEffect {}
+  record Tell(long session, long operation, ErrorCode code) implements FileLockEffect {}
 
   /**
    * Tells the session that the locks of this owner on this file were taken by force.
@@ -25,5 +25,5 @@ public sealed interface LockEffect {
    * @param position in the order of {@link FileLockTable#position}
    */
   record TellLost(long session, long inode, boolean flock, long owner, long position)
-      implements LockEffect {}
+      implements FileLockEffect {}
 }

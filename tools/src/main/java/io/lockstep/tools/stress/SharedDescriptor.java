@@ -10,7 +10,7 @@ import java.util.concurrent.locks.ReentrantReadWriteLock;
  * One descriptor that many threads share. Any of them may close and reopen it, which flushes
  * everything written through the mount. Guarded by its own lock.
  */
-final class OpenFile implements AutoCloseable {
+final class SharedDescriptor implements AutoCloseable {
   /** An operation on the descriptor. Confined to its caller. */
   interface Use {
     void with(FileChannel channel) throws IOException;
@@ -20,7 +20,7 @@ final class OpenFile implements AutoCloseable {
   private final ReentrantReadWriteLock lock = new ReentrantReadWriteLock();
   private FileChannel channel;
 
-  OpenFile(Path path) throws IOException {
+  SharedDescriptor(Path path) throws IOException {
     this.path = path;
     this.channel = open(path);
   }

@@ -6,7 +6,7 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 
 /** Checks permission bits, in the few places where the kernel cannot. Immutable. */
-final class Permissions {
+final class PermissionBits {
   private static final int READ = 4;
   private static final int WRITE = 2;
 
@@ -17,7 +17,7 @@ final class Permissions {
   private static final int SETGID = 02000;
   private static final int GROUP_EXECUTE = 010;
 
-  private Permissions() {}
+  private PermissionBits() {}
 
   /**
    * The bits of a mode that a write removes. Setgid without group execute stays, because it is a
