@@ -88,7 +88,7 @@ class GrowingGroupTest {
 
   /** On a busy machine, a new master may stop before it hears of its vote. It is started again. */
   private boolean allExecuteEntriesAfter(long index) throws IOException {
-    for (String name : stopped) {
+    for (String name : List.copyOf(stopped)) {
       masters.get(name + ":1").close();
       stopped.removeAll(List.of(name));
       start(name);
