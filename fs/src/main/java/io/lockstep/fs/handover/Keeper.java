@@ -14,8 +14,9 @@ import java.util.concurrent.locks.LockSupport;
 /**
  * The shell process that holds a mount's connection and starts its successors ({@code keeper.sh}).
  * It gives up, and programs get errors, if no successor serves within 30 s, or three in a row end
- * before they serve. SIGTERM ends the whole mount: the keeper kills a successor that does not serve
- * yet, passes the signal to the process that does, and ends after it.
+ * before they have served for a minute; an upgrade begins that count anew. SIGTERM ends the whole
+ * mount: the keeper kills a successor that does not serve yet, passes the signal to the process
+ * that does, and ends after it.
  *
  * <p>It reads lines from a pipe, which only its user and root can open:
  *

@@ -11,8 +11,8 @@ unset LOCKSTEP_KEEPER
 cd /
 
 # Time is counted in ticks, because the shell's clock jumps with the date.
-readonly tick_s=0.1 ticks_max=300 starts_max=3
-now=0 served_at=0 starts=0 successor='' successor_program='' started_at=0
+readonly tick_s=0.1 ticks_max=300 starts_max=3 steady_ticks=600
+now=0 served_at=0 steady_at=0 starts=0 successor='' successor_program='' started_at=0
 
 # The JVM has passed on its sockets and files, too.
 for fd in "/proc/$$/fd/"*; do
@@ -42,8 +42,9 @@ listen() {
   local kind rest
   while read -t 0 && read -r kind rest; do
     if [[ $kind == serving && $rest == "$successor" ]]; then
-      server=$successor program=$successor_program successor='' served_at=$now starts=0
+      server=$successor program=$successor_program successor='' served_at=$now steady_at=$((now + steady_ticks))
     elif [[ $kind == upgrade && -z $successor ]]; then
+      starts=0
       start "$rest"
     fi
   done
@@ -64,6 +65,7 @@ while read -rt "$tick_s" -u "$silence"; listen; [[ -z $ending ]]; do
   if [[ -n $successor ]] && { ! lives "$successor" || ((now - started_at > ticks_max)); }; then dismiss; fi
   if lives "$server"; then
     served_at=$now
+    ((now < steady_at)) || starts=0
   elif ((now - served_at > ticks_max)) || [[ -z $successor && $starts == "$starts_max" ]]; then
     echo "lockstep: no process has taken the place of $server: programs on ${arguments[-1]} get errors until it is mounted again" >&2
     break

@@ -23,7 +23,8 @@ import java.util.concurrent.TimeUnit;
  * @param metrics where to serve metrics, or null
  * @param handover whether the mount outlives its process
  */
-public record MountFlags(MountOptions mount, ReplicationOptions client, HostPort metrics, boolean handover) {
+public record MountFlags(
+    MountOptions mount, ReplicationOptions client, HostPort metrics, boolean handover) {
   private static final String LEASE_IDLE = "lease-idle=";
   private static final String METRICS = "metrics=";
 
@@ -108,7 +109,8 @@ public record MountFlags(MountOptions mount, ReplicationOptions client, HostPort
         }
       }
     }
-    return new MountFlags(mount.withKernelOptions(kernel), client, values.listenAddress("metrics"), handover);
+    return new MountFlags(
+        mount.withKernelOptions(kernel), client, values.listenAddress("metrics"), handover);
   }
 
   private static long secondsNs(String text) throws UserError {

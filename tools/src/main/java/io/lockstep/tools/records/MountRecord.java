@@ -42,10 +42,19 @@ public final class MountRecord {
 
   /** The live process that serves the mount on {@code mountPoint}. */
   public static Optional<ProcessIdentity> find(Path state, Path mountPoint) throws IOException {
-    return live(state).stream()
-        .filter(ready -> Path.of(ready.address()).equals(mountPoint))
-        .map(ReadyFile::process)
-        .reduce((first, second) -> second);
+    return newestOn(state, mountPoint).map(ReadyFile::process).filter(ProcessIdentity::isAlive);
+  }
+
+  /** Older mounts of the directory may still have processes, after {@code umount --lazy}. */
+  private static Optional<ReadyFile> newestOn(Path state, Path mountPoint) throws IOException {
+    return all(state).stream()
+        .filter(mount -> Path.of(mount.address()).equals(mountPoint))
+        .max(Comparator.comparingLong(MountRecord::startTicks));
+  }
+
+  /** A keeper is as old as its mount; a successor is not. */
+  private static long startTicks(ReadyFile mount) {
+    return (mount.keeper() == null ? mount.process() : mount.keeper()).startTicks();
   }
 
   /** The ready files of this user's live mounts. */
@@ -58,11 +67,9 @@ public final class MountRecord {
     return all(state).stream().filter(mount -> mount.liveKeeper().isPresent()).toList();
   }
 
-  /** The one of them on {@code mountPoint}. */
+  /** The mount on {@code mountPoint}, if it has a keeper. */
   public static Optional<ReadyFile> keptOn(Path state, Path mountPoint) throws IOException {
-    return kept(state).stream()
-        .filter(mount -> Path.of(mount.address()).equals(mountPoint))
-        .max(Comparator.comparingLong(mount -> mount.keeper().startTicks()));
+    return newestOn(state, mountPoint).filter(mount -> mount.liveKeeper().isPresent());
   }
 
   /** The mounts of one cluster: the live ones, and dead ones that nobody has taken away. */

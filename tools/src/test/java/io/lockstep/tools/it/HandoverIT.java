@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
@@ -34,6 +35,8 @@ class HandoverIT extends ClusterCase {
   private static final String STORAGE = TestCluster.storage(1);
   private static final int KILLS = Integer.getInteger("handover.kills", 2);
   private static final int REPLICAS = Integer.getInteger("handover.replicas", 1);
+  private static final int TRIES_MAX = 5;
+  private static final Pattern UNDER_WAY = Pattern.compile("taking over ([2-9]|\\d\\d+) requests");
   private static final int LOCK_EX = 2;
   private static final int LOCK_UN = 8;
 
@@ -102,6 +105,9 @@ class HandoverIT extends ClusterCase {
       cluster.eventually("two hold and one waits", 20, () -> fileLocks() == 3);
       assertThat(read(cached, 3)).isEqualTo("old");
 
+      // The next write needs no member only while the lease is there, and an idle one ends.
+      write(unsent, "safe ");
+      assertThat(Posix.C.fsync(unsent)).isZero();
       cluster.freeze(STORAGE);
       try {
         write(unsent, "doubtful");
@@ -144,36 +150,53 @@ class HandoverIT extends ClusterCase {
     try (HandoverLoad load =
         new HandoverLoad(here, there, Files.createDirectory(cluster.top().resolve("tar")))) {
       cluster.eventually("all programs work", 60, load.progress());
-      for (int i = 0; i <= KILLS / 10; i++) {
-        ProcessIdentity before = cluster.process(HERE);
-        Said said = TestCluster.run(Map.of(), List.of("mount", "upgrade", here.toString()));
-        assertThat(said.exitCode()).as(said.err()).isZero();
-        assertThat(before.isAlive()).isFalse();
-        awaitSuccessor();
-        cluster.eventually("all programs go on", 60, load.progress());
-      }
-      assertThat(load.errors()).as("errors after upgrades").isZero();
       long longestMs = 0;
-      for (int i = 0; i < KILLS; i++) {
+      int kills = 0;
+      for (boolean hit = false; kills < KILLS || !hit; kills++) {
+        assertThat(kills)
+            .as("kills until one hits requests, else INCONCLUSIVE")
+            .isLessThan(KILLS + TRIES_MAX);
+        // Without upgrades between them, the keeper would take the kills for a crash loop.
+        if (kills % 2 == 0) {
+          upgrade(load);
+        }
+        long hits = takeoversWithRequests();
         long errors = load.errors();
         cluster.kill(HERE);
         longestMs =
             Math.max(longestMs, cluster.eventually("all programs go on", 60, load.progress()));
         awaitSuccessor();
         assertThat(load.errors() - errors).as("errors after one kill").isLessThanOrEqualTo(1);
+        hit |= takeoversWithRequests() > hits;
       }
       load.finish();
       System.out.printf(
           "%d kills, %d with EIO; all went on after %d ms at most%n",
-          KILLS, load.errors(), longestMs);
+          kills, load.errors(), longestMs);
     }
-    assertThat(cluster.directory().logFile(HERE))
-        .content()
-        .as("requests were under way, else INCONCLUSIVE")
-        .containsPattern("taking over ([2-9]|\\d\\d+) requests");
     if (REPLICAS > 1) {
       provesEqual();
     }
+  }
+
+  private static long takeoversWithRequests() throws IOException {
+    return UNDER_WAY.matcher(Files.readString(cluster.directory().logFile(HERE))).results().count();
+  }
+
+  /** Tries again if the mount refuses, as it may on a busy machine. */
+  private static void upgrade(HandoverLoad load) throws Exception {
+    long errors = load.errors();
+    ProcessIdentity before = cluster.process(HERE);
+    Said said;
+    int tries = 0;
+    do {
+      said = TestCluster.run(Map.of(), List.of("mount", "upgrade", here.toString()));
+      awaitSuccessor();
+      cluster.eventually("all programs go on", 60, load.progress());
+    } while (said.exitCode() != 0 && ++tries < TRIES_MAX);
+    assertThat(said.exitCode()).as(said.err()).isZero();
+    assertThat(before.isAlive()).isFalse();
+    assertThat(load.errors()).as("errors after an upgrade").isEqualTo(errors);
   }
 
   @Test

@@ -202,7 +202,7 @@ final class HandoverLoad implements AutoCloseable {
 
   /** Ends the programs, and throws if one has found something wrong. */
   void finish() throws Exception {
-    close();
+    stop();
     for (Running worker : workers) {
       worker.end.get(60, TimeUnit.SECONDS);
     }
@@ -210,8 +210,24 @@ final class HandoverLoad implements AutoCloseable {
     assertThat(tar.exitValue()).as(Files.readString(scratch.resolve("said"))).isZero();
   }
 
+  /** Waits for the programs after a failure, too, so that they do not disturb the next test. */
   @Override
   public void close() throws IOException {
+    try {
+      stop();
+      threads.awaitTermination(30, TimeUnit.SECONDS);
+      tar.waitFor(30, TimeUnit.SECONDS);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } finally {
+      if (tar.isAlive()) {
+        tar.descendants().forEach(ProcessHandle::destroyForcibly);
+        tar.destroyForcibly();
+      }
+    }
+  }
+
+  private void stop() throws IOException {
     stopped = true;
     threads.shutdown();
     Files.writeString(scratch.resolve("stop"), "");
