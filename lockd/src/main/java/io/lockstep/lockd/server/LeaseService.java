@@ -4,11 +4,13 @@ import io.lockstep.core.Check;
 import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Token;
+import io.lockstep.lockd.lease.LeaseEffect;
 import io.lockstep.lockd.lease.LeaseRequest;
 import io.lockstep.lockd.lease.LeaseTable;
 import io.lockstep.lockd.lease.LeaseView;
 import io.lockstep.lockd.lease.ReclaimedLease;
 import io.lockstep.wire.Convert;
+import io.lockstep.wire.Replies;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.AcquireLease;
 import io.lockstep.wire.message.AnswerQuery;
@@ -188,9 +190,24 @@ final class LeaseService {
       then.accept(LeaseGrant.getDefaultInstance());
       return;
     }
+    List<LeaseEffect> effects = table.onRide(asked, nowNs());
+    boolean granted = effects.stream().anyMatch(LeaseEffect.Grant.class::isInstance);
     outbox.await(
-        asked.session(), asked.inode(), asked.lease(), reply -> then.accept(reply.getLeaseGrant()));
-    outbox.run(table.onRide(asked, nowNs()));
+        asked.session(),
+        asked.inode(),
+        asked.lease(),
+        reply -> {
+          if (granted && Replies.code(reply) == ErrorCode.BUSY) {
+            // The answer goes out without the lease, and the client does not ask for it again. It
+            // is not ended here: an earlier answer to the same request may have had it.
+            outbox.run(
+                List.of(
+                    new LeaseEffect.Recall(
+                        asked.session(), asked.inode(), asked.lease(), LeaseMode.EXCLUSIVE)));
+          }
+          then.accept(reply.getLeaseGrant());
+        });
+    outbox.run(effects);
   }
 
   /** See {@link Lockd#condemn}. */

@@ -284,6 +284,18 @@ class LockdServerTest {
   }
 
   @Test
+  void leaseThatCouldNotComeWithAnAnswerIsRecalled() {
+    start();
+    a.greet();
+    master.refuse(Question.ATTRIBUTES, ErrorCode.TIMED_OUT);
+    List<LeaseGrant> grants = new ArrayList<>();
+    lockd.tryGrant(A, FILE, 5, LeaseMode.EXCLUSIVE, 3, grants::add);
+    agent.settle();
+    assertThat(grants).containsExactly(LeaseGrant.getDefaultInstance());
+    assertThat(a.pushes).map(push -> push.getRecallLease().getLease()).containsExactly(5L);
+  }
+
+  @Test
   void clientsWaitForATermThatIsAboutToBegin() {
     lockd.prepare();
     agent.settle();

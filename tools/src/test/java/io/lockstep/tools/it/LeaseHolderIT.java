@@ -474,6 +474,8 @@ class LeaseHolderIT extends ClusterCase {
     waited("creator of a file in its directory", changed.get(60, TimeUnit.SECONDS));
     assertThat(Posix.pread(other, base.length, 0)).isEqualTo(base);
     check("close", C.close(other));
+    // Before the check, which would recall a lease that its holder does not know of.
+    provesNoStaleLease();
     provesEqual();
     here = cluster.mount("mount-a", VOLUME, IDLE);
     assertThat(Files.readAllBytes(here.resolve(name))).startsWith(base);
