@@ -47,6 +47,7 @@ class LincheckTest {
           "wire.master.Sequences",
           "metadata.raft.LeaderLease",
           "metadata.raft.Votes",
+          "metadata.server.FairPool",
           "metadata.server.OpenTable",
           "metadata.server.Sessions",
           "replication.buffer.BufferBudget",
@@ -56,6 +57,7 @@ class LincheckTest {
           "replication.pages.WritesUnderWay",
           "storage.server.BatchReply",
           "storage.store.BufferPool",
+          "storage.store.Loans",
           "storage.store.DiskSpace",
           "wire.netty.SessionConnectionTable");
 
@@ -93,6 +95,8 @@ class LincheckTest {
           Map.entry("core.Life", "LifeTest runs its calls in every order"),
           Map.entry("fs.fuse.FuseSession", "the kernel"),
           Map.entry("fs.fuse.Mount", "the kernel"),
+          Map.entry("fs.handover.EntryLog", "memory outside of the JVM"),
+          Map.entry("fs.handover.KeptFile", "memory outside of the JVM"),
           Map.entry("wire.master.MasterCall", "one request on a network"),
           Map.entry("metadata.raft.Checkpoints", "a disk"),
           Map.entry("metadata.raft.InstallProgress", "readers wait in it until a deadline"),

@@ -39,7 +39,11 @@ public final class MemoryMount {
         }
       }
       if (options.contains("count")) {
-        memory.vfs().operations().totals().entrySet().forEach(System.out::println);
+        memory
+            .vfs()
+            .operations()
+            .totals()
+            .forEach((kind, all) -> System.out.println("kind=" + kind + ", ended=" + all.count()));
       }
     } catch (MountFailed e) {
       System.out.println(e.getMessage());

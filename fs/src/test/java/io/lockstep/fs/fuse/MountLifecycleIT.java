@@ -136,9 +136,9 @@ class MountLifecycleIT {
       assertThat(FuseSystem.unmount(mountPoint, false, TimeUnit.SECONDS.toNanos(5))).isTrue();
       assertThat(process.awaitExit()).isZero();
       // A buffer of the application that is no whole number of pages takes one more.
-      assertThat(count(process.said(), "WRITE")).isBetween(10, 20);
-      assertThat(count(process.said(), "READ")).isBetween(10, 20);
-      assertThat(count(process.said(), "GETXATTR")).isLessThanOrEqualTo(1);
+      assertThat(count(process.said(), "write")).isBetween(10, 20);
+      assertThat(count(process.said(), "read")).isBetween(10, 20);
+      assertThat(count(process.said(), "getxattr")).isLessThanOrEqualTo(1);
     }
   }
 

@@ -11,6 +11,8 @@ import io.lockstep.metadata.raft.ReplicatedLog;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetXattr;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,6 +24,10 @@ import java.util.TreeMap;
  * Guarded by its own lock.
  */
 final class LogMachine implements RaftEvents {
+  /** A real log refuses operations of no known kind. */
+  private static final Request ANY_CHANGE =
+      Request.newBuilder().setSetXattr(SetXattr.getDefaultInstance()).build();
+
   private static final byte[] COUNT = {0};
   private static final byte POSITION = 1;
   private static final byte SEQUENCE = 2;
@@ -184,7 +190,11 @@ final class LogMachine implements RaftEvents {
     LogEntry.Builder entry = LogEntry.newBuilder().setVersion(1);
     sequences.forEach(
         sequence ->
-            entry.addOperations(LogOperation.newBuilder().setSession(1).setSequence(sequence)));
+            entry.addOperations(
+                LogOperation.newBuilder()
+                    .setSession(1)
+                    .setSequence(sequence)
+                    .setMutation(ANY_CHANGE)));
     synchronized (this) {
       proposed.put(number, new Proposed());
     }
