@@ -85,14 +85,12 @@ public final class KernelSizes {
   public void told(long node, long size) {
     lock.lock();
     try {
-      File file = files.get(node);
-      if (file != null) {
-        if (file.told != UNKNOWN && file.told != size) {
-          file.changed(clock.nowNs());
-        }
-        file.told = size;
-        file.least = Math.min(file.least, size);
+      File file = file(node);
+      if (file.told != UNKNOWN && file.told != size) {
+        file.changed(clock.nowNs());
       }
+      file.told = size;
+      file.least = Math.min(file.least, size);
     } finally {
       lock.unlock();
     }
@@ -109,7 +107,8 @@ public final class KernelSizes {
     try {
       File file = file(node);
       boolean changes = file.writes > 0 || file.hasChangedSince(askedNs - RECENT_NS);
-      return changes && size > file.least;
+      // A size that is news may be overtaken by an older answer.
+      return (changes || size > file.told) && size > file.least;
     } finally {
       lock.unlock();
     }

@@ -20,12 +20,16 @@ class KernelSizesTest {
   }
 
   @Test
-  void answerAboutAFileThatNobodyWritesHereIsTaken() {
-    long askedNs = time.nowNs();
-    time.pass(1);
-    assertThat(sizes.mayIgnore(NODE, 100, askedNs)).isFalse();
+  void sizeThatTheKernelWasToldNeedsNoNotice() {
     sizes.told(NODE, 100);
     assertThat(mayIgnore(100)).isFalse();
+  }
+
+  @Test
+  void firstAnswerWithALargerSizeMayBeOvertaken() {
+    sizes.told(NODE, 0);
+    passSecond();
+    assertThat(mayIgnore(100)).isTrue();
   }
 
   @Test
@@ -39,6 +43,7 @@ class KernelSizesTest {
 
   @Test
   void answerSoonAfterAWriteMayBeIgnored() {
+    sizes.told(NODE, 51);
     sizes.writeBegins(NODE);
     sizes.writeEnded(NODE, 50);
     assertThat(mayIgnore(50)).as("the kernel wrote so far itself").isFalse();
@@ -49,6 +54,7 @@ class KernelSizesTest {
 
   @Test
   void answerThatTookLongMayBeIgnoredForWhatChangedMeanwhile() {
+    sizes.told(NODE, 51);
     long askedNs = time.nowNs();
     sizes.writeBegins(NODE);
     sizes.writeEnded(NODE, 50);
@@ -67,8 +73,8 @@ class KernelSizesTest {
 
   @Test
   void answerBesideAnotherWithAnotherSizeMayBeIgnored() {
-    assertThat(mayIgnore(10)).isFalse();
     sizes.told(NODE, 10);
+    assertThat(mayIgnore(10)).isFalse();
     sizes.told(NODE, 20);
     assertThat(mayIgnore(20)).isTrue();
   }
