@@ -124,9 +124,9 @@ final class FaultWorker extends FaultThread {
       boolean sync = file < FILES && random.nextInt(5) == 0;
       int append = file == FILES ? Posix.O_APPEND : 0;
       String client = load.client(mount);
-      long openedNs = System.nanoTime();
       int fd = Posix.open(path(name(file)), Posix.O_RDWR | append | (sync ? Posix.O_SYNC : 0));
-      files[file] = new Open(fd, client, openedNs, sync);
+      // An open that waited through a power cut knows nothing of what was lost before it returned.
+      files[file] = new Open(fd, client, System.nanoTime(), sync);
     }
     return file;
   }
