@@ -9,7 +9,6 @@ import io.lockstep.tools.it.TestCluster.Said;
 import io.lockstep.tools.process.MountPoint;
 import io.lockstep.tools.records.ProcessIdentity;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -151,11 +150,12 @@ class DeadMountIT extends ClusterCase {
     }
   }
 
+  /** Returns the kernel's line about a thread, or nothing if the thread has ended meanwhile. */
   private static String stat(Path task) {
     try {
       return Files.readString(task.resolve("stat"));
     } catch (IOException e) {
-      throw new UncheckedIOException(e);
+      return "";
     }
   }
 
