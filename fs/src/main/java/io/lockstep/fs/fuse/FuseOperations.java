@@ -3,13 +3,13 @@ package io.lockstep.fs.fuse;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.RenameMode;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.pages.KernelCache;
-import io.lockstep.replication.pages.KernelSizes;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.FileType;
@@ -35,7 +35,7 @@ final class FuseOperations {
   private final FuseLibrary fuse;
   private final Vfs vfs;
   private final KernelCache kernelCache;
-  private final KernelSizes kernelSizes;
+  private final SizeNotices sizes;
   private final double keepSeconds;
   private final LockOperations locks;
   private final XattrOperations xattrs;
@@ -58,7 +58,7 @@ final class FuseOperations {
     this.vfs = vfs;
     this.journal = journal;
     this.kernelCache = kernelCache;
-    this.kernelSizes = new KernelSizes(vfs.clock());
+    this.sizes = new SizeNotices(vfs, kernelCache);
     this.keepSeconds = keepSeconds;
     this.moved = new MovedDirectories(PLACES_MAX, mountsBelow);
     this.frame = new RequestFrame(fuse, vfs, moved);
@@ -112,16 +112,13 @@ final class FuseOperations {
         request,
         node,
         t -> {
-          long askedNs = vfs.clock().nowNs();
-          Attributes attributes = vfs.attributes(inode(node));
           // The kernel sends a descriptor when a program reads behind the end that the kernel
           // knows.
-          if (fileInfo != 0
-              && kernelSizes.mayIgnore(node, attributes.getSize(), askedNs)
-              && kernelCache.raiseSize(node, attributes.getSize())) {
-            kernelSizes.raised(node, attributes.getSize());
-          }
-          attributes(t, attributes);
+          attributes(
+              t,
+              fileInfo == 0
+                  ? sizes.beforeShowing(node, vfs.attributes(inode(node)))
+                  : sizes.beforeReadingOn(node, inode(node)));
         });
   }
 
@@ -320,7 +317,9 @@ final class FuseOperations {
           Attributes attributes = created.attributes();
           // The file may have existed, and another mount may be writing it: the kernel must not
           // keep its size.
-          long entry = t.memory().entry(node(attributes.getInode()), attributes, keepSeconds, 0);
+          long node = node(attributes.getInode());
+          sizes.onTold(node, attributes.getSize());
+          long entry = t.memory().entry(node, attributes, keepSeconds, 0);
           if (t.replied(fuse.fuse_reply_create(request, entry, fileInfo)) == -ENOENT) {
             // The program no longer waits for the descriptor, so the kernel will never close it.
             vfs.files().release(created.handle());
@@ -340,7 +339,7 @@ final class FuseOperations {
           }
           long handle = vfs.files().open(t.caller(), inode(node), LinuxFlags.mode(flags));
           if (LinuxFlags.mode(flags).truncate()) {
-            kernelSizes.told(node, 0);
+            sizes.onTold(node, 0);
           }
           if (keepSeconds > 0) {
             // The size that the kernel keeps may be older than a close on another mount.
@@ -362,9 +361,7 @@ final class FuseOperations {
         t -> {
           ByteBuffer target = t.memory().data((int) size);
           int count = vfs.files().read(FuseRequest.handle(fileInfo), offset, target);
-          if (count < size) {
-            kernelSizes.told(node, offset + count);
-          }
+          sizes.onRead(node, offset + count, count < size);
           t.replied(fuse.fuse_reply_buf(request, t.memory().dataAddress(), count));
           vfs.operations().onRead(count);
         });
@@ -380,31 +377,32 @@ final class FuseOperations {
           if (t.memory().writeKillsPrivileges()) {
             vfs.dropPrivileges(inode(node));
           }
-          boolean append = LinuxFlags.isAppend(flags);
-          kernelSizes.writeBegins(node);
-          boolean written = false;
-          try {
-            ByteBuffer bytes = t.memory().view(buffer, (int) size);
-            boolean sync = LinuxFlags.isSync(flags);
-            if (!append || !journal.wasAppended(bytes, sync)) {
-              long at = append ? Files.APPEND : offset;
-              vfs.files().write(FuseRequest.handle(fileInfo), at, bytes, sync);
-            }
-            journal.onWritten();
-            t.replied(fuse.fuse_reply_write(request, size));
-            written = true;
-            vfs.operations().onWritten(size);
-          } finally {
-            // For an append, the kernel assumes another offset than the one that was written.
-            kernelSizes.writeEnded(node, written && !append ? offset + size : 0);
-          }
-          if (append) {
+          long handle = FuseRequest.handle(fileInfo);
+          ByteBuffer bytes = t.memory().view(buffer, (int) size);
+          sizes.change(
+              node,
+              handle,
+              new Range(offset, offset + size),
+              !LinuxFlags.bypassesPages(flags) && !t.memory().writesMappedPage(),
+              () -> write(handle, offset, bytes, flags),
+              () -> t.replied(fuse.fuse_reply_write(request, size)));
+          vfs.operations().onWritten(size);
+          if (LinuxFlags.isAppend(flags)) {
             // The kernel may have pages of the old end, read through other descriptors. An older
             // kernel (6.1) keeps them when a write bypasses them, and no kernel knows the real
             // offset of an append.
             kernelCache.drop(node);
           }
         });
+  }
+
+  private void write(long handle, long offset, ByteBuffer bytes, int flags) throws Outcome {
+    boolean append = LinuxFlags.isAppend(flags);
+    boolean sync = LinuxFlags.isSync(flags);
+    if (!append || !journal.wasAppended(bytes, sync)) {
+      vfs.files().write(handle, append ? Files.APPEND : offset, bytes, sync);
+    }
+    journal.onWritten();
   }
 
   void flush(long request, long node, long fileInfo) {
@@ -465,15 +463,17 @@ final class FuseOperations {
           if (!t.memory().isRoot()) {
             vfs.dropPrivileges(inode(node));
           }
-          vfs.files()
-              .allocate(
-                  FuseRequest.handle(fileInfo),
-                  offset,
-                  length,
-                  (mode & LinuxFlags.FALLOC_KEEP_SIZE) != 0,
-                  (mode & LinuxFlags.FALLOC_PUNCH_HOLE) != 0,
-                  (mode & LinuxFlags.FALLOC_ZERO_RANGE) != 0);
-          ok(t);
+          long handle = FuseRequest.handle(fileInfo);
+          boolean keep = (mode & LinuxFlags.FALLOC_KEEP_SIZE) != 0;
+          boolean punch = (mode & LinuxFlags.FALLOC_PUNCH_HOLE) != 0;
+          boolean zero = (mode & LinuxFlags.FALLOC_ZERO_RANGE) != 0;
+          sizes.change(
+              node,
+              handle,
+              keep ? Range.NONE : new Range(offset, offset + length),
+              !keep,
+              () -> vfs.files().allocate(handle, offset, length, keep, punch, zero),
+              () -> ok(t));
         });
   }
 
@@ -538,24 +538,25 @@ final class FuseOperations {
   // ---- replies
 
   /** Replies with what is, or was made, in a directory. */
-  private void entryOf(FuseThread t, long parent, Attributes attributes) {
+  private void entryOf(FuseThread t, long parent, Attributes attributes) throws Outcome {
     long node = node(attributes.getInode());
     boolean directory = attributes.getType() == FileType.DIRECTORY;
     entry(t, directory ? moved.onFound(t.memory().pid(), parent, node) : node, attributes);
   }
 
-  private void entry(FuseThread t, Attributes attributes) {
+  private void entry(FuseThread t, Attributes attributes) throws Outcome {
     entry(t, node(attributes.getInode()), attributes);
   }
 
-  private void entry(FuseThread t, long node, Attributes attributes) {
-    kernelSizes.told(node, attributes.getSize());
+  private void entry(FuseThread t, long node, Attributes found) throws Outcome {
+    Attributes attributes = sizes.beforeShowing(node, found);
+    sizes.onTold(node, attributes.getSize());
     long entry = t.memory().entry(node, attributes, keepSeconds, keepSeconds);
     t.replied(fuse.fuse_reply_entry(t.request(), entry));
   }
 
   private void attributes(FuseThread t, Attributes attributes) {
-    kernelSizes.told(node(attributes.getInode()), attributes.getSize());
+    sizes.onTold(node(attributes.getInode()), attributes.getSize());
     t.replied(fuse.fuse_reply_attr(t.request(), t.memory().stat(attributes), keepSeconds));
   }
 

@@ -38,6 +38,7 @@ final class FuseRequest implements AutoCloseable {
   private static final int OPEN_FLAGS = 44;
   private static final int OPEN_KILLS = 1;
   private static final int WRITE_FLAGS = 60;
+  private static final int WRITE_MAPPED = 1;
   private static final int WRITE_KILLS = 1 << 2;
 
   // struct fuse_entry_param
@@ -152,6 +153,11 @@ final class FuseRequest implements AutoCloseable {
   /** FUSE_WRITE: whether the file has to lose setuid and setgid. */
   boolean writeKillsPrivileges() {
     return (MEMORY.getInt(request + WRITE_FLAGS) & WRITE_KILLS) != 0;
+  }
+
+  /** FUSE_WRITE: whether the kernel writes back a page of a shared mapping. */
+  boolean writesMappedPage() {
+    return (MEMORY.getInt(request + WRITE_FLAGS) & WRITE_MAPPED) != 0;
   }
 
   boolean isRoot() {

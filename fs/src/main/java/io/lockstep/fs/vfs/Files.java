@@ -379,6 +379,11 @@ public final class Files {
     return file.underLocks(() -> file.content().read(offset, target));
   }
 
+  /** Whether any handle of this mount may write the file. */
+  public boolean isOpenToWrite(long inode) {
+    return handles.all().stream().anyMatch(file -> file.inode() == inode && file.mode().write());
+  }
+
   /** Whether any handle of this mount may both read and write the file. */
   public boolean isOpenToReadAndWrite(long inode) {
     return handles.all().stream()

@@ -1,6 +1,7 @@
 package io.lockstep.replication.client;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
@@ -52,6 +53,14 @@ public interface FileContent {
    * @return the offset written at
    */
   long write(long offset, ByteBuffer source, boolean sync, Descriptor descriptor) throws Outcome;
+
+  /**
+   * Makes the kernel drop its pages of the file, while the request that wrote these bytes waits for
+   * its answer. Gives up after a second. Returns the size of the file as this mount knows it.
+   */
+  default long dropPages(Range written) throws Outcome {
+    return written.end();
+  }
 
   /** Shortens or extends the file. Returns its new attributes. */
   Attributes truncate(long size, Caller caller) throws Outcome;

@@ -182,6 +182,19 @@ final class InodeContent implements FileContent {
   }
 
   @Override
+  public long dropPages(Range written) throws Outcome {
+    CompletableFuture<Void> dropped = new CompletableFuture<>();
+    file.pages().waiters().addWrite(dropped, written);
+    try {
+      session.run(() -> file.pages().dropMeanwhile(() -> dropped.complete(null)));
+      session.await(dropped);
+      return file.buffer().size();
+    } finally {
+      file.pages().waiters().remove(dropped);
+    }
+  }
+
+  @Override
   public Attributes truncate(long size, Caller caller) throws Outcome {
     return setAttributes(
         SetAttributes.newBuilder().setInode(inode()).setCaller(caller).setSize(size).build(),

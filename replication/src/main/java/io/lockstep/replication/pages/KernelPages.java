@@ -126,6 +126,11 @@ public final class KernelPages {
         });
   }
 
+  /** Drops the pages while the lease stays. {@code then} runs afterwards, or after a second. */
+  public void dropMeanwhile(Runnable then) {
+    drop(FIRST_NS, then, then);
+  }
+
   private void drop(long timeoutNs, Runnable dropped, Runnable late) {
     long before = uses.get();
     noteDropped(before, false);

@@ -8,13 +8,17 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * Tracks the file sizes that the kernel knows.
+ * Tracks the file sizes that the kernel knows. Such a size is too small after another mount has
+ * made the file longer, and that can hide the other mount's bytes in two ways.
  *
  * <p>When a program reads behind that size, the kernel asks for the attributes, and ends the read
  * if the size has not grown. But it ignores the size in an answer while a write of this mount makes
- * the file longer, or if another answer about the file came in between. The program would then miss
- * bytes that another mount has written. So the mount first sends a size that may be ignored in
- * another way ({@link KernelCache#raiseSize}).
+ * the file longer, or if another answer about the file came in between. So the mount first sends a
+ * size that may be ignored in another way ({@link KernelCache#raiseSize}).
+ *
+ * <p>When a program writes behind that size, newer kernels take the gap for a hole, and fill it
+ * with zeros in their pages. So the pages are in doubt from the moment at which the kernel hears of
+ * bytes that another mount has added. The next write drops them before it is answered.
  *
  * <p>Guarded by its own lock.
  */
@@ -30,6 +34,11 @@ public final class KernelSizes {
     private long least;
 
     private long told = UNKNOWN;
+
+    /** Up to here, the kernel has heard of the size, and clears nothing that it did not write. */
+    private long heard;
+
+    private boolean doubt;
     private int writes;
     private boolean changed;
     private long changedNs;
@@ -37,6 +46,12 @@ public final class KernelSizes {
     void changed(long nowNs) {
       changed = true;
       changedNs = nowNs;
+    }
+
+    /** Whether the file is longer than the kernel has heard. If so, its pages are in doubt. */
+    boolean reaches(long end) {
+      doubt |= end > heard;
+      return end > heard;
     }
 
     boolean hasChangedSince(long sinceNs) {
@@ -54,11 +69,16 @@ public final class KernelSizes {
     this.clock = clock;
   }
 
-  /** A write of the kernel is under way. */
-  public void writeBegins(long node) {
+  /** A write of the kernel is under way, which ends at this offset. */
+  public void writeBegins(long node, long end) {
     lock.lock();
     try {
-      file(node).writes++;
+      File file = file(node);
+      file.writes++;
+      file.doubt |= file.told == UNKNOWN;
+      if (!file.doubt) {
+        file.heard = Math.max(file.heard, end);
+      }
     } finally {
       lock.unlock();
     }
@@ -67,7 +87,7 @@ public final class KernelSizes {
   /**
    * A write of the kernel was answered.
    *
-   * @param end the offset behind the written bytes; 0 if the write failed or was an append
+   * @param end the offset behind the written bytes; 0 if the write failed
    */
   public void writeEnded(long node, long end) {
     lock.lock();
@@ -75,6 +95,7 @@ public final class KernelSizes {
       File file = file(node);
       file.writes--;
       file.least = Math.max(file.least, end);
+      file.heard = Math.max(file.heard, end);
       file.changed(clock.nowNs());
     } finally {
       lock.unlock();
@@ -86,11 +107,68 @@ public final class KernelSizes {
     lock.lock();
     try {
       File file = file(node);
-      if (file.told != UNKNOWN && file.told != size) {
-        file.changed(clock.nowNs());
+      if (file.told == UNKNOWN || file.reaches(size) || file.writes == 0) {
+        file.heard = size;
       }
-      file.told = size;
-      file.least = Math.min(file.least, size);
+      tell(file, size);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** An answer brings the kernel the bytes up to {@code end}. A short answer tells it the size. */
+  public void read(long node, long end, boolean endOfFile) {
+    lock.lock();
+    try {
+      File file = file(node);
+      file.reaches(end);
+      if (endOfFile) {
+        tell(file, end);
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private void tell(File file, long size) {
+    if (file.told != UNKNOWN && file.told != size) {
+      file.changed(clock.nowNs());
+    }
+    file.told = size;
+    file.least = Math.min(file.least, size);
+  }
+
+  /** Whether the kernel has heard of a smaller size only. If so, the pages are in doubt. */
+  public boolean hasGrownElsewhere(long node, long size) {
+    lock.lock();
+    try {
+      File file = files.get(node);
+      return file != null && file.reaches(size);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Whether the write under way has to drop the pages. True once for each doubt. */
+  public boolean takeDoubt(long node) {
+    lock.lock();
+    try {
+      File file = file(node);
+      boolean doubt = file.doubt;
+      file.doubt = false;
+      return doubt;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The write under way has dropped the pages, and has told the kernel this size. */
+  public void repaired(long node, long size) {
+    lock.lock();
+    try {
+      File file = file(node);
+      file.heard = size;
+      tell(file, size);
     } finally {
       lock.unlock();
     }

@@ -34,7 +34,7 @@ class KernelSizesTest {
 
   @Test
   void answerBesideAWriteMayBeIgnored() {
-    sizes.writeBegins(NODE);
+    sizes.writeBegins(NODE, 0);
     assertThat(mayIgnore(100)).isTrue();
     sizes.raised(NODE, 100);
     assertThat(mayIgnore(100)).isFalse();
@@ -44,7 +44,7 @@ class KernelSizesTest {
   @Test
   void answerSoonAfterAWriteMayBeIgnored() {
     sizes.told(NODE, 51);
-    sizes.writeBegins(NODE);
+    sizes.writeBegins(NODE, 0);
     sizes.writeEnded(NODE, 50);
     assertThat(mayIgnore(50)).as("the kernel wrote so far itself").isFalse();
     assertThat(mayIgnore(51)).isTrue();
@@ -56,7 +56,7 @@ class KernelSizesTest {
   void answerThatTookLongMayBeIgnoredForWhatChangedMeanwhile() {
     sizes.told(NODE, 51);
     long askedNs = time.nowNs();
-    sizes.writeBegins(NODE);
+    sizes.writeBegins(NODE, 0);
     sizes.writeEnded(NODE, 50);
     passSecond();
     passSecond();
@@ -65,8 +65,8 @@ class KernelSizesTest {
   }
 
   @Test
-  void appendsLeaveTheSizeUnknown() {
-    sizes.writeBegins(NODE);
+  void failedWriteLeavesTheSizeUnknown() {
+    sizes.writeBegins(NODE, 0);
     sizes.writeEnded(NODE, 0);
     assertThat(mayIgnore(1)).isTrue();
   }
@@ -81,16 +81,66 @@ class KernelSizesTest {
 
   @Test
   void fileThatBecameShorterIsNoLongerKnownToBeLong() {
-    sizes.writeBegins(NODE);
+    sizes.writeBegins(NODE, 0);
     sizes.writeEnded(NODE, 100);
     sizes.told(NODE, 0);
     assertThat(mayIgnore(60)).isTrue();
   }
 
+  private boolean writeDrops(long end) {
+    sizes.writeBegins(NODE, end);
+    boolean drops = sizes.takeDoubt(NODE);
+    sizes.writeEnded(NODE, end);
+    return drops;
+  }
+
+  @Test
+  void fileThatOnlyThisMountWritesIsNeverInDoubt() {
+    sizes.told(NODE, 100);
+    assertThat(writeDrops(5000)).isFalse();
+    sizes.read(NODE, 5000, true);
+    sizes.writeBegins(NODE, 9000);
+    assertThat(sizes.hasGrownElsewhere(NODE, 9000)).as("a stat beside the write").isFalse();
+    sizes.told(NODE, 5000);
+    sizes.writeEnded(NODE, 9000);
+    assertThat(writeDrops(20_000)).isFalse();
+  }
+
+  @Test
+  void bytesBehindTheKnownSizeMakeOneWriteDropThePages() {
+    sizes.told(NODE, 100);
+    sizes.read(NODE, 1024, true);
+    assertThat(writeDrops(2048)).isTrue();
+    assertThat(writeDrops(3000)).isFalse();
+  }
+
+  @Test
+  void sizeIsHeldBackUntilTheWriteUnderWayHasDroppedThePages() {
+    sizes.told(NODE, 100);
+    sizes.read(NODE, 1024, true);
+    sizes.writeBegins(NODE, 2048);
+    assertThat(sizes.takeDoubt(NODE)).isTrue();
+    assertThat(sizes.hasGrownElsewhere(NODE, 2048)).isTrue();
+    sizes.repaired(NODE, 2048);
+    assertThat(sizes.hasGrownElsewhere(NODE, 2048)).isFalse();
+  }
+
+  @Test
+  void writeAfterANewSizeMayHaveBegunBeforeIt() {
+    sizes.told(NODE, 100);
+    sizes.told(NODE, 1024);
+    assertThat(writeDrops(600)).isTrue();
+  }
+
+  @Test
+  void fileThatWasForgottenIsInDoubt() {
+    assertThat(writeDrops(600)).isTrue();
+  }
+
   @Test
   void manyFilesThatWereWrittenLongAgoAreForgotten() {
     for (long node = 1; node < 20_000; node++) {
-      sizes.writeBegins(node);
+      sizes.writeBegins(node, 10);
       sizes.writeEnded(node, 10);
       if (node % 1000 == 0) {
         passSecond();

@@ -1,6 +1,7 @@
 package io.lockstep.tools.repro;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import io.lockstep.replication.client.FileContent;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.wire.message.Attributes;
@@ -47,6 +48,11 @@ final class WatchedFile implements FileContent {
   @Override
   public long seek(long offset, boolean hole) throws Outcome {
     return file.seek(offset, hole);
+  }
+
+  @Override
+  public long dropPages(Range written) throws Outcome {
+    return file.dropPages(written);
   }
 
   @Override

@@ -24,12 +24,12 @@ public class KernelSizesOperations {
           });
 
   public KernelSizesOperations() {
-    sizes.writeBegins(NODE);
+    sizes.writeBegins(NODE, 0);
   }
 
   @Operation
   public void writeBegins() {
-    sizes.writeBegins(NODE);
+    sizes.writeBegins(NODE, 0);
   }
 
   @Operation

@@ -16,6 +16,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInfo;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests mounts of one volume in processes of their own. Each mount sees what the others have
@@ -158,6 +160,30 @@ class TwoMountsIT extends ClusterCase {
     for (int fd : fds) {
       check("close", C.close(fd));
     }
+  }
+
+  /**
+   * The second kernel has the bytes of the first mount in its last page, behind the size that it
+   * knows. Newer kernels fill that part with zeros when the file becomes longer.
+   */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void bytesOfAnotherMountAreNoHoleWhenTheFileGrowsHere(boolean byFallocate) throws Exception {
+    byte[] text = {1, 2, 3, 4};
+    int b = Posix.open(on(there) + byFallocate, Posix.O_RDWR | Posix.O_CREAT);
+    int a = Posix.open(on(here) + byFallocate, Posix.O_RDWR);
+    Posix.pwrite(b, new byte[100], 0);
+    Posix.pwrite(a, text, 512);
+    Posix.pread(b, 50, 0);
+    if (byFallocate) {
+      Posix.check("fallocate", Posix.C.fallocate(b, 0, 0, 3000));
+    } else {
+      Posix.pwrite(b, text, 2048);
+    }
+    byte[] found = Posix.pread(b, text.length, 512);
+    Posix.check("close", Posix.C.close(a));
+    Posix.check("close", Posix.C.close(b));
+    assertThat(found).isEqualTo(text);
   }
 
   @Test
