@@ -122,8 +122,11 @@ final class PeerAppender extends LogAppenderBase {
     boolean moved = true;
     switch (reply.getResult()) {
       case SUCCESS -> {
-        if (getFollower().updateMatchIndex(reply.getMatchIndex())) {
-          getFollower().updateNextIndex(reply.getMatchIndex() + 1);
+        // The answer to a heartbeat names no entry. If the answer to the last append was lost, only
+        // the commit index tells that the other master has it, and a join would wait for that.
+        long match = Math.max(reply.getMatchIndex(), reply.getFollowerCommit());
+        if (getFollower().updateMatchIndex(match)) {
+          getFollower().updateNextIndex(match + 1);
           getLeaderState().onFollowerSuccessAppendEntries(getFollower());
         }
       }

@@ -32,11 +32,14 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionReplyProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
+import org.apache.ratis.protocol.ClientId;
+import org.apache.ratis.protocol.LeaderElectionManagementRequest;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
@@ -92,6 +95,7 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
   private volatile String ownAddress = "";
   private final AtomicLong orders = new AtomicLong();
   private final AtomicBoolean installing = new AtomicBoolean();
+  private final AtomicBoolean electionsPaused = new AtomicBoolean();
   private volatile RaftServer server;
 
   /**
@@ -415,9 +419,32 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
     long begun =
         votes.beginAppend(asked.head().getMaster(), asked.head().getOrder(), clock.nowNs());
     AppendEntriesReplyProto reply = ratis.appendEntries(request);
+    pauseElectionsWithoutAVote(ratis, request.getServerRequest());
     boolean bound = reply.getResult() != AppendResult.NOT_LEADER && votes.binds(begun);
     RaftMessage head =
         RaftMessage.newBuilder().setKind(Kind.APPEND_ENTRIES).setBound(bound).build();
     return new RaftFrame(head, reply.toByteArray());
+  }
+
+  /**
+   * Keeps a master that has lost its vote out of elections, until it has a vote again. Ratis would
+   * start one when the leader is silent, find no vote, take this master for removed, and stop.
+   */
+  private void pauseElectionsWithoutAVote(RaftServer ratis, RaftRpcRequestProto from)
+      throws IOException {
+    RaftGroupId group = RaftGroupId.valueOf(from.getRaftGroupId().getId());
+    RaftServer.Division division = ratis.getDivision(group);
+    RaftPeerId id = ratis.getId();
+    boolean pause =
+        division.getInfo().getLifeCycleState() == LifeCycle.State.RUNNING
+            && division.getRaftConf().getCurrentPeers(RaftPeerRole.LISTENER).stream()
+                .anyMatch(master -> master.getId().equals(id));
+    if (electionsPaused.getAndSet(pause) != pause) {
+      ClientId client = ClientId.randomId();
+      ratis.leaderElectionManagement(
+          pause
+              ? LeaderElectionManagementRequest.newPause(client, id, group, 0)
+              : LeaderElectionManagementRequest.newResume(client, id, group, 0));
+    }
   }
 }

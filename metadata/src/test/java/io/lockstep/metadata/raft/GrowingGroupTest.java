@@ -14,9 +14,12 @@ import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.JoinMasters;
 import io.lockstep.wire.message.LogEntry;
+import io.lockstep.wire.message.RaftMessage;
+import io.lockstep.wire.message.RemoveMaster;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -24,7 +27,9 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -41,6 +46,7 @@ class GrowingGroupTest {
   private final Map<String, MasterRaft> masters = new ConcurrentHashMap<>();
   private final List<String> stopped = new CopyOnWriteArrayList<>();
   private volatile BooleanSupplier isCut = () -> false;
+  private final AtomicBoolean losesAnswer = new AtomicBoolean();
   private MasterRaft first;
 
   @BeforeEach
@@ -75,6 +81,32 @@ class GrowingGroupTest {
   }
 
   @Test
+  void masterThatHasLostItsVoteWaitsForItsLeader() throws Exception {
+    start("m3");
+    await().atMost(SOON).until(() -> Replies.isOk(join("m3").get()));
+    RemoveMaster.Builder remove = RemoveMaster.newBuilder().setMaster("m3");
+    Request request = Request.newBuilder().setRemoveMaster(remove).build();
+    await().atMost(SOON).until(() -> Replies.isOk(ask(request).get()));
+    masters.get("m3:1").close();
+    MasterRaft second = masters.get("m2:1");
+    await().atMost(SOON).until(() -> second.appliedIndex() == first.appliedIndex());
+    isCut = () -> true;
+    await()
+        .during(SILENCE)
+        .atMost(SILENCE.multipliedBy(5))
+        .untilAsserted(() -> assertThat(stopped).doesNotContain("m2"));
+  }
+
+  /** Nothing else is written, so no later append tells the leader what the new master has. */
+  @Test
+  void masterJoinsThoughTheAnswerToItsOnlyAppendIsLost() throws IOException {
+    start("m3");
+    losesAnswer.set(true);
+    await().atMost(SOON).until(() -> Replies.isOk(join("m3").get()));
+    assertThat(losesAnswer).as("an answer was lost").isFalse();
+  }
+
+  @Test
   void leaderIsElectedAgainIfTheOthersNeverHeardOfTheirVotes() throws IOException {
     start("m3");
     isCut = () -> first.masterAddresses().size() == 3;
@@ -98,7 +130,10 @@ class GrowingGroupTest {
 
   private CompletableFuture<Reply> join(String name) {
     JoinMasters.Builder joins = JoinMasters.newBuilder().setMaster(name).setAddress(name + ":1");
-    Request request = Request.newBuilder().setJoinMasters(joins).build();
+    return ask(Request.newBuilder().setJoinMasters(joins).build());
+  }
+
+  private CompletableFuture<Reply> ask(Request request) {
     return Calls.async(new LocalPeer(first.masters()), request, SOON.toNanos());
   }
 
@@ -117,13 +152,32 @@ class GrowingGroupTest {
   }
 
   private Peer peer(String address) {
-    if (!isCut.getAsBoolean()) {
-      return new LocalPeer(masters.get(address).masters());
-    }
     return (request, payload, timeoutNs, onReply) -> {
-      payload.release();
-      onReply.onReply(Replies.failure(ErrorCode.DISCONNECTED, "cut"), Payload.EMPTY);
+      Peer.ReplyHandler lost =
+          (reply, body) -> {
+            body.release();
+            onReply.onReply(Replies.failure(ErrorCode.DISCONNECTED, "cut"), Payload.EMPTY);
+          };
+      if (isCut.getAsBoolean()) {
+        lost.onReply(Reply.getDefaultInstance(), payload);
+        return;
+      }
+      boolean loses =
+          address.equals("m3:1") && startsTheLog(request, payload) && losesAnswer.getAndSet(false);
+      new LocalPeer(masters.get(address).masters())
+          .call(request, payload, timeoutNs, loses ? lost : onReply);
     };
+  }
+
+  private static boolean startsTheLog(Request request, Payload payload) {
+    RaftFrame frame = RaftFrame.of(request.getRaftMessage(), payload);
+    try {
+      return frame.head().getKind() == RaftMessage.Kind.APPEND_ENTRIES
+          && AppendEntriesRequestProto.parseFrom(frame.message()).getEntriesList().stream()
+              .anyMatch(entry -> entry.getIndex() == 0);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   /** Notes that a master has stopped. Nobody proposes entries. */
