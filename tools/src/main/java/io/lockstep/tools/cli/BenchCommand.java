@@ -16,13 +16,24 @@ import picocli.CommandLine.Parameters;
     name = "bench",
     description = {
       "Measures a mounted directory, of any filesystem.",
-      "Runs tools/bench/fsbench, which needs python3 and fio. Exit code: that of " + "fsbench."
+      "Runs tools/bench/fsbench, which needs python3 and fio. Exit code: that of fsbench."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep bench ~/lockstep --label lockstep --json lockstep.json"})
 final class BenchCommand implements Callable<Integer> {
   @Parameters(paramLabel = "DIR", description = "left as it was found")
   private Path directory;
+
+  @Option(
+      names = "--second",
+      paramLabel = "DIR2",
+      description = "the same directory on another mount: adds the workloads with two mounts")
+  private Path second;
+
+  @Option(
+      names = "--counts",
+      description = "also show what one operation costs this machine; run nothing else meanwhile")
+  private boolean counts;
 
   @Option(names = "--label", paramLabel = "NAME", description = "in the output")
   private String label;
@@ -47,6 +58,10 @@ final class BenchCommand implements Callable<Integer> {
       throw UserError.failed("%s is not there", fsbench);
     }
     List<String> command = new ArrayList<>(List.of(fsbench.toString(), directory.toString()));
+    if (counts) {
+      command.add("--counts");
+    }
+    option(command, "--second", second);
     option(command, "--label", label);
     option(command, "--only", only);
     option(command, "--scale", scale);
