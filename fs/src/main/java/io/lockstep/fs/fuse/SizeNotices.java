@@ -42,36 +42,28 @@ final class SizeNotices {
    * dropped first. The drop also waits for reads, behind which such a write may be waiting.
    */
   Attributes beforeShowing(long node, Attributes found) throws Outcome {
-    if (!isContended(node, found)) {
+    if (found.getType() != FileType.REGULAR
+        || !sizes.hasGrownElsewhere(node, found.getSize())
+        || !vfs.files().isOpenToWrite(found.getInode())) {
       return found;
     }
     kernel.dropNow(node, DROP_NS);
-    return vfs.attributes(found.getInode());
-  }
-
-  /**
-   * Returns the attributes with which to answer when a program reads behind the end that the kernel
-   * knows.
-   */
-  Attributes beforeReadingOn(long node, long inode) throws Outcome {
-    long askedNs = vfs.clock().nowNs();
-    Attributes found = vfs.attributes(inode);
-    boolean contended = isContended(node, found);
-    Attributes shown = contended ? beforeShowing(node, found) : found;
-    if (sizes.mayIgnore(node, shown.getSize(), askedNs)) {
-      raise(node, shown.getSize());
-    }
-    if (contended) {
-      // A write may have begun between the first drop and the new size.
-      kernel.dropNow(node, DROP_NS);
-    }
+    Attributes shown = vfs.attributes(found.getInode());
+    // After a drop, the kernel ignores the size in the answer.
+    raise(node, shown.getSize());
+    // A write may have begun between the first drop and the new size.
+    kernel.dropNow(node, DROP_NS);
     return shown;
   }
 
-  private boolean isContended(long node, Attributes file) {
-    return file.getType() == FileType.REGULAR
-        && sizes.hasGrownElsewhere(node, file.getSize())
-        && vfs.files().isOpenToWrite(file.getInode());
+  /** The same, when a program reads behind the end that the kernel knows. */
+  Attributes beforeReadingOn(long node, long inode) throws Outcome {
+    long askedNs = vfs.clock().nowNs();
+    Attributes shown = beforeShowing(node, vfs.attributes(inode));
+    if (sizes.mayIgnore(node, shown.getSize(), askedNs)) {
+      raise(node, shown.getSize());
+    }
+    return shown;
   }
 
   /** An answer tells the kernel this size. */
