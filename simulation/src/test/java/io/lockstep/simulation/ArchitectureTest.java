@@ -125,6 +125,7 @@ class ArchitectureTest {
   private static final JavaClasses PRODUCTION =
       new ClassFileImporter()
           .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
+          .withImportOption(generated -> !generated.contains("/wire/message/"))
           .importPackages("io.lockstep");
 
   @Test

@@ -59,17 +59,20 @@ class ModulesTest {
           "wire.Payload");
 
   /**
-   * Packages that are circular as a whole: generated messages, and models of a filesystem of the
-   * JDK and of a world with a network, whose parts know each other.
+   * Packages that are circular as a whole: models of a filesystem of the JDK and of a world with a
+   * network, whose parts know each other.
    */
-  private static final List<String> CIRCULAR =
-      List.of("wire.message", "simulation.disk", "simulation.world");
+  private static final List<String> CIRCULAR = List.of("simulation.disk", "simulation.world");
+
+  /** Generated code is most of all code, and no rule is about it. */
+  private static final ImportOption NO_MESSAGES = location -> !location.contains("/wire/message/");
 
   private static final ImportOption NO_JAR_OF_TESTS = location -> !location.contains("-tests.jar");
 
   private static final JavaClasses PRODUCTION =
       new ClassFileImporter()
-          .withImportOptions(List.of(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS, NO_JAR_OF_TESTS))
+          .withImportOptions(
+              List.of(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS, NO_JAR_OF_TESTS, NO_MESSAGES))
           .importPackages("io.lockstep");
 
   static Stream<String> modules() {
@@ -90,11 +93,11 @@ class ModulesTest {
         .check(PRODUCTION);
   }
 
-  /** A reader who searches for a name finds one class. Generated messages are not counted. */
+  /** A reader who searches for a name finds one class. */
   @Test
   void noTwoClassesShareAName() {
     assertThat(PRODUCTION.stream())
-        .filteredOn(each -> each.isTopLevelClass() && !each.getPackageName().endsWith(".message"))
+        .filteredOn(JavaClass::isTopLevelClass)
         .map(JavaClass::getSimpleName)
         .filteredOn(name -> !name.equals("package-info"))
         .doesNotHaveDuplicates();
