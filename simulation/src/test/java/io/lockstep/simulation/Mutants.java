@@ -65,7 +65,7 @@ final class Mutants {
               "I1",
               "a replica takes writes of an older token",
               EnumSet.of(Fault.PAUSE, Fault.DELAY, Fault.CUT, Fault.CLOCKS),
-              14,
+              31,
               () -> Variants.production().with(new AdmitsOlderToken())),
           new Mutant(
               "I3",
@@ -139,12 +139,6 @@ final class Mutants {
               () ->
                   Variants.production()
                       .withLog(log -> new OtherLog(log, state -> state, Mutants::withTermOne))),
-          new Mutant(
-              "P6",
-              "a mount takes a grant of a former lockd that comes late",
-              EnumSet.of(Fault.ELECTIONS),
-              85,
-              () -> Tamper.receives("mount", Mutants::grantedByTheNewest)),
           new Mutant(
               "leader",
               "a master that no longer leads answers",
@@ -269,6 +263,11 @@ final class Mutants {
               "lockd/src/test/java/io/lockstep/lockd/lease/LeaseMutantTest.java",
               "everyMutantIsKilled"),
           new ByTest(
+              "P6",
+              "a mount takes a grant of a former lockd that comes late",
+              "simulation/src/test/java/io/lockstep/simulation/cluster/LateGrantTest.java",
+              "mutantThatTakesTheLateGrantIsCaught"),
+          new ByTest(
               "P7",
               "a clear removes whatever mark there is",
               storage("server/MutantsTest"),
@@ -352,14 +351,6 @@ final class Mutants {
   private static Reply withTermOne(Reply reply) {
     return reply.hasStartLockd()
         ? reply.toBuilder().setStartLockd(reply.getStartLockd().toBuilder().setTerm(1)).build()
-        : reply;
-  }
-
-  private static Reply grantedByTheNewest(Reply reply) {
-    return reply.hasLeaseGrant()
-        ? reply.toBuilder()
-            .setLeaseGrant(reply.getLeaseGrant().toBuilder().setLockdTerm(Long.MAX_VALUE))
-            .build()
         : reply;
   }
 

@@ -27,20 +27,6 @@ final class Tamper {
                     peer.call(change.apply(request), payload, timeoutNs, onReply));
   }
 
-  /** Makes processes of this role receive other answers. */
-  static Variants receives(String role, UnaryOperator<Reply> change) {
-    return peers(
-        role,
-        address ->
-            peer ->
-                (request, payload, timeoutNs, onReply) ->
-                    peer.call(
-                        request,
-                        payload,
-                        timeoutNs,
-                        (reply, bytes) -> onReply.onReply(change.apply(reply), bytes)));
-  }
-
   /**
    * Makes processes of this role take such requests to this address for done without sending them.
    */
