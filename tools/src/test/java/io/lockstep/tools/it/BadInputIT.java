@@ -61,8 +61,8 @@ class BadInputIT extends ClusterCase {
     refused(mount("nosuch", point), 1, "nosuch");
     assertThat(MountTable.read().on(point)).isEmpty();
     refused(cluster.lockstep("volume", "info", "nosuch"), 1, "nosuch");
-    refused(cluster.lockstep("volume", "check", "nosuch"), 1, "nosuch");
-    refused(cluster.lockstep("volume", "delete", "nosuch"), 1, "nosuch");
+    refused(cluster.ask("volume", "check", "nosuch"), 1, "nosuch");
+    refused(cluster.ask("volume", "delete", "nosuch"), 1, "nosuch");
   }
 
   /**
@@ -104,13 +104,13 @@ class BadInputIT extends ClusterCase {
   @Test
   void suspendedDaemonIsNotAnswering() throws Exception {
     String victim = TestCluster.storage(2);
-    Said well = cluster.lockstep("cluster", "status");
+    Said well = cluster.ask("cluster", "status");
     assertThat(well.exitCode()).as(well.err()).isZero();
     assertThat(well.out()).contains(victim + ":RW").containsPattern(victim + " +running");
-    assertThat(cluster.lockstep("heal", "status").out()).contains(victim);
+    assertThat(cluster.ask("heal", "status").out()).contains(victim);
     cluster.freeze(victim);
     try {
-      Said ill = cluster.lockstep("cluster", "status");
+      Said ill = cluster.ask("cluster", "status");
       refusedWithListing(ill, victim + " is not answering");
       assertThat(ill.out()).containsPattern(victim + " +not answering");
     } finally {
@@ -126,13 +126,13 @@ class BadInputIT extends ClusterCase {
 
   @Test
   void volumeThatExistsIsRefused() throws Exception {
-    refused(cluster.lockstep("volume", "create", VOLUME, "--replicas=2"), 1, VOLUME);
+    refused(cluster.ask("volume", "create", VOLUME, "--replicas=2"), 1, VOLUME);
   }
 
   @Test
   void tooFewDaemonsForTheReplicasIsRefused() throws Exception {
-    refused(cluster.lockstep("volume", "create", "wide", "--replicas=5"), 1, "5", "2");
-    refused(cluster.lockstep("volume", "info", "wide"), 1, "wide");
+    refused(cluster.ask("volume", "create", "wide", "--replicas=5"), 1, "5", "2");
+    refused(cluster.ask("volume", "info", "wide"), 1, "wide");
   }
 
   @Test
@@ -168,7 +168,7 @@ class BadInputIT extends ClusterCase {
 
   @Test
   void locksOfAnUnknownClientAreNotCleared() throws Exception {
-    refused(cluster.lockstep("lock", "clear", "--client=99999"), 1, "no client has session 99999");
+    refused(cluster.ask("lock", "clear", "--client=99999"), 1, "no client has session 99999");
   }
 
   @Test
@@ -393,8 +393,8 @@ class BadInputIT extends ClusterCase {
           1,
           "cluster");
     }
-    refused(empty.lockstep("volume", "create", "new", "--replicas=1"), 1, here, there);
-    assertThat(empty.lockstep("cluster", "status").out()).contains(here, there);
+    refused(empty.ask("volume", "create", "new", "--replicas=1"), 1, here, there);
+    assertThat(empty.ask("cluster", "status").out()).contains(here, there);
     assertThat(Files.readAllLines(empty.directory().logFile(TestCluster.MASTER)))
         .as("one line for two refusals")
         .filteredOn(line -> line.contains("refusals so far") && line.contains(there))
@@ -402,7 +402,7 @@ class BadInputIT extends ClusterCase {
   }
 
   private static String clusterOf(TestCluster asked) throws Exception {
-    return asked.lockstep("cluster", "status", "--output=json").json().path("cluster").asText();
+    return asked.ask("cluster", "status", "--output=json").json().path("cluster").asText();
   }
 
   // ---- the network
@@ -427,7 +427,7 @@ class BadInputIT extends ClusterCase {
     assertThat(said.out().lines().filter(line -> line.contains(RatisIntruder.HARMLESS)))
         .as(said.out() + said.err())
         .hasSize(RatisIntruder.ATTEMPTS * ports.size());
-    assertThat(cluster.lockstep("cluster", "status").exitCode()).isZero();
+    assertThat(cluster.ask("cluster", "status").exitCode()).isZero();
     cluster.stop(TestCluster.MASTER);
     cluster.startMaster();
     cluster.ready(TestCluster.MASTER);
@@ -444,7 +444,7 @@ class BadInputIT extends ClusterCase {
         storage(newDirectory("data").resolve("s"), secret, cluster.directory().masterAddress()),
         1,
         "secret");
-    assertThat(cluster.lockstep("cluster", "status").exitCode()).isZero();
+    assertThat(cluster.ask("cluster", "status").exitCode()).isZero();
   }
 
   @Test
@@ -465,7 +465,7 @@ class BadInputIT extends ClusterCase {
       for (int i = 0; i < 5; i++) {
         sendGarbage(cluster.ready(role).address(), random);
       }
-      assertThat(cluster.lockstep("cluster", "status").exitCode()).isZero();
+      assertThat(cluster.ask("cluster", "status").exitCode()).isZero();
       cluster.eventually(role + " logs the garbage", 10, () -> dropped(log) > before);
       assertThat(dropped(log) - before).as("lines for five of them in " + log).isEqualTo(1);
     }

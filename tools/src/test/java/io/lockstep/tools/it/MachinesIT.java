@@ -70,12 +70,16 @@ class MachinesIT {
     Awaitility.await().atMost(HEAL_S, TimeUnit.SECONDS).untilAsserted(assertion);
   }
 
+  /** Each look starts a process, which takes the CPU that the heal needs. */
   private static void awaitHealed(int machine) {
-    eventually(
-        () ->
-            assertThat(machines.succeed(machine, "heal", "status", "--output=json"))
-                .contains("clean")
-                .doesNotContain("healing", "waiting", "away", "out of step"));
+    Awaitility.await()
+        .atMost(HEAL_S, TimeUnit.SECONDS)
+        .pollInterval(2, TimeUnit.SECONDS)
+        .untilAsserted(
+            () ->
+                assertThat(machines.succeed(machine, "heal", "status", "--output=json"))
+                    .contains("clean")
+                    .doesNotContain("healing", "waiting", "away", "out of step"));
   }
 
   @Test
