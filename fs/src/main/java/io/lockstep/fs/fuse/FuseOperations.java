@@ -135,7 +135,9 @@ final class FuseOperations {
           // Only ftruncate has a handle.
           long handle = fileInfo == 0 ? Files.NO_HANDLE : FuseRequest.handle(fileInfo);
           Caller caller = t.memory().callerWithGroups();
-          attributes(t, vfs.setAttributes(caller, inode(node), handle, change));
+          Attributes after = vfs.setAttributes(caller, inode(node), handle, change);
+          sizes.onSet(node, after.getSize());
+          attributes(t, after);
         });
   }
 
@@ -361,7 +363,7 @@ final class FuseOperations {
         t -> {
           ByteBuffer target = t.memory().data((int) size);
           int count = vfs.files().read(FuseRequest.handle(fileInfo), offset, target);
-          sizes.onRead(node, offset + count, count < size);
+          sizes.onRead(node, new Range(offset, offset + count), count < size);
           t.replied(fuse.fuse_reply_buf(request, t.memory().dataAddress(), count));
           vfs.operations().onRead(count);
         });
@@ -379,7 +381,7 @@ final class FuseOperations {
           }
           long handle = FuseRequest.handle(fileInfo);
           ByteBuffer bytes = t.memory().view(buffer, (int) size);
-          sizes.change(
+          sizes.write(
               node,
               handle,
               new Range(offset, offset + size),
@@ -467,13 +469,11 @@ final class FuseOperations {
           boolean keep = (mode & LinuxFlags.FALLOC_KEEP_SIZE) != 0;
           boolean punch = (mode & LinuxFlags.FALLOC_PUNCH_HOLE) != 0;
           boolean zero = (mode & LinuxFlags.FALLOC_ZERO_RANGE) != 0;
-          sizes.change(
-              node,
-              handle,
-              keep ? Range.NONE : new Range(offset, offset + length),
-              !keep,
-              () -> vfs.files().allocate(handle, offset, length, keep, punch, zero),
-              () -> ok(t));
+          vfs.files().allocate(handle, offset, length, keep, punch, zero);
+          if (!keep) {
+            sizes.beforeExtending(node, offset + length);
+          }
+          ok(t);
         });
   }
 
@@ -538,17 +538,17 @@ final class FuseOperations {
   // ---- replies
 
   /** Replies with what is, or was made, in a directory. */
-  private void entryOf(FuseThread t, long parent, Attributes attributes) throws Outcome {
+  private void entryOf(FuseThread t, long parent, Attributes attributes) {
     long node = node(attributes.getInode());
     boolean directory = attributes.getType() == FileType.DIRECTORY;
     entry(t, directory ? moved.onFound(t.memory().pid(), parent, node) : node, attributes);
   }
 
-  private void entry(FuseThread t, Attributes attributes) throws Outcome {
+  private void entry(FuseThread t, Attributes attributes) {
     entry(t, node(attributes.getInode()), attributes);
   }
 
-  private void entry(FuseThread t, long node, Attributes found) throws Outcome {
+  private void entry(FuseThread t, long node, Attributes found) {
     Attributes attributes = sizes.beforeShowing(node, found);
     sizes.onTold(node, attributes.getSize());
     long entry = t.memory().entry(node, attributes, keepSeconds, keepSeconds);

@@ -19,8 +19,8 @@ final class SizeNotices {
   /** How long an answer waits for the reads that hold the file's pages. */
   private static final long DROP_NS = TimeUnit.SECONDS.toNanos(1);
 
-  /** A write or a fallocate. */
-  interface Change {
+  /** Hands the bytes of a request to the vfs. */
+  interface Write {
     void run() throws Outcome;
   }
 
@@ -41,19 +41,28 @@ final class SizeNotices {
    * old size. Programs can read there as soon as the kernel has the new size, so the pages are
    * dropped first. The drop also waits for reads, behind which such a write may be waiting.
    */
-  Attributes beforeShowing(long node, Attributes found) throws Outcome {
+  Attributes beforeShowing(long node, Attributes found) {
     if (found.getType() != FileType.REGULAR
         || !sizes.hasGrownElsewhere(node, found.getSize())
         || !vfs.files().isOpenToWrite(found.getInode())) {
       return found;
     }
-    kernel.dropNow(node, DROP_NS);
-    Attributes shown = vfs.attributes(found.getInode());
+    kernel.dropAndWait(node, DROP_NS);
+    Attributes shown = newest(found);
     // After a drop, the kernel ignores the size in the answer.
     raise(node, shown.getSize());
     // A write may have begun between the first drop and the new size.
-    kernel.dropNow(node, DROP_NS);
+    kernel.dropAndWait(node, DROP_NS);
     return shown;
+  }
+
+  private Attributes newest(Attributes found) {
+    try {
+      return vfs.attributes(found.getInode());
+    } catch (Outcome e) {
+      // The request may have made a link, and must not fail now.
+      return found;
+    }
   }
 
   /** The same, when a program reads behind the end that the kernel knows. */
@@ -71,27 +80,42 @@ final class SizeNotices {
     sizes.told(node, size);
   }
 
-  /** An answer brings the kernel the bytes up to {@code end}. */
-  void onRead(long node, long end, boolean endOfFile) {
-    sizes.read(node, end, endOfFile);
+  /** The answer to a change of attributes tells the kernel this size, which it always takes. */
+  void onSet(long node, long size) {
+    sizes.settled(node, size);
+  }
+
+  /** An answer brings the kernel these bytes. */
+  void onRead(long node, Range bytes, boolean endOfFile) {
+    sizes.read(node, bytes, endOfFile);
   }
 
   /**
-   * Runs a change of the file, and then answers it.
+   * A fallocate has made the file at least this long. After the answer, the kernel would clear its
+   * pages from the size that it knows to there.
+   */
+  void beforeExtending(long node, long size) {
+    sizes.writeBegins(node, size);
+    raise(node, size);
+    sizes.writeEnded(node, size);
+  }
+
+  /**
+   * Runs a write, and then answers it.
    *
    * @param bytes those that the kernel will count into the size
-   * @param clears whether the kernel clears its pages for this change, from the size that it knows
-   *     on. It lets no other write into the file meanwhile
+   * @param paged whether the bytes have gone through the kernel's pages. It has then cleared the
+   *     gap before them, and lets no other write into the file
    */
-  void change(long node, long handle, Range bytes, boolean clears, Change change, Runnable answer)
+  void write(long node, long handle, Range bytes, boolean paged, Write write, Runnable answer)
       throws Outcome {
     sizes.writeBegins(node, bytes.end());
-    long end = 0;
+    long end = KernelSizes.FAILED;
     try {
-      if (clears && sizes.takeDoubt(node)) {
-        changeAndRepair(node, vfs.files().get(handle), bytes, change);
+      if (paged && sizes.takeDoubt(node)) {
+        writeAndRepair(node, vfs.files().get(handle), bytes, write);
       } else {
-        change.run();
+        write.run();
       }
       answer.run();
       end = bytes.end();
@@ -100,16 +124,15 @@ final class SizeNotices {
     }
   }
 
-  private void changeAndRepair(long node, OpenFile file, Range bytes, Change change)
-      throws Outcome {
+  private void writeAndRepair(long node, OpenFile file, Range bytes, Write write) throws Outcome {
     long size;
     try {
-      change.run();
+      write.run();
     } finally {
       size = file.content().dropPages(bytes);
     }
     raise(node, size);
-    sizes.repaired(node, size);
+    sizes.settled(node, size);
   }
 
   private void raise(long node, long size) {

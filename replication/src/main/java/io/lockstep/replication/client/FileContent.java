@@ -58,7 +58,7 @@ public interface FileContent {
    * Makes the kernel drop its pages of the file, while the request that wrote these bytes waits for
    * its answer. Gives up after a second. Returns the size of the file as this mount knows it.
    */
-  default long dropPages(Range written) throws Outcome {
+  default long dropPages(Range written) {
     return written.end();
   }
 

@@ -32,6 +32,7 @@ import io.lockstep.wire.message.SetAttributes;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
@@ -41,6 +42,9 @@ import java.util.function.Function;
  */
 final class InodeContent implements FileContent {
   private static final int NANOS = 1_000_000_000;
+
+  /** Longer than {@code KernelPages} tries. */
+  private static final long DROP_NS = TimeUnit.SECONDS.toNanos(2);
 
   private final MountSession session;
   private final FileWrites file;
@@ -182,16 +186,17 @@ final class InodeContent implements FileContent {
   }
 
   @Override
-  public long dropPages(Range written) throws Outcome {
+  public long dropPages(Range written) {
     CompletableFuture<Void> dropped = new CompletableFuture<>();
     file.pages().waiters().addWrite(dropped, written);
     try {
       session.run(() -> file.pages().dropMeanwhile(() -> dropped.complete(null)));
-      session.await(dropped);
-      return file.buffer().size();
+      // The bytes are written, so the request must not fail, whatever its deadline.
+      session.waits().await(dropped, DROP_NS);
     } finally {
       file.pages().waiters().remove(dropped);
     }
+    return file.buffer().size();
   }
 
   @Override

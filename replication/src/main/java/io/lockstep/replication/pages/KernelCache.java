@@ -5,6 +5,7 @@ import io.lockstep.replication.pages.DropQueue.Drop;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
@@ -63,8 +64,8 @@ public final class KernelCache {
   private final Semaphore probesFree = new Semaphore(PROBES_MAX);
   private final AtomicLong skipped = new AtomicLong();
 
-  /** Nodes with a drop that no caller waits for; true = drop once more after it. */
-  private final Map<Long, Boolean> unawaited = new ConcurrentHashMap<>();
+  /** Nodes with a shared drop under way, each with the latch of the one that follows, if any. */
+  private final Map<Long, Optional<CountDownLatch>> shared = new ConcurrentHashMap<>();
 
   private volatile boolean stopped;
 
@@ -99,17 +100,34 @@ public final class KernelCache {
    * is blocked by such drops.
    */
   public void drop(long node) {
-    boolean first = !unawaited.merge(node, false, (before, now) -> true);
-    if (first) {
-      PagePlan all = PagePlan.of(WaitingRequests.NONE);
-      offer(new Drop(node, all, false, List.of(() -> droppedUnawaited(node))));
-    }
+    dropShared(node);
   }
 
-  private void droppedUnawaited(long node) {
-    boolean again = unawaited.remove(node);
-    if (again) {
-      drop(node);
+  /** The same, and waits for that. Called on a FUSE thread. Gives up after the timeout. */
+  public void dropAndWait(long node, long timeoutNs) {
+    isOpenedInTime(dropShared(node), timeoutNs);
+  }
+
+  /** Returns the latch of the next shared drop, which begins when the running one has ended. */
+  private CountDownLatch dropShared(long node) {
+    CountDownLatch mine = new CountDownLatch(1);
+    Optional<CountDownLatch> next =
+        shared.merge(
+            node, Optional.empty(), (queued, unused) -> queued.or(() -> Optional.of(mine)));
+    if (next.isEmpty()) {
+      beginShared(node, mine);
+    }
+    return next.orElse(mine);
+  }
+
+  private void beginShared(long node, CountDownLatch dropped) {
+    PagePlan all = PagePlan.of(WaitingRequests.NONE);
+    offer(new Drop(node, all, false, List.of(dropped::countDown, () -> onSharedEnded(node))));
+  }
+
+  private void onSharedEnded(long node) {
+    if (!shared.remove(node, Optional.empty())) {
+      beginShared(node, shared.put(node, Optional.empty()).orElseThrow());
     }
   }
 
@@ -132,9 +150,13 @@ public final class KernelCache {
    */
   public boolean dropNow(long node, long timeoutNs) {
     CountDownLatch dropped = new CountDownLatch(1);
+    return drop(node, WaitingRequests.NONE, dropped::countDown)
+        && isOpenedInTime(dropped, timeoutNs);
+  }
+
+  private static boolean isOpenedInTime(CountDownLatch latch, long timeoutNs) {
     try {
-      return drop(node, WaitingRequests.NONE, dropped::countDown)
-          && dropped.await(timeoutNs, TimeUnit.NANOSECONDS);
+      return latch.await(timeoutNs, TimeUnit.NANOSECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       return false;

@@ -2,10 +2,12 @@ package io.lockstep.replication.pages;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Clock;
+import io.lockstep.core.Range;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Predicate;
 
 /**
  * Tracks the file sizes that the kernel knows. Such a size is too small after another mount has
@@ -23,6 +25,9 @@ import java.util.concurrent.locks.ReentrantLock;
  * <p>Guarded by its own lock.
  */
 public final class KernelSizes {
+  /** In place of the end of a write. */
+  public static final long FAILED = -1;
+
   /** How long a request may have waited for a thread of the mount. */
   private static final long RECENT_NS = TimeUnit.SECONDS.toNanos(1);
 
@@ -39,6 +44,7 @@ public final class KernelSizes {
     private long heard;
 
     private boolean doubt;
+    private boolean written;
     private int writes;
     private boolean changed;
     private long changedNs;
@@ -87,13 +93,16 @@ public final class KernelSizes {
   /**
    * A write of the kernel was answered.
    *
-   * @param end the offset behind the written bytes; 0 if the write failed
+   * @param end the offset behind the written bytes; {@link #FAILED} if the write failed
    */
   public void writeEnded(long node, long end) {
     lock.lock();
     try {
       File file = file(node);
       file.writes--;
+      file.written = true;
+      // The kernel keeps its old size, and may have cleared pages.
+      file.doubt |= end == FAILED;
       file.least = Math.max(file.least, end);
       file.heard = Math.max(file.heard, end);
       file.changed(clock.nowNs());
@@ -107,7 +116,7 @@ public final class KernelSizes {
     lock.lock();
     try {
       File file = file(node);
-      if (file.told == UNKNOWN || file.reaches(size) || file.writes == 0) {
+      if (file.told == UNKNOWN || file.reaches(size) || file.writes == 0 || size < file.told) {
         file.heard = size;
       }
       tell(file, size);
@@ -116,14 +125,16 @@ public final class KernelSizes {
     }
   }
 
-  /** An answer brings the kernel the bytes up to {@code end}. A short answer tells it the size. */
-  public void read(long node, long end, boolean endOfFile) {
+  /** An answer brings the kernel these bytes. A short answer tells it the size. */
+  public void read(long node, Range bytes, boolean endOfFile) {
     lock.lock();
     try {
       File file = file(node);
-      file.reaches(end);
+      if (!bytes.isEmpty()) {
+        file.reaches(bytes.end());
+      }
       if (endOfFile) {
-        tell(file, end);
+        tell(file, bytes.end());
       }
     } finally {
       lock.unlock();
@@ -162,8 +173,8 @@ public final class KernelSizes {
     }
   }
 
-  /** The write under way has dropped the pages, and has told the kernel this size. */
-  public void repaired(long node, long size) {
+  /** The kernel has taken this size while no other write could be under way. */
+  public void settled(long node, long size) {
     lock.lock();
     try {
       File file = file(node);
@@ -217,12 +228,22 @@ public final class KernelSizes {
     File file = files.get(node);
     if (file == null) {
       if (files.size() >= FILES_MAX) {
-        long sinceNs = clock.nowNs() - RECENT_NS;
-        files.values().removeIf(f -> f.writes == 0 && !f.hasChangedSince(sinceNs));
+        forgetSome();
       }
       file = new File();
       files.put(node, file);
     }
     return file;
+  }
+
+  /** Files that were written go last: the next write to a forgotten file drops its pages. */
+  @GuardedBy("lock")
+  private void forgetSome() {
+    long sinceNs = clock.nowNs() - RECENT_NS;
+    Predicate<File> idle = file -> file.writes == 0 && !file.hasChangedSince(sinceNs);
+    files.values().removeIf(idle.and(file -> !file.written));
+    if (files.size() >= FILES_MAX / 2) {
+      files.values().removeIf(idle);
+    }
   }
 }

@@ -3,6 +3,7 @@ package io.lockstep.replication.pages;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ManualAgent;
+import io.lockstep.core.Range;
 import org.junit.jupiter.api.Test;
 
 class KernelSizesTest {
@@ -67,7 +68,7 @@ class KernelSizesTest {
   @Test
   void failedWriteLeavesTheSizeUnknown() {
     sizes.writeBegins(NODE, 0);
-    sizes.writeEnded(NODE, 0);
+    sizes.writeEnded(NODE, KernelSizes.FAILED);
     assertThat(mayIgnore(1)).isTrue();
   }
 
@@ -98,7 +99,7 @@ class KernelSizesTest {
   void fileThatOnlyThisMountWritesIsNeverInDoubt() {
     sizes.told(NODE, 100);
     assertThat(writeDrops(5000)).isFalse();
-    sizes.read(NODE, 5000, true);
+    sizes.read(NODE, new Range(0, 5000), true);
     sizes.writeBegins(NODE, 9000);
     assertThat(sizes.hasGrownElsewhere(NODE, 9000)).as("a stat beside the write").isFalse();
     sizes.told(NODE, 5000);
@@ -109,7 +110,7 @@ class KernelSizesTest {
   @Test
   void bytesBehindTheKnownSizeMakeOneWriteDropThePages() {
     sizes.told(NODE, 100);
-    sizes.read(NODE, 1024, true);
+    sizes.read(NODE, new Range(0, 1024), true);
     assertThat(writeDrops(2048)).isTrue();
     assertThat(writeDrops(3000)).isFalse();
   }
@@ -117,11 +118,11 @@ class KernelSizesTest {
   @Test
   void sizeIsHeldBackUntilTheWriteUnderWayHasDroppedThePages() {
     sizes.told(NODE, 100);
-    sizes.read(NODE, 1024, true);
+    sizes.read(NODE, new Range(0, 1024), true);
     sizes.writeBegins(NODE, 2048);
     assertThat(sizes.takeDoubt(NODE)).isTrue();
     assertThat(sizes.hasGrownElsewhere(NODE, 2048)).isTrue();
-    sizes.repaired(NODE, 2048);
+    sizes.settled(NODE, 2048);
     assertThat(sizes.hasGrownElsewhere(NODE, 2048)).isFalse();
   }
 
@@ -130,6 +131,27 @@ class KernelSizesTest {
     sizes.told(NODE, 100);
     sizes.told(NODE, 1024);
     assertThat(writeDrops(600)).isTrue();
+  }
+
+  @Test
+  void failedWriteLeavesThePagesInDoubt() {
+    sizes.told(NODE, 100);
+    sizes.writeBegins(NODE, 2048);
+    sizes.writeEnded(NODE, KernelSizes.FAILED);
+    assertThat(writeDrops(2048)).isTrue();
+  }
+
+  @Test
+  void ownTruncateReadsBehindTheEndAndListingsCostNoPages() {
+    sizes.told(NODE, 100);
+    assertThat(writeDrops(200)).isFalse();
+    sizes.settled(NODE, 9000);
+    sizes.read(NODE, new Range(20_000, 20_000), true);
+    passSecond();
+    for (long node = NODE + 1; node < 10_000; node++) {
+      sizes.told(node, 10);
+    }
+    assertThat(writeDrops(300)).isFalse();
   }
 
   @Test

@@ -51,7 +51,7 @@ final class WatchedFile implements FileContent {
   }
 
   @Override
-  public long dropPages(Range written) throws Outcome {
+  public long dropPages(Range written) {
     return file.dropPages(written);
   }
 
