@@ -11,6 +11,7 @@ import io.lockstep.storage.store.BufferPool;
 import io.lockstep.storage.store.LayerRules;
 import io.lockstep.storage.store.Layers;
 import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.ObjectSync;
 import io.lockstep.storage.store.ObjectTable;
 import io.lockstep.storage.store.ReplicaDb;
 import io.lockstep.storage.store.ReplicaDirectory;
@@ -58,7 +59,7 @@ class FailingDiskTest {
   }
 
   private void sync() throws Outcome {
-    StoredObject.Sync sync = object.beginSync(false);
+    ObjectSync sync = object.beginSync(false);
     IOException problem = null;
     try {
       sync.run();

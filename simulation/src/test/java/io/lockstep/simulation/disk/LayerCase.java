@@ -22,6 +22,7 @@ import io.lockstep.storage.store.LayerSweep;
 import io.lockstep.storage.store.Layers;
 import io.lockstep.storage.store.Loan;
 import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.ObjectSync;
 import io.lockstep.storage.store.ObjectTable;
 import io.lockstep.storage.store.ReplicaDb;
 import io.lockstep.storage.store.ReplicaDirectory;
@@ -58,7 +59,7 @@ final class LayerCase {
   private static final class Subject {
     final ObjectKey key;
     final BytesModel model = new BytesModel();
-    StoredObject.Sync sync;
+    ObjectSync sync;
     byte[] syncing;
 
     Subject(long number) {

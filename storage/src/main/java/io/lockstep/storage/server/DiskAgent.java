@@ -11,6 +11,7 @@ import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.DiskSpace;
+import io.lockstep.storage.store.ObjectSync;
 import io.lockstep.storage.store.ObjectTable;
 import io.lockstep.storage.store.ReplicaDb;
 import io.lockstep.storage.store.StorageDirectory;
@@ -264,7 +265,7 @@ final class DiskAgent {
   }
 
   private void startSync(StoredObject object, boolean times, List<SyncListener> listeners) {
-    StoredObject.Sync sync;
+    ObjectSync sync;
     try {
       sync = object.beginSync(times);
     } catch (Outcome e) {
@@ -289,7 +290,7 @@ final class DiskAgent {
     }
   }
 
-  private void runSync(StoredObject object, StoredObject.Sync sync, SyncJob job) {
+  private void runSync(StoredObject object, ObjectSync sync, SyncJob job) {
     IOException failure = null;
     try {
       sync.run();
@@ -336,8 +337,7 @@ final class DiskAgent {
     return marks;
   }
 
-  private void onSynced(
-      StoredObject object, StoredObject.Sync sync, @Nullable IOException problem) {
+  private void onSynced(StoredObject object, ObjectSync sync, @Nullable IOException problem) {
     SyncJob job = syncs.remove(object);
     object.onSynced(sync, problem);
     String failure = object.failure();

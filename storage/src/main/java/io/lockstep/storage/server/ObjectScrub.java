@@ -87,7 +87,7 @@ final class ObjectScrub {
           }
           object.refresh();
           List<Long> blocks =
-              object.isDamaged() ? List.of() : object.wrongBlocks(offset, STEP_BLOCKS);
+              object.isDamaged() ? List.of() : object.audit().wrongBlocks(offset, STEP_BLOCKS);
           // A lost layer shows only when it is read.
           if (object.isDamaged()) {
             return new Found(true, List.of(), -1);
@@ -208,7 +208,7 @@ final class ObjectScrub {
       ObjectTask.run(
           context,
           key,
-          object -> object.restoreBlock(block, ByteBuffer.wrap(bytes)),
+          object -> object.audit().restoreBlock(block, ByteBuffer.wrap(bytes)),
           (done, code) -> {
             if (done != null && done) {
               ObjectTask.sync(

@@ -138,7 +138,7 @@ final class Reads {
         StoredObject object = object(agent, request.getInode());
         int blocks = Math.max(0, Math.min(request.getBlocks(), HASH_BLOCKS_MAX));
         object.refresh();
-        byte[] sums = object.hashDisk(request.getOffset(), blocks);
+        byte[] sums = object.audit().hashDisk(request.getOffset(), blocks);
         reply(
             Reply.newBuilder()
                 .setHashObject(

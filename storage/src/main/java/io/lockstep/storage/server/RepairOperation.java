@@ -244,7 +244,7 @@ abstract class RepairOperation extends DiskOperation {
       @Override
       boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
         checkOwner();
-        done(object().hashAndLearn(offset, blocks));
+        done(object().audit().hashAndLearn(offset, blocks));
         return false;
       }
     };

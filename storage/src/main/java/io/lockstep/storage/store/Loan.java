@@ -55,13 +55,14 @@ public final class Loan implements AutoCloseable {
     if (!sound || from >= to || !isWorthIt(layers, size)) {
       return null;
     }
-    BlockMap map = lender.map();
+    BlockMap map = lender.backing().map();
     if (map == null) {
       map = newMap(layers, lender, layers.newNumber());
     }
     Loan loan = new Loan(layers, map.family(), size, from, to);
     try {
-      if (lender.map() == null || loan.blocksInHead(map) > layers.rules().copiedBlocksMax()) {
+      if (lender.backing().map() == null
+          || loan.blocksInHead(map) > layers.rules().copiedBlocksMax()) {
         loan.freeze(lender, map);
       }
       loan.fill(lender, map);
@@ -99,14 +100,14 @@ public final class Loan implements AutoCloseable {
 
   private void freeze(StoredObject lender, BlockMap map) throws IOException, Outcome {
     long next = layers.prepareFreeze(lender.key(), family);
-    lender.closeFile();
-    lender.setMap(map);
+    lender.backing().closeFile();
+    lender.backing().setMap(map);
     map.setHeader(map.header().withHead(next));
     try {
       layers.commit(map);
       layers.finishFreeze(lender.key(), map);
     } catch (IOException e) {
-      throw lender.stop(e);
+      throw lender.backing().stop(e);
     }
   }
 
@@ -142,7 +143,7 @@ public final class Loan implements AutoCloseable {
    *     changes that are not durable
    */
   public boolean tryGiveTo(StoredObject borrower) throws IOException, Outcome {
-    BlockMap map = borrower.map();
+    BlockMap map = borrower.backing().map();
     boolean fits = borrower.sizeBytes() == sizeBytes && borrower.marks().healing();
     boolean mapFits =
         map == null || (map.family().equals(family) && map.header().sizeBytes() == sizeBytes);
@@ -151,7 +152,7 @@ public final class Loan implements AutoCloseable {
     }
     if (map == null) {
       map = newMap(layers, borrower, family.id());
-      borrower.setMap(map);
+      borrower.backing().setMap(map);
     }
     try {
       for (Run run : shared) {
@@ -160,12 +161,12 @@ public final class Loan implements AutoCloseable {
       layers.commit(map);
     } catch (IOException e) {
       // The map in memory may name blocks that nothing protects after this loan.
-      throw borrower.stop(e);
+      throw borrower.backing().stop(e);
     }
     for (Run run : shared) {
       copySums(run, borrower.sums());
     }
-    layers.rules().free(borrower.path(), shared.stream().map(Run::bytes).toList());
+    layers.rules().free(borrower.backing().path(), shared.stream().map(Run::bytes).toList());
     return true;
   }
 

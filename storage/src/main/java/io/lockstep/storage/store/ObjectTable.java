@@ -50,7 +50,7 @@ public final class ObjectTable {
   private final ByteBuffer blockBuffer = ByteBuffer.allocateDirect(Limits.BLOCK_BYTES);
   private final LinkedHashMap<ObjectKey, StoredObject> objects =
       new LinkedHashMap<>(256, 0.75f, true);
-  private final LinkedHashSet<StoredObject> open = new LinkedHashSet<>();
+  private final LinkedHashSet<ObjectBacking> open = new LinkedHashSet<>();
   private final LinkedHashSet<ObjectKey> forgotten = new LinkedHashSet<>();
   private int sumGroups;
   private ObjLongConsumer<ObjectKey> whenCorrupt = (key, block) -> {};
@@ -80,7 +80,7 @@ public final class ObjectTable {
     StoredObject object = objects.get(key);
     if (object == null) {
       ObjectMarks marks = forgotten.contains(key) ? ObjectMarks.DEAD : db.marks(key);
-      object = new StoredObject(this, key, marks, directories.object(key));
+      object = new StoredObject(this, key, marks);
       objects.put(key, object);
       evict();
     }
@@ -123,17 +123,15 @@ public final class ObjectTable {
    * does that. No sync of the object may be under way.
    */
   public void saveMap(StoredObject object) throws IOException {
-    BlockMap map = object.map();
+    BlockMap map = object.backing().map();
     if (map != null && object.failure() == null && object.exists() && map.seal()) {
-      DurableFiles.sync(object.path());
+      DurableFiles.sync(object.backing().path());
       layers.commit(map);
     }
   }
 
   public void closeAll() {
-    for (StoredObject object : new ArrayList<>(open)) {
-      object.closeFile();
-    }
+    List.copyOf(open).forEach(ObjectBacking::closeFile);
   }
 
   /** The number of ranges written by clients that the whole daemon remembers. */
@@ -151,7 +149,7 @@ public final class ObjectTable {
     for (int looked = 0; over > 0 && looked < EVICT_LOOKS_MAX && oldest.hasNext(); looked++) {
       StoredObject object = oldest.next();
       if (isIdle(object)) {
-        object.closeFile();
+        object.backing().closeFile();
         object.trimSums();
         oldest.remove();
         over--;
@@ -181,21 +179,21 @@ public final class ObjectTable {
     }
   }
 
-  void onOpened(StoredObject object) {
-    open.add(object);
+  void onOpened(ObjectBacking backing) {
+    open.add(backing);
     counters.openFiles.increment();
     while (open.size() > filesMax) {
       open.iterator().next().closeFile();
     }
   }
 
-  void onUsed(StoredObject object) {
-    open.remove(object);
-    open.add(object);
+  void onUsed(ObjectBacking backing) {
+    open.remove(backing);
+    open.add(backing);
   }
 
-  void onClosed(StoredObject object) {
-    open.remove(object);
+  void onClosed(ObjectBacking backing) {
+    open.remove(backing);
     counters.openFiles.decrement();
   }
 

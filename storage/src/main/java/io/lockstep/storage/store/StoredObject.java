@@ -1,7 +1,6 @@
 package io.lockstep.storage.store;
 
 import io.lockstep.core.Check;
-import io.lockstep.core.DurableFiles;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Limits;
@@ -9,25 +8,17 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.storage.marks.Copy;
 import io.lockstep.storage.marks.ObjectMarks;
-import io.lockstep.storage.store.BlockMap.Run;
-import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One object in memory: its marks, its file, its checksums, and which changes are not durable yet.
- *
- * <p>An object is plain until it lends or borrows blocks ({@link Loan}). From then on it has a
- * {@link BlockMap}, and its file is only its head layer.
+ * One object in memory: its marks, and the reads and changes that keep its bytes and checksums in
+ * step. {@link ObjectBacking} knows where the bytes are, and {@link ObjectAudit} looks for wrong
+ * ones.
  *
  * <p>After the first failed write or sync, except on a full disk, the content of the disk is
  * unknown. Every later use then fails with IO_ERROR, until a heal begins the object anew.
@@ -39,73 +30,17 @@ public final class StoredObject {
   private static final int ZERO_CHUNK = 1 << 20;
   private static final ByteBuffer ZEROS = ByteBuffer.allocateDirect(ZERO_CHUNK);
 
-  /** A sync in progress. It runs outside the agent and then returns to {@link #onSynced}. */
-  public static final class Sync {
-    private final @Nullable ObjectFile file;
-    private final Path directory;
-    private final boolean times;
-    private final boolean entry;
-    private final long changes;
-
-    /** The map to store afterwards; null if there is none, or it has not changed. */
-    private final @Nullable BlockMap map;
-
-    private Sync(
-        @Nullable ObjectFile file,
-        @Nullable BlockMap map,
-        Path directory,
-        boolean times,
-        boolean entry,
-        long changes) {
-      this.map = map;
-      this.file = file;
-      this.directory = directory;
-      this.times = times;
-      this.entry = entry;
-      this.changes = changes;
-    }
-
-    /** Releases the file. A sync that never ran needs no other end. */
-    public void release() {
-      if (file != null) {
-        file.letGo();
-      }
-    }
-
-    /** Blocks; runs on any thread. */
-    public void run() throws IOException {
-      if (file != null) {
-        file.sync(times);
-      }
-      if (entry) {
-        DurableFiles.sync(directory);
-      }
-    }
-  }
-
   private final ObjectTable table;
   private final ObjectKey key;
+  private final ObjectBacking backing;
   private final BlockSums sums;
   private final BlockChecks checks;
   private final RepairState repair;
 
   private ObjectMarks marks;
-  private @Nullable ObjectFile file;
-  private @Nullable BlockMap map;
-  private @Nullable LostLayer lostLayer;
-  private long size;
-  private boolean exists;
-  private boolean entryUnsynced;
-  private @Nullable String failure;
-
-  /** Changes of bytes or size so far; how many are durable; how many with their times. */
-  private long changes;
-
-  private long durableChanges;
-  private long durableTimes;
   private int admitted;
 
-  StoredObject(ObjectTable table, ObjectKey key, ObjectMarks marks, Path path) throws IOException {
+  StoredObject(ObjectTable table, ObjectKey key, ObjectMarks marks) throws IOException {
     this.table = table;
     this.key = key;
     this.marks = marks;
@@ -116,14 +51,17 @@ public final class StoredObject {
         new BlockChecks(
             key, sums, table.buffers(), table.blockBuffer(), block -> table.onCorrupt(key, block));
     this.repair = new RepairState(table::countTaken);
-    this.map = marks.equals(ObjectMarks.NONE) ? null : table.layers().load(key);
-    this.exists = Files.exists(path);
-    this.size = exists ? Files.size(path) : 0;
+    BlockMap map = marks.equals(ObjectMarks.NONE) ? null : table.layers().load(key);
+    this.backing = new ObjectBacking(table, key, map, () -> marks().tombstone(), this::onStopped);
     // A tombstone is durable before its file is deleted, so the file may still exist.
-    if ((residue && exists) || marks.tombstone()) {
-      changes = 1;
-      entryUnsynced = true;
+    if ((residue && backing.exists()) || marks.tombstone()) {
+      backing.assumeUnsynced();
     }
+  }
+
+  private void onStopped() {
+    repair.onStopped();
+    table.onStopped();
   }
 
   public ObjectKey key() {
@@ -140,26 +78,21 @@ public final class StoredObject {
   }
 
   public boolean exists() {
-    return exists;
+    return backing.exists();
   }
 
   public long sizeBytes() {
-    return size;
+    return backing.size();
   }
 
   /** The file's modification time in nanoseconds since 1970; 0 if there is no file. */
   public long modifiedNs() {
-    try {
-      return exists ? Files.getLastModifiedTime(table.path(key)).to(TimeUnit.NANOSECONDS) : 0;
-    } catch (IOException e) {
-      // Times are informative. A failure of the disk is found when the bytes are used.
-      return 0;
-    }
+    return backing.modifiedNs();
   }
 
   /** Why this object is stopped, or null. */
   public @Nullable String failure() {
-    return failure;
+    return backing.failure();
   }
 
   /**
@@ -167,13 +100,13 @@ public final class StoredObject {
    * an earlier run. The object is {@link #renew renewed} before anything is added to it.
    */
   public boolean isLost() {
-    return failure != null || (marks.copy() == Copy.LOST && !repair.isRenewed());
+    return backing.failure() != null || (marks.copy() == Copy.LOST && !repair.isRenewed());
   }
 
   /** Whether a file of a settled record is missing or has another size: damage (P15). */
   public boolean isDamaged() {
     boolean settled = marks.isSettled() && !marks.tombstone() && !isUnsynced() && admitted == 0;
-    return settled && marks.present() && (!exists || size != marks.size() || lostLayer != null);
+    return settled && marks.present() && !backing.isWhole(marks.size());
   }
 
   /** Notes a change that was admitted and will be executed after the commit. */
@@ -192,16 +125,12 @@ public final class StoredObject {
   }
 
   public boolean isUnsynced() {
-    return durableChanges < changes;
+    return backing.isUnsynced();
   }
 
   /** Releases everything that the object holds, because it leaves the memory. */
   void drop() {
-    if (map != null) {
-      // A sync under way must not store rows for a replica that is gone.
-      failure = "it was deleted";
-    }
-    closeFile();
+    backing.drop();
     repair.forgetTaken();
     sums.distrust();
   }
@@ -241,7 +170,7 @@ public final class StoredObject {
     Check.that(isLost(), "object %s is renewed, but not lost", key);
     deleteFile();
     sums.distrust();
-    failure = null;
+    backing.resume();
     repair.onRenewed();
   }
 
@@ -264,23 +193,23 @@ public final class StoredObject {
     long end = offset + length;
     ObjectBytes open = null;
     try {
-      open = bytes();
+      open = backing.bytes();
       boolean headCut = offset % BLOCK != 0;
       boolean tailCut = end % BLOCK != 0;
       if (headCut) {
-        checks.verifyBlock(open, offset / BLOCK, size);
+        checks.verifyBlock(open, offset / BLOCK, backing.size());
       }
-      if (tailCut && end < size && (!headCut || (end - 1) / BLOCK != offset / BLOCK)) {
-        checks.verifyBlock(open, end / BLOCK, size);
+      if (tailCut && end < backing.size() && (!headCut || (end - 1) / BLOCK != offset / BLOCK)) {
+        checks.verifyBlock(open, end / BLOCK, backing.size());
       }
-      changes++;
+      backing.onChanged();
       long at = offset;
       for (ByteBuffer buffer : buffers) {
         int count = buffer.remaining();
         open.write(buffer.duplicate(), at);
         at += count;
       }
-      size = Math.max(size, end);
+      backing.setSize(Math.max(backing.size(), end));
       checks.update(offset, buffers);
       if (headCut) {
         checks.updateFromFile(open, offset / BLOCK);
@@ -294,18 +223,18 @@ public final class StoredObject {
   }
 
   /** A full disk may have taken a part of the change. Any other failure stops the object. */
-  private Outcome onChangeFailed(IOException e, @Nullable ObjectBytes open, long from, long to)
+  Outcome onChangeFailed(IOException e, @Nullable ObjectBytes open, long from, long to)
       throws Outcome {
     if (open == null || StoreFailure.code(e) != ErrorCode.NO_SPACE) {
-      return stop(e);
+      return backing.stop(e);
     }
     try {
-      size = open.size();
+      backing.setSize(open.size());
       for (long block = from / BLOCK; block * BLOCK < to; block++) {
         sums.forget(block);
       }
     } catch (IOException again) {
-      return stop(again);
+      return backing.stop(again);
     }
     return new Outcome(ErrorCode.NO_SPACE, "object " + key + ": " + IoReason.of(e));
   }
@@ -314,18 +243,18 @@ public final class StoredObject {
   public void truncate(long newSize) throws Outcome {
     ObjectBytes open = null;
     try {
-      open = bytes();
-      if (newSize == size) {
+      open = backing.bytes();
+      if (newSize == backing.size()) {
         return;
       }
-      boolean cutsBlock = newSize < size && newSize % BLOCK != 0;
+      boolean cutsBlock = newSize < backing.size() && newSize % BLOCK != 0;
       if (cutsBlock) {
-        checks.verifyBlock(open, newSize / BLOCK, size);
+        checks.verifyBlock(open, newSize / BLOCK, backing.size());
       }
-      changes++;
+      backing.onChanged();
       open.truncate(newSize);
-      boolean shrunk = newSize < size;
-      size = newSize;
+      boolean shrunk = newSize < backing.size();
+      backing.setSize(newSize);
       if (shrunk) {
         sums.cut(BlockSums.blocks(newSize));
       }
@@ -333,7 +262,8 @@ public final class StoredObject {
         checks.updateFromFile(open, newSize / BLOCK);
       }
     } catch (IOException e) {
-      throw onChangeFailed(e, open, Math.min(size, newSize), Math.min(size, newSize) + 1);
+      throw onChangeFailed(
+          e, open, Math.min(backing.size(), newSize), Math.min(backing.size(), newSize) + 1);
     }
   }
 
@@ -342,10 +272,10 @@ public final class StoredObject {
    * that holes stay holes.
    */
   public void zero(long from, long to) throws Outcome {
-    long end = Math.min(to, size);
+    long end = Math.min(to, backing.size());
     ByteBuffer chunk = table.buffers().take(ZERO_CHUNK);
     try {
-      ObjectBytes open = bytes();
+      ObjectBytes open = backing.bytes();
       long at = from;
       while (at < end) {
         int count = (int) Math.min(end - at, ZERO_CHUNK - at % BLOCK);
@@ -354,7 +284,7 @@ public final class StoredObject {
         chunk.flip();
         if (chunk.mismatch(ZEROS.duplicate().limit(chunk.remaining())) >= 0) {
           write(at, new ByteBuffer[] {ZEROS.duplicate().limit(count)});
-          if (map != null) {
+          if (backing.map() != null) {
             // Zeros in place of shared blocks would need new space.
             punch(at, at + count);
           }
@@ -362,7 +292,7 @@ public final class StoredObject {
         at += count;
       }
     } catch (IOException e) {
-      throw stop(e);
+      throw backing.stop(e);
     } finally {
       table.buffers().give(chunk);
     }
@@ -373,44 +303,18 @@ public final class StoredObject {
    * and checksums do not change.
    */
   public void punch(long from, long to) throws Outcome {
-    if (!exists) {
-      return;
-    }
-    long end = to >= size ? Convert.wholeBlocks(size) : to - to % BLOCK;
-    if (map != null) {
-      try {
-        changes++;
-        map.put(new Run(BlockMap.HOLE, BlockSums.blocks(from), end / BLOCK));
-      } catch (IOException e) {
-        throw stop(e);
-      }
-    }
-    Holes.punch(table.path(key), Convert.wholeBlocks(from), end);
+    backing.punch(from, to);
   }
 
   /** The size of the blocks that hold data; that of all blocks if the disk does not tell. */
   public long allocatedBytes() {
-    try {
-      if (map != null) {
-        return new LayeredHoles(map, table.layers(), path(), size).dataBytes();
-      }
-      return exists ? Holes.dataBytes(table.path(key), size) : 0;
-    } catch (IOException e) {
-      return Convert.wholeBlocks(size);
-    }
+    return backing.allocatedBytes();
   }
 
   /** The next data, or hole, from {@code offset} on; {@link Holes#NONE} if no data follows. */
   public long seek(long offset, boolean hole) throws Outcome {
     checkReadable();
-    try {
-      if (map != null) {
-        return new LayeredHoles(map, table.layers(), path(), size).next(offset, hole);
-      }
-      return exists ? Holes.next(table.path(key), size, offset, hole) : hole ? offset : Holes.NONE;
-    } catch (IOException e) {
-      throw new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
-    }
+    return backing.seek(offset, hole);
   }
 
   /**
@@ -419,15 +323,15 @@ public final class StoredObject {
   public void rewrite() throws Outcome {
     ByteBuffer chunk = table.buffers().take(ZERO_CHUNK);
     try {
-      for (long at = 0; at < size; at += ZERO_CHUNK) {
-        Range whole = new Range(at, Math.min(size, at + ZERO_CHUNK));
-        for (Range part : map == null ? List.of(whole) : map.inHead(whole)) {
-          bytes().read(chunk.clear().limit((int) part.length()), part.offset());
+      for (long at = 0; at < backing.size(); at += ZERO_CHUNK) {
+        Range whole = new Range(at, Math.min(backing.size(), at + ZERO_CHUNK));
+        for (Range part : backing.map() == null ? List.of(whole) : backing.map().inHead(whole)) {
+          backing.bytes().read(chunk.clear().limit((int) part.length()), part.offset());
           write(part.offset(), new ByteBuffer[] {chunk.flip()});
         }
       }
     } catch (IOException e) {
-      throw stop(e);
+      throw backing.stop(e);
     } finally {
       table.buffers().give(chunk);
     }
@@ -436,7 +340,7 @@ public final class StoredObject {
   /** Reads from {@code offset}, fewer bytes at the object's end. CORRUPT if a block is bad. */
   public Payload read(long offset, int length) throws Outcome {
     checkReadable();
-    long end = Math.min(offset + length, size);
+    long end = Math.min(offset + length, backing.size());
     if (offset >= end) {
       return Payload.EMPTY;
     }
@@ -445,8 +349,8 @@ public final class StoredObject {
     ByteBuffer buffer = table.buffers().take(whole);
     boolean given = false;
     try {
-      buffer.limit((int) (Math.min(size, from + whole) - from));
-      bytes().read(buffer, from);
+      buffer.limit((int) (Math.min(backing.size(), from + whole) - from));
+      backing.bytes().read(buffer, from);
       if (buffer.hasRemaining()) {
         throw cutOff(from + buffer.position());
       }
@@ -457,9 +361,9 @@ public final class StoredObject {
       given = true;
       return table.buffers().payload(buffer, buffer);
     } catch (LostLayer e) {
-      throw onLost(e);
+      throw backing.onLost(e);
     } catch (IOException e) {
-      throw new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
+      throw backing.failed(e);
     } finally {
       if (!given) {
         table.buffers().give(buffer);
@@ -467,70 +371,17 @@ public final class StoredObject {
     }
   }
 
-  private Outcome onLost(LostLayer layer) {
-    lostLayer = layer;
-    table.onCorrupt(key, 0);
-    return new Outcome(ErrorCode.CORRUPT, "object " + key + ": " + layer.getMessage());
-  }
-
   private Outcome cutOff(long end) {
     table.onCorrupt(key, 0);
     return new Outcome(
-        ErrorCode.CORRUPT, "object " + key + " ends at " + end + ", expected " + size + " bytes");
+        ErrorCode.CORRUPT,
+        "object " + key + " ends at " + end + ", expected " + backing.size() + " bytes");
   }
 
-  // ---- scrub
+  // ---- damage
 
-  /**
-   * Compares whole blocks from {@code offset} on with their checksums. Returns the wrong ones. May
-   * also find that the object {@link #isDamaged is damaged}.
-   */
-  public List<Long> wrongBlocks(long offset, int blocks) throws Outcome {
-    checkUsable();
-    if (offset >= size) {
-      return List.of();
-    }
-    int length = (int) Math.min((long) blocks * BLOCK, size - offset);
-    try {
-      return checks.wrong(bytes(), offset, length);
-    } catch (LostLayer e) {
-      lostLayer = e;
-      if (isDamaged()) {
-        return List.of();
-      }
-      throw new Outcome(ErrorCode.CORRUPT, "object " + key + ": " + e.getMessage());
-    } catch (IOException e) {
-      throw new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
-    }
-  }
-
-  /**
-   * Writes the bytes of another copy over a wrong block, unless the block was changed meanwhile.
-   * Does nothing and returns false if they are not what the checksum of this copy says: the other
-   * copy has received a write that comes here later, or the other way round.
-   */
-  public boolean restoreBlock(long block, ByteBuffer bytes) throws Outcome {
-    long at = block * BLOCK;
-    if (at >= size) {
-      return true;
-    }
-    ObjectBytes open = null;
-    ByteBuffer whole = ByteBuffer.allocate(BLOCK);
-    whole.put(bytes.duplicate()).clear();
-    try {
-      if (!sums.isKnown(block)) {
-        return true;
-      }
-      if (checks.isWrong(block, whole)) {
-        return false;
-      }
-      open = bytes();
-      changes++;
-      open.write(whole.clear().limit((int) Math.min(BLOCK, size - at)), at);
-      return true;
-    } catch (IOException e) {
-      throw onChangeFailed(e, open, at, at);
-    }
+  public ObjectAudit audit() {
+    return new ObjectAudit(this, backing, checks);
   }
 
   /**
@@ -539,19 +390,12 @@ public final class StoredObject {
    */
   public void replaceFile(Path other) throws Outcome {
     Check.that(isDamaged(), "object %s is whole", key);
-    closeFile();
-    try {
-      Files.createDirectories(table.path(key).getParent());
-      DurableFiles.move(other, table.path(key));
-      removeMap();
-    } catch (IOException e) {
-      throw new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
-    }
+    backing.replaceFile(other);
     refresh();
   }
 
   private void checkReadable() throws Outcome {
-    checkUsable();
+    backing.checkUsable();
     if (marks.healing()) {
       throw new Outcome(ErrorCode.CORRUPT, "object " + key + " is being repaired");
     }
@@ -562,7 +406,7 @@ public final class StoredObject {
           "object "
               + key
               + " has "
-              + (exists ? size + " bytes" : "no file")
+              + (backing.exists() ? backing.size() + " bytes" : "no file")
               + ", its record says "
               + marks.size());
     }
@@ -573,125 +417,29 @@ public final class StoredObject {
    * of this daemon are under way.
    */
   public void refresh() throws Outcome {
-    if (isUnsynced() || admitted > 0 || failure != null) {
-      return;
-    }
-    Path path = table.path(key);
-    try {
-      boolean there = Files.exists(path);
-      long found = there ? Files.size(path) : 0;
-      if (there != exists || found != size) {
-        closeFile();
-        exists = there;
-        size = found;
-      }
-      if (map != null) {
-        refreshMap();
-      }
-    } catch (IOException e) {
-      throw new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
-    }
-  }
-
-  private void refreshMap() throws IOException {
-    BlockMap stored = BlockMap.load(table.db(), key);
-    if (stored == null || !stored.header().equals(map.header())) {
-      closeFile();
-      map = stored;
-    }
-    if (lostLayer != null && lostLayer.isBack()) {
-      lostLayer = null;
-    }
-  }
-
-  /**
-   * Returns the CRC32C of each block of the file that is on the disk now, whatever is in memory.
-   * The last block is not filled up. Empty if there is no file.
-   */
-  public byte[] hashDisk(long offset, int blocks) throws Outcome {
-    if (map != null) {
-      // A freeze that failed may have left no head. A heal must not take that for an empty object.
-      checkUsable();
-    }
-    try (FileChannel channel = FileChannel.open(table.path(key), StandardOpenOption.READ)) {
-      ObjectBytes found = withLayers(ObjectFile.of(channel));
-      return checks.hash(found::readSome, found.size(), offset, blocks, false);
-    } catch (LostLayer e) {
-      throw onLost(e);
-    } catch (NoSuchFileException e) {
-      return new byte[0];
-    } catch (IOException e) {
-      throw new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
-    }
-  }
-
-  /** The same for the open file. Also keeps the checksums of blocks for which none was known. */
-  public byte[] hashAndLearn(long offset, int blocks) throws Outcome {
-    checkUsable();
-    if (offset >= size) {
-      return new byte[0];
-    }
-    try {
-      return checks.hash(bytes()::readSome, size, offset, blocks, true);
-    } catch (LostLayer e) {
-      // The next heal begins the object anew.
-      throw stop(e);
-    } catch (IOException e) {
-      throw new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
+    if (!isUnsynced() && admitted == 0 && backing.failure() == null) {
+      backing.refresh();
     }
   }
 
   // ---- durability
 
   /** Begins a sync of all changes, with {@code times} of times too. Null if all is durable. */
-  public @Nullable Sync beginSync(boolean times) throws Outcome {
-    checkUsable();
-    if (!isUnsynced() && !(times && durableTimes < changes)) {
-      return null;
-    }
-    Path directory = table.path(key).getParent();
-    if (!exists) {
-      return new Sync(null, null, directory, times, true, changes);
-    }
-    try {
-      if (map != null && isUnsynced()) {
-        new LayeredFile(file(), map, table.layers()).fit();
-      }
-      BlockMap changed = map != null && map.seal() ? map : null;
-      return new Sync(file().hold(), changed, directory, times, entryUnsynced, changes);
-    } catch (IOException e) {
-      throw stop(e);
-    }
+  public @Nullable ObjectSync beginSync(boolean times) throws Outcome {
+    return backing.beginSync(times);
   }
 
   /**
    * Stores where the blocks are that a sync has made durable (I12). Returns true if the batch must
    * be committed before {@link #onSynced}.
    */
-  public boolean storeMap(Sync sync, DbBatch batch) throws IOException {
-    if (map == null || sync.map != map || failure != null) {
-      return false;
-    }
-    // Not through the batch: a later operation of the same batch may remove the map.
-    table.layers().store(map);
-    if (table.layers().rules().syncsMap()) {
-      batch.requireSync();
-    }
-    return true;
+  public boolean storeMap(ObjectSync sync, DbBatch batch) throws IOException {
+    return backing.storeMap(sync, batch);
   }
 
   /** Ends a sync. {@code problem} is its failure, or null. */
-  public void onSynced(Sync sync, @Nullable IOException problem) {
-    sync.release();
-    if (problem != null) {
-      stop(problem);
-      return;
-    }
-    durableChanges = Math.max(durableChanges, sync.changes);
-    if (sync.times) {
-      durableTimes = Math.max(durableTimes, sync.changes);
-    }
-    entryUnsynced &= !sync.entry;
+  public void onSynced(ObjectSync sync, @Nullable IOException problem) {
+    backing.onSynced(sync, problem);
   }
 
   /** Puts the checksums into the batch that clears the last mark. */
@@ -705,7 +453,7 @@ public final class StoredObject {
       sums.cut(0);
       sums.flush(batch);
     } catch (IOException e) {
-      throw stop(e);
+      throw backing.stop(e);
     }
   }
 
@@ -714,90 +462,15 @@ public final class StoredObject {
    * come back after a power failure.
    */
   public void deleteFile() throws Outcome {
-    closeFile();
-    try {
-      Files.deleteIfExists(table.path(key));
-      removeMap();
-    } catch (IOException e) {
-      throw stop(e);
-    }
-    exists = false;
-    size = 0;
-    changes++;
+    backing.deleteFile();
     repair.forgetTaken();
   }
 
-  /** Makes the object plain, after its head was deleted or replaced by a whole file. */
-  private void removeMap() throws IOException {
-    if (map != null) {
-      table.layers().remove(key, map, marks.tombstone());
-      map = null;
-      lostLayer = null;
-    }
-  }
-
-  /** Null if the object is plain. */
-  @Nullable BlockMap map() {
-    return map;
-  }
-
-  void setMap(BlockMap now) {
-    map = now;
+  ObjectBacking backing() {
+    return backing;
   }
 
   BlockSums sums() {
     return sums;
-  }
-
-  Path path() {
-    return table.path(key);
-  }
-
-  void checkUsable() throws Outcome {
-    if (failure != null) {
-      throw new Outcome(ErrorCode.IO_ERROR, "object " + key + " stopped: " + failure);
-    }
-  }
-
-  private ObjectBytes bytes() throws IOException, Outcome {
-    return withLayers(file());
-  }
-
-  private ObjectBytes withLayers(ObjectFile head) {
-    return map == null ? head : new LayeredFile(head, map, table.layers());
-  }
-
-  private ObjectFile file() throws IOException, Outcome {
-    checkUsable();
-    if (file == null) {
-      if (!exists) {
-        removeMap();
-      }
-      file = ObjectFile.open(table.path(key));
-      if (!exists) {
-        exists = true;
-        entryUnsynced = true;
-        changes++;
-      }
-      table.onOpened(this);
-    } else {
-      table.onUsed(this);
-    }
-    return file;
-  }
-
-  void closeFile() {
-    if (file != null) {
-      file.letGo();
-      file = null;
-      table.onClosed(this);
-    }
-  }
-
-  Outcome stop(IOException e) {
-    failure = IoReason.of(e);
-    repair.onStopped();
-    table.onStopped();
-    return new Outcome(ErrorCode.IO_ERROR, "object " + key + " stopped: " + failure);
   }
 }

@@ -72,13 +72,13 @@ class LayersTest {
   }
 
   private void sync(StoredObject object) throws Exception {
-    StoredObject.Sync sync = object.beginSync(false);
+    ObjectSync sync = object.beginSync(false);
     if (sync != null) {
       finish(object, sync);
     }
   }
 
-  private void finish(StoredObject object, StoredObject.Sync sync) throws IOException {
+  private void finish(StoredObject object, ObjectSync sync) throws IOException {
     sync.run();
     try (DbBatch batch = db.batch()) {
       object.storeMap(sync, batch);
@@ -105,12 +105,12 @@ class LayersTest {
 
   private void sweep() throws Exception {
     sync(file);
-    LayerSweep sweep = new LayerSweep(layers, file.map().family());
+    LayerSweep sweep = new LayerSweep(layers, file.backing().map().family());
     while (!sweep.step()) {}
   }
 
   private List<Path> frozen() throws IOException {
-    return DurableFiles.list(layers.directory(file.map().family()));
+    return DurableFiles.list(layers.directory(file.backing().map().family()));
   }
 
   private static long used(Path path) throws IOException {
@@ -130,7 +130,7 @@ class LayersTest {
     write(70L * MIB, 2, MIB);
     write(140L * MIB, 3, MIB);
     StoredObject copy = copy();
-    assertThat(used(copy.path()) + used(file.path())).isZero();
+    assertThat(used(copy.backing().path()) + used(file.backing().path())).isZero();
     write(0, 4, MIB);
     write(70L * MIB, 4, BLOCK);
     file.truncate(100L * MIB);
@@ -149,7 +149,7 @@ class LayersTest {
   void layerThatIsFrozenDuringASweepIsLeftAlone() throws Exception {
     file.truncate(100L * MIB);
     copy().deleteFile();
-    LayerSweep sweep = new LayerSweep(layers, file.map().family());
+    LayerSweep sweep = new LayerSweep(layers, file.backing().map().family());
     assertThat(sweep.step()).isFalse();
     write(0, 2, MIB);
     copy();
@@ -170,7 +170,7 @@ class LayersTest {
   @Test
   void holesAndTheTimeOfTheLastWriteStay() throws Exception {
     write(9L * MIB, 2, 100);
-    Files.setLastModifiedTime(file.path(), FileTime.fromMillis(5_000));
+    Files.setLastModifiedTime(file.backing().path(), FileTime.fromMillis(5_000));
     for (StoredObject object : List.of(copy(), file)) {
       assertThat(object.allocatedBytes()).isEqualTo(MIB + BLOCK);
       assertThat(object.seek(5, true)).isEqualTo(MIB);
@@ -183,7 +183,7 @@ class LayersTest {
     write(5L * MIB, 3, BLOCK);
     assertThat(file.seek(0, false)).isEqualTo(5L * MIB);
     assertThat(file.allocatedBytes()).isEqualTo(2 * BLOCK);
-    assertThat(used(file.path())).isEqualTo(BLOCK);
+    assertThat(used(file.backing().path())).isEqualTo(BLOCK);
   }
 
   @Test
@@ -203,7 +203,7 @@ class LayersTest {
     }
     for (StoredObject object : List.of(copy, file)) {
       assertThatThrownBy(() -> object.read(0, MIB)).hasMessageContaining("corrupt at offset 4096");
-      assertThat(object.restoreBlock(1, good)).isTrue();
+      assertThat(object.audit().restoreBlock(1, good)).isTrue();
       assertFilled(object, 0, 1, MIB);
     }
   }
@@ -215,16 +215,16 @@ class LayersTest {
     Files.write(frozen().get(0), new byte[0]);
     assertThat(file.seek(0, false)).isZero();
     assertThatThrownBy(() -> file.read(0, MIB)).hasMessageContaining("ends before");
-    assertThatThrownBy(() -> file.hashDisk(0, 1)).hasMessageContaining("ends before");
+    assertThatThrownBy(() -> file.audit().hashDisk(0, 1)).hasMessageContaining("ends before");
   }
 
   /** E-B4. The header is all that memory keeps of a stored map. */
   @Test
   void wrongMapInMemoryConvergesToTheDisk() throws Exception {
     copy();
-    Header right = file.map().header();
+    Header right = file.backing().map().header();
     for (Header wrong : List.of(right.withHead(right.base()), right.withSize(0))) {
-      file.map().setHeader(wrong);
+      file.backing().map().setHeader(wrong);
       file.refresh();
       assertFilled(file, 0, 1, MIB);
     }
@@ -234,7 +234,7 @@ class LayersTest {
   void syncThatEndsAfterItsReplicaWasDeletedLeavesNoRow() throws Exception {
     copy();
     write(MIB, 2, BLOCK);
-    StoredObject.Sync sync = file.beginSync(false);
+    ObjectSync sync = file.beginSync(false);
     table.forgetSet(SET);
     db.removeReplica(SET);
     finish(file, sync);
@@ -249,7 +249,7 @@ class LayersTest {
     sync(file);
     file.rewrite();
     assertThat(file.isUnsynced()).isTrue();
-    assertThat(used(file.path())).isEqualTo(BLOCK);
+    assertThat(used(file.backing().path())).isEqualTo(BLOCK);
     assertFilled(file, 0, 1, MIB + 100);
   }
 
@@ -293,14 +293,16 @@ class LayersTest {
     assertThat(damaged.isDamaged()).isTrue();
     damaged.replaceFile(Files.write(root.resolve("whole"), file.read(0, MIB).toByteArray()));
     assertFilled(damaged, 0, 1, MIB);
-    assertThat(db.relatives(file.map().family())).containsExactly(file.key());
+    assertThat(db.relatives(file.backing().map().family())).containsExactly(file.key());
   }
 
   @Test
   void freezeThatCannotBeFinishedFailsOnlyItsObjectUntilItCan() throws Exception {
     ObjectKey copy = copy().key();
-    Files.move(file.path(), layers.path(file.map().family(), file.map().head()));
-    Path obstacle = Files.createDirectory(file.path());
+    Files.move(
+        file.backing().path(),
+        layers.path(file.backing().map().family(), file.backing().map().head()));
+    Path obstacle = Files.createDirectory(file.backing().path());
     reopen(copy, file.key());
     assertFilled(table.object(copy), 0, 1, MIB);
     assertThatThrownBy(() -> table.object(file.key())).isInstanceOf(IOException.class);

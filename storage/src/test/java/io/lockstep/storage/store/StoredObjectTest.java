@@ -102,7 +102,7 @@ class StoredObjectTest {
 
   private void clear(long cycle) throws IOException, Outcome {
     StoredObject object = object();
-    StoredObject.Sync sync = object.beginSync(false);
+    ObjectSync sync = object.beginSync(false);
     if (sync != null) {
       sync.run();
       object.onSynced(sync, null);
@@ -282,7 +282,7 @@ class StoredObjectTest {
   @Test
   void failedSyncStopsTheObject() throws Exception {
     write(1, 0, random(1, BLOCK));
-    StoredObject.Sync sync = object().beginSync(false);
+    ObjectSync sync = object().beginSync(false);
     object().onSynced(sync, new IOException("no space left on device"));
     assertThatThrownBy(() -> object().beginSync(false))
         .isInstanceOfSatisfying(
@@ -346,7 +346,7 @@ class StoredObjectTest {
     }
     assertThat(counters.openFiles.sum()).isEqualTo(4);
     for (int inode = 1; inode <= 50; inode++) {
-      StoredObject.Sync sync = table.object(new ObjectKey(7, inode)).beginSync(false);
+      ObjectSync sync = table.object(new ObjectKey(7, inode)).beginSync(false);
       sync.run();
     }
   }

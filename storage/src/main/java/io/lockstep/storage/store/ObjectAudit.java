@@ -1,0 +1,119 @@
+package io.lockstep.storage.store;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
+import io.lockstep.core.Outcome;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+
+/**
+ * Looks at the blocks of one object for scrub, heal and {@code volume check}: finds the wrong ones,
+ * restores them, and computes the hashes that members compare. Confined to the disk agent of the
+ * object.
+ */
+public final class ObjectAudit {
+  private static final int BLOCK = Limits.BLOCK_BYTES;
+
+  private final StoredObject object;
+  private final ObjectBacking backing;
+  private final BlockChecks checks;
+
+  ObjectAudit(StoredObject object, ObjectBacking backing, BlockChecks checks) {
+    this.object = object;
+    this.backing = backing;
+    this.checks = checks;
+  }
+
+  /**
+   * Compares whole blocks from {@code offset} on with their checksums. Returns the wrong ones. May
+   * also find that the object {@link StoredObject#isDamaged is damaged}.
+   */
+  public List<Long> wrongBlocks(long offset, int blocks) throws Outcome {
+    backing.checkUsable();
+    if (offset >= backing.size()) {
+      return List.of();
+    }
+    int length = (int) Math.min((long) blocks * BLOCK, backing.size() - offset);
+    try {
+      return checks.wrong(backing.bytes(), offset, length);
+    } catch (LostLayer e) {
+      backing.noteLost(e);
+      if (object.isDamaged()) {
+        return List.of();
+      }
+      throw new Outcome(ErrorCode.CORRUPT, "object " + object.key() + ": " + e.getMessage());
+    } catch (IOException e) {
+      throw backing.failed(e);
+    }
+  }
+
+  /**
+   * Writes the bytes of another copy over a wrong block, unless the block was changed meanwhile.
+   * Does nothing and returns false if they are not what the checksum of this copy says: the other
+   * copy has received a write that comes here later, or the other way round.
+   */
+  public boolean restoreBlock(long block, ByteBuffer bytes) throws Outcome {
+    long at = block * BLOCK;
+    if (at >= backing.size()) {
+      return true;
+    }
+    ObjectBytes open = null;
+    ByteBuffer whole = ByteBuffer.allocate(BLOCK);
+    whole.put(bytes.duplicate()).clear();
+    try {
+      if (!checks.sums().isKnown(block)) {
+        return true;
+      }
+      if (checks.isWrong(block, whole)) {
+        return false;
+      }
+      open = backing.bytes();
+      backing.onChanged();
+      open.write(whole.clear().limit((int) Math.min(BLOCK, backing.size() - at)), at);
+      return true;
+    } catch (IOException e) {
+      throw object.onChangeFailed(e, open, at, at);
+    }
+  }
+
+  /**
+   * Returns the CRC32C of each block of the file that is on the disk now, whatever is in memory.
+   * The last block is not filled up. Empty if there is no file.
+   */
+  public byte[] hashDisk(long offset, int blocks) throws Outcome {
+    if (backing.map() != null) {
+      // A freeze that failed may have left no head. A heal must not take that for an empty object.
+      backing.checkUsable();
+    }
+    try (FileChannel channel = FileChannel.open(backing.path(), StandardOpenOption.READ)) {
+      ObjectBytes found = backing.withLayers(ObjectFile.of(channel));
+      return checks.hash(found::readSome, found.size(), offset, blocks, false);
+    } catch (LostLayer e) {
+      throw backing.onLost(e);
+    } catch (NoSuchFileException e) {
+      return new byte[0];
+    } catch (IOException e) {
+      throw backing.failed(e);
+    }
+  }
+
+  /** The same for the open file. Also keeps the checksums of blocks for which none was known. */
+  public byte[] hashAndLearn(long offset, int blocks) throws Outcome {
+    backing.checkUsable();
+    if (offset >= backing.size()) {
+      return new byte[0];
+    }
+    try {
+      return checks.hash(backing.bytes()::readSome, backing.size(), offset, blocks, true);
+    } catch (LostLayer e) {
+      // The next heal begins the object anew.
+      throw backing.stop(e);
+    } catch (IOException e) {
+      throw backing.failed(e);
+    }
+  }
+}

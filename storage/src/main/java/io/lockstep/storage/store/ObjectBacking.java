@@ -1,0 +1,360 @@
+package io.lockstep.storage.store;
+
+import io.lockstep.core.DurableFiles;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.IoReason;
+import io.lockstep.core.Limits;
+import io.lockstep.core.Outcome;
+import io.lockstep.storage.store.BlockMap.Run;
+import io.lockstep.wire.Convert;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Where the bytes of one object are on the disk, and which changes of them are not durable yet.
+ * Knows nothing of marks and checksums.
+ *
+ * <p>An object is one plain file until it lends or borrows blocks ({@link Loan}). From then on it
+ * has a {@link BlockMap}, and its file is only its head layer.
+ *
+ * <p>Confined to the disk agent of the object.
+ */
+final class ObjectBacking {
+  private static final int BLOCK = Limits.BLOCK_BYTES;
+
+  private final ObjectTable table;
+  private final ObjectKey key;
+  private final BooleanSupplier deleted;
+  private final Runnable onStopped;
+
+  private @Nullable ObjectFile file;
+  private @Nullable BlockMap map;
+  private @Nullable LostLayer lostLayer;
+  private long size;
+  private boolean exists;
+  private boolean entryUnsynced;
+  private @Nullable String failure;
+
+  /** Changes of bytes or size so far; how many are durable; how many with their times. */
+  private long changes;
+
+  private long durableChanges;
+  private long durableTimes;
+
+  /**
+   * @param map null for a plain object
+   * @param deleted whether the object has a tombstone now
+   */
+  ObjectBacking(
+      ObjectTable table,
+      ObjectKey key,
+      @Nullable BlockMap map,
+      BooleanSupplier deleted,
+      Runnable onStopped)
+      throws IOException {
+    this.table = table;
+    this.key = key;
+    this.map = map;
+    this.deleted = deleted;
+    this.onStopped = onStopped;
+    this.exists = Files.exists(path());
+    this.size = exists ? Files.size(path()) : 0;
+  }
+
+  Path path() {
+    return table.path(key);
+  }
+
+  boolean exists() {
+    return exists;
+  }
+
+  long size() {
+    return size;
+  }
+
+  void setSize(long now) {
+    size = now;
+  }
+
+  /** Null if the object is plain. */
+  @Nullable BlockMap map() {
+    return map;
+  }
+
+  void setMap(BlockMap now) {
+    map = now;
+  }
+
+  /** Why the object is stopped, or null. */
+  @Nullable String failure() {
+    return failure;
+  }
+
+  /** Whether the file and all layers are there, as far as is known, and the size is this one. */
+  boolean isWhole(long expectedSize) {
+    return exists && size == expectedSize && lostLayer == null;
+  }
+
+  long modifiedNs() {
+    try {
+      return exists ? Files.getLastModifiedTime(path()).to(TimeUnit.NANOSECONDS) : 0;
+    } catch (IOException e) {
+      // Times are informative. A failure of the disk is found when the bytes are used.
+      return 0;
+    }
+  }
+
+  // ---- holes
+
+  void punch(long from, long to) throws Outcome {
+    if (!exists) {
+      return;
+    }
+    long end = to >= size ? Convert.wholeBlocks(size) : to - to % BLOCK;
+    if (map != null) {
+      try {
+        changes++;
+        map.put(new Run(BlockMap.HOLE, BlockSums.blocks(from), end / BLOCK));
+      } catch (IOException e) {
+        throw stop(e);
+      }
+    }
+    Holes.punch(path(), Convert.wholeBlocks(from), end);
+  }
+
+  long allocatedBytes() {
+    try {
+      if (map != null) {
+        return new LayeredHoles(map, table.layers(), path(), size).dataBytes();
+      }
+      return exists ? Holes.dataBytes(path(), size) : 0;
+    } catch (IOException e) {
+      return Convert.wholeBlocks(size);
+    }
+  }
+
+  long seek(long offset, boolean hole) throws Outcome {
+    try {
+      if (map != null) {
+        return new LayeredHoles(map, table.layers(), path(), size).next(offset, hole);
+      }
+      return exists ? Holes.next(path(), size, offset, hole) : hole ? offset : Holes.NONE;
+    } catch (IOException e) {
+      throw failed(e);
+    }
+  }
+
+  // ---- durability
+
+  /** Counts a change of bytes or size, before it is made. */
+  void onChanged() {
+    changes++;
+  }
+
+  /** Assumes that an earlier run has left changes that are not durable. */
+  void assumeUnsynced() {
+    changes = 1;
+    entryUnsynced = true;
+  }
+
+  boolean isUnsynced() {
+    return durableChanges < changes;
+  }
+
+  @Nullable ObjectSync beginSync(boolean times) throws Outcome {
+    checkUsable();
+    if (!isUnsynced() && !(times && durableTimes < changes)) {
+      return null;
+    }
+    Path directory = path().getParent();
+    if (!exists) {
+      return new ObjectSync(null, null, directory, times, true, changes);
+    }
+    try {
+      if (map != null && isUnsynced()) {
+        new LayeredFile(file(), map, table.layers()).fit();
+      }
+      BlockMap changed = map != null && map.seal() ? map : null;
+      return new ObjectSync(file().hold(), changed, directory, times, entryUnsynced, changes);
+    } catch (IOException e) {
+      throw stop(e);
+    }
+  }
+
+  boolean storeMap(ObjectSync sync, DbBatch batch) throws IOException {
+    if (map == null || sync.map != map || failure != null) {
+      return false;
+    }
+    // Not through the batch: a later operation of the same batch may remove the map.
+    table.layers().store(map);
+    if (table.layers().rules().syncsMap()) {
+      batch.requireSync();
+    }
+    return true;
+  }
+
+  void onSynced(ObjectSync sync, @Nullable IOException problem) {
+    sync.release();
+    if (problem != null) {
+      stop(problem);
+      return;
+    }
+    durableChanges = Math.max(durableChanges, sync.changes);
+    if (sync.times) {
+      durableTimes = Math.max(durableTimes, sync.changes);
+    }
+    entryUnsynced &= !sync.entry;
+  }
+
+  // ---- the file and its map
+
+  /** Opens the object, and creates its file if there is none. */
+  ObjectBytes bytes() throws IOException, Outcome {
+    return withLayers(file());
+  }
+
+  ObjectBytes withLayers(ObjectFile head) {
+    return map == null ? head : new LayeredFile(head, map, table.layers());
+  }
+
+  private ObjectFile file() throws IOException, Outcome {
+    checkUsable();
+    if (file == null) {
+      if (!exists) {
+        removeMap();
+      }
+      file = ObjectFile.open(path());
+      if (!exists) {
+        exists = true;
+        entryUnsynced = true;
+        changes++;
+      }
+      table.onOpened(this);
+    } else {
+      table.onUsed(this);
+    }
+    return file;
+  }
+
+  void closeFile() {
+    if (file != null) {
+      file.letGo();
+      file = null;
+      table.onClosed(this);
+    }
+  }
+
+  void deleteFile() throws Outcome {
+    closeFile();
+    try {
+      Files.deleteIfExists(path());
+      removeMap();
+    } catch (IOException e) {
+      throw stop(e);
+    }
+    exists = false;
+    size = 0;
+    changes++;
+  }
+
+  /** Puts a whole file in the place of head and layers. {@link #refresh} must follow. */
+  void replaceFile(Path other) throws Outcome {
+    closeFile();
+    try {
+      Files.createDirectories(path().getParent());
+      DurableFiles.move(other, path());
+      removeMap();
+    } catch (IOException e) {
+      throw failed(e);
+    }
+  }
+
+  /** Makes the object plain, after its head was deleted or replaced by a whole file. */
+  private void removeMap() throws IOException {
+    if (map != null) {
+      table.layers().remove(key, map, deleted.getAsBoolean());
+      map = null;
+      lostLayer = null;
+    }
+  }
+
+  /** Reads size and map from the disk again. No change may be under way. */
+  void refresh() throws Outcome {
+    Path path = path();
+    try {
+      boolean there = Files.exists(path);
+      long found = there ? Files.size(path) : 0;
+      if (there != exists || found != size) {
+        closeFile();
+        exists = there;
+        size = found;
+      }
+      if (map != null) {
+        refreshMap();
+      }
+    } catch (IOException e) {
+      throw failed(e);
+    }
+  }
+
+  private void refreshMap() throws IOException {
+    BlockMap stored = BlockMap.load(table.db(), key);
+    if (stored == null || !stored.header().equals(map.header())) {
+      closeFile();
+      map = stored;
+    }
+    if (lostLayer != null && lostLayer.isBack()) {
+      lostLayer = null;
+    }
+  }
+
+  /** Releases the file, because the object leaves the memory. */
+  void drop() {
+    if (map != null) {
+      // A sync under way must not store rows for a replica that is gone.
+      failure = "it was deleted";
+    }
+    closeFile();
+  }
+
+  // ---- failures
+
+  void checkUsable() throws Outcome {
+    if (failure != null) {
+      throw new Outcome(ErrorCode.IO_ERROR, "object " + key + " stopped: " + failure);
+    }
+  }
+
+  /** Stops the object: the content of the disk is unknown. */
+  Outcome stop(IOException e) {
+    failure = IoReason.of(e);
+    onStopped.run();
+    return new Outcome(ErrorCode.IO_ERROR, "object " + key + " stopped: " + failure);
+  }
+
+  /** Lets a stopped object be used again, after its bytes were deleted. */
+  void resume() {
+    failure = null;
+  }
+
+  /** The outcome of a failure that has changed nothing, and so does not stop the object. */
+  Outcome failed(IOException e) {
+    return new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
+  }
+
+  void noteLost(LostLayer layer) {
+    lostLayer = layer;
+  }
+
+  /** Notes a lost layer, and reports the object for repair. */
+  Outcome onLost(LostLayer layer) {
+    lostLayer = layer;
+    table.onCorrupt(key, 0);
+    return new Outcome(ErrorCode.CORRUPT, "object " + key + ": " + layer.getMessage());
+  }
+}

@@ -1,0 +1,59 @@
+package io.lockstep.storage.store;
+
+import io.lockstep.core.DurableFiles;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One sync of an object, and which of its changes it makes durable. It runs outside the disk agent
+ * and then returns to {@link StoredObject#onSynced}. Immutable.
+ */
+public final class ObjectSync {
+  private final @Nullable ObjectFile file;
+  private final Path directory;
+
+  /** The map to store afterwards; null if there is none, or it has not changed. */
+  final @Nullable BlockMap map;
+
+  /** Whether the times of the file are synced too. */
+  final boolean times;
+
+  /** Whether the file's entry in its directory is synced too. */
+  final boolean entry;
+
+  /** How many changes the object had when the sync began. */
+  final long changes;
+
+  ObjectSync(
+      @Nullable ObjectFile file,
+      @Nullable BlockMap map,
+      Path directory,
+      boolean times,
+      boolean entry,
+      long changes) {
+    this.file = file;
+    this.map = map;
+    this.directory = directory;
+    this.times = times;
+    this.entry = entry;
+    this.changes = changes;
+  }
+
+  /** Releases the file. A sync that never ran needs no other end. */
+  public void release() {
+    if (file != null) {
+      file.letGo();
+    }
+  }
+
+  /** Blocks; runs on any thread. */
+  public void run() throws IOException {
+    if (file != null) {
+      file.sync(times);
+    }
+    if (entry) {
+      DurableFiles.sync(directory);
+    }
+  }
+}
