@@ -37,6 +37,7 @@ public final class RocksRows implements RowStore {
   private final WriteOptions relaxed = new WriteOptions().setSync(false);
   private final ReentrantReadWriteLock lock = new ReentrantReadWriteLock();
   private final RocksDB db;
+  private final SyncedSequence synced;
 
   @GuardedBy("lock")
   private boolean closed;
@@ -61,6 +62,13 @@ public final class RocksRows implements RowStore {
       throw new IOException(directory + " cannot be opened: " + e.getMessage(), e);
     }
     db = opened;
+    try {
+      synced = SyncedSequence.open(directory, db.getLatestSequenceNumber());
+    } catch (IOException e) {
+      db.close();
+      closeOptions();
+      throw e;
+    }
   }
 
   /** A batch in native memory. Confined to its maker. */
@@ -120,7 +128,13 @@ public final class RocksRows implements RowStore {
     lock.readLock().lock();
     try {
       checkOpen();
-      db.write(sync ? durable : relaxed, ((RocksBatch) batch).batch);
+      WriteBatch changes = ((RocksBatch) batch).batch;
+      // Asked before the write: afterwards it may count changes of others that are not synced.
+      long before = db.getLatestSequenceNumber();
+      db.write(sync ? durable : relaxed, changes);
+      if (sync) {
+        synced.onSynced(before + changes.count());
+      }
     } catch (RocksDBException e) {
       throw new IOException("the database cannot be written: " + e.getMessage(), e);
     } finally {
@@ -176,6 +190,7 @@ public final class RocksRows implements RowStore {
         closed = true;
         db.close();
         closeOptions();
+        synced.close();
       }
     } finally {
       lock.writeLock().unlock();
