@@ -6,7 +6,10 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -63,6 +66,35 @@ public class ReplicaRegistry {
       records.put(record.set(), record);
       lastEpoch = Math.max(lastEpoch, record.epoch());
     }
+  }
+
+  /**
+   * Takes the stored records in place of those in memory that differ: the disk is the truth (I7).
+   * Returns the sets whose record has changed.
+   *
+   * @param busy sets that are being created or deleted now; their records are left alone
+   */
+  public List<Long> onReread(Collection<ReplicaRecord> stored, Set<Long> busy) {
+    Map<Long, ReplicaRecord> found = new HashMap<>();
+    for (ReplicaRecord record : stored) {
+      // Any other record is what a failed creation has left.
+      if (record.state() == ReplicaState.LIVE || record.state() == ReplicaState.DELETING) {
+        found.put(record.set(), record);
+      }
+    }
+    Set<Long> wrong = new TreeSet<>(records.keySet());
+    wrong.addAll(found.keySet());
+    wrong.removeIf(set -> busy.contains(set) || Objects.equals(records.get(set), found.get(set)));
+    for (long set : wrong) {
+      ReplicaRecord record = found.get(set);
+      if (record == null) {
+        remove(set);
+      } else {
+        records.put(set, record);
+        lastEpoch = Math.max(lastEpoch, record.epoch());
+      }
+    }
+    return List.copyOf(wrong);
   }
 
   public @Nullable ReplicaRecord record(long set) {

@@ -10,28 +10,26 @@ import io.lockstep.storage.registry.ReplicaState;
 import io.lockstep.storage.registry.Verify;
 import io.lockstep.storage.store.Family;
 import io.lockstep.storage.store.ObjectKey;
-import io.lockstep.storage.store.Quarantine;
-import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.DeleteReplica;
 import io.lockstep.wire.message.EnsureReplica;
-import io.lockstep.wire.message.ListQuarantineReply;
-import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SetConfigMessage;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
+import java.util.Set;
 import java.util.function.BiConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Creates, opens, deletes and verifies replicas. The registry decides each step, and the step is
- * durable before the disk is touched. When the daemon starts, the disk is the truth (I6, I7).
+ * durable before the disk is touched. When the daemon starts, and before each verify, the disk is
+ * the truth (I6, I7).
  *
  * <p>Confined to the control agent, but for {@link #open}, which runs before it.
  */
@@ -42,6 +40,7 @@ final class ReplicaKeeper {
   private final ReplicaRules rules;
   private final ReplicaRegistry registry = new ReplicaRegistry();
   private final Map<Long, List<BiConsumer<ErrorCode, String>>> creating = new HashMap<>();
+  private final Set<Long> deleting = new HashSet<>();
   private boolean verifying;
 
   ReplicaKeeper(DaemonContext context, ReplicaRules rules) {
@@ -257,17 +256,18 @@ final class ReplicaKeeper {
       onDone.accept(ErrorCode.OK, "");
       return;
     }
-    ReplicaRecord deleting = registry.onDelete(set);
-    if (deleting == null) {
+    ReplicaRecord doomed = registry.onDelete(set);
+    if (doomed == null) {
       onDone.accept(ErrorCode.BUSY, "the replica is " + record.state());
       return;
     }
     try {
-      context.db().putRecord(deleting);
+      context.db().putRecord(doomed);
     } catch (IOException e) {
       onDone.accept(ErrorCode.IO_ERROR, e.getMessage());
       return;
     }
+    deleting.add(set);
     Replica replica = context.replicas().remove(set);
     if (replica != null) {
       replica.lose("the replica is being deleted");
@@ -292,6 +292,7 @@ final class ReplicaKeeper {
     String reason = message;
     context.toControl(
         () -> {
+          deleting.remove(set);
           if (outcome.isOk()) {
             registry.onDeleted(set);
             LOG.info("replica {} is deleted", Long.toHexString(set));
@@ -317,49 +318,11 @@ final class ReplicaKeeper {
 
   /** The replica is built anew. Until a scrub has read it back, it does not count as healthy. */
   void onRebuild(Replica replica) {
-    replica.scrub.onOpened(ScrubState.REBUILT);
+    replica.scrub.onOpened(ScrubState.UNVERIFIED);
     try {
-      context.db().putScrubbed(replica.set, ScrubState.REBUILT);
+      context.db().putScrubbed(replica.set, ScrubState.UNVERIFIED);
     } catch (IOException e) {
       replica.note("its last scrub is not forgotten: " + e.getMessage());
-    }
-  }
-
-  /** Deletes what was put aside long enough ago. Called every hour. */
-  void emptyQuarantine() {
-    long hours = TimeUnit.NANOSECONDS.toHours(context.options().upkeep().quarantineNs());
-    context.onIo(
-        () -> {
-          try {
-            for (String deleted : context.directories().quarantine().onHour(hours)) {
-              LOG.info("deleted from quarantine: {}", deleted);
-            }
-          } catch (IOException e) {
-            LOG.warn("the quarantine cannot be emptied: {}", e.toString());
-          }
-        });
-  }
-
-  /** Answers what is in quarantine, and why. Runs on an I/O thread. */
-  void listQuarantine(Responder responder) {
-    ListQuarantineReply.Builder reply = ListQuarantineReply.newBuilder();
-    long nowNs = context.control().clock().wallTimeNs();
-    long keptNs = context.options().upkeep().quarantineNs();
-    try {
-      for (Quarantine.Entry entry : context.directories().quarantine().list()) {
-        reply.addRows(
-            ListQuarantineReply.Row.newBuilder()
-                .setName(entry.path().toString())
-                .setReason(entry.reason())
-                .setBytes(entry.bytes())
-                .setSinceMs(TimeUnit.NANOSECONDS.toMillis(entry.sinceNs()))
-                .setUntilMs(
-                    TimeUnit.NANOSECONDS.toMillis(
-                        nowNs + keptNs - TimeUnit.HOURS.toNanos(entry.hours()))));
-      }
-      responder.reply(Reply.newBuilder().setListQuarantine(reply).build());
-    } catch (IOException e) {
-      responder.fail(ErrorCode.IO_ERROR, IoReason.withFile(e));
     }
   }
 
@@ -396,7 +359,27 @@ final class ReplicaKeeper {
     }
   }
 
+  /** Corrects the registry by the stored records. Returns false if they cannot be read. */
+  private boolean tryReread() {
+    Set<Long> busy = new HashSet<>(deleting);
+    busy.addAll(creating.keySet());
+    try {
+      for (long set : registry.onReread(context.db().records(), busy)) {
+        LOG.warn("replica {}: memory differed from the disk, which holds", Long.toHexString(set));
+      }
+      return true;
+    } catch (IOException | Outcome e) {
+      LOG.warn("verify cannot read the records of replicas: {}", e.getMessage());
+      return false;
+    }
+  }
+
   private void pass(Verify verify) {
+    // Otherwise a wrong record in memory could send a sound replica to quarantine.
+    if (rules.opensFromDisk() && !tryReread()) {
+      verifying = false;
+      return;
+    }
     verify.onRegistryListed(registry.records(), registry.lastEpoch());
     context.onIo(
         () -> {

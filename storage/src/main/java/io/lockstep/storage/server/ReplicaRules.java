@@ -21,7 +21,7 @@ public class ReplicaRules {
   /** Called between listing the disk and comparing the lists. A slow disk can wait here. */
   protected void onDiskListed() {}
 
-  /** I7: whether a new run of the daemon learns from the disk which replicas it has. */
+  /** I7: whether the daemon learns from the disk which replicas it has, at its start and later. */
   protected boolean opensFromDisk() {
     return true;
   }

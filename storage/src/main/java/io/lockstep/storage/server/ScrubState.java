@@ -15,8 +15,8 @@ import org.slf4j.LoggerFactory;
 final class ScrubState {
   private static final Logger LOG = LoggerFactory.getLogger(ScrubState.class);
 
-  /** Stands for the time of the last scrub if the replica was built anew since. */
-  static final long REBUILT = -1;
+  /** Stands for the time of the last scrub if the replica was rebuilt or found damaged since. */
+  static final long UNVERIFIED = -1;
 
   /** Limit of lost blocks that are counted. */
   private static final int LOST_MAX = 10_000;
@@ -27,12 +27,19 @@ final class ScrubState {
   private final Set<Lost> lost = new HashSet<>();
   private final ScrubRow.Builder row;
 
+  /** The blocks that were lost when the scrub began. They count until it has read everything. */
+  private int lostBefore;
+
   ScrubState(long set) {
     this.row = ScrubRow.newBuilder().setSet(set);
   }
 
   ScrubRow row() {
-    return row.setLostBlocks(lost.size()).build();
+    return row.setLostBlocks(Math.max(lostBefore, lost.size())).build();
+  }
+
+  boolean isDamaged() {
+    return lostBefore > 0 || !lost.isEmpty();
   }
 
   /** When the last complete scrub has ended, in ms since 1970; 0 = none since it was built. */
@@ -41,10 +48,10 @@ final class ScrubState {
   }
 
   /**
-   * @param finishedMs as stored; {@link #REBUILT} = the replica was built anew since
+   * @param finishedMs as stored; or {@link #UNVERIFIED}
    */
   void onOpened(long finishedMs) {
-    row.setRebuilt(finishedMs == REBUILT).setFinishedMs(Math.max(0, finishedMs));
+    row.setRebuilt(finishedMs == UNVERIFIED).setFinishedMs(Math.max(0, finishedMs));
   }
 
   void onQueued() {
@@ -52,6 +59,7 @@ final class ScrubState {
   }
 
   void onBegun(long objectsTotal) {
+    lostBefore = Math.max(lostBefore, lost.size());
     lost.clear();
     row.setRunning(true)
         .setObjectsDone(0)
@@ -74,6 +82,7 @@ final class ScrubState {
   void onEnded(long nowMs) {
     row.setRunning(false).setFinished(row.getFinished() + 1);
     if (nowMs != 0) {
+      lostBefore = 0;
       row.setFinishedMs(nowMs).setRebuilt(false);
     }
   }

@@ -7,6 +7,7 @@ import io.lockstep.wire.message.ListMarksReply;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.ScrubReplicas;
 import io.lockstep.wire.message.ScrubReplicasReply;
+import io.lockstep.wire.message.ScrubRow;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.HashMap;
@@ -98,6 +99,7 @@ final class Scrubber {
               urgent.remove(wrong);
               if (!repaired) {
                 unrepaired.put(wrong, context.nowNs());
+                maybeStoreDamage(replica);
               }
               repairNext();
             })
@@ -120,12 +122,14 @@ final class Scrubber {
     return reply.build();
   }
 
-  /** Begins the scrubs that are due. */
+  /** Begins the scrubs that are due. A rebuilt replica is read back also without a schedule. */
   void tick() {
     long everyMs = TimeUnit.NANOSECONDS.toMillis(context.options().upkeep().scrubEveryNs());
     for (Replica replica : context.replicas().values()) {
       long agoMs = nowMs() - replica.scrub.finishedMs();
-      if (everyMs > 0 && agoMs >= everyMs && !replica.scrub.row().getRunning()) {
+      ScrubRow row = replica.scrub.row();
+      boolean due = row.getRebuilt() || (everyMs > 0 && agoMs >= everyMs);
+      if (due && !row.getRunning()) {
         enqueue(replica, false);
       }
     }
@@ -202,6 +206,9 @@ final class Scrubber {
               this::pace,
               repaired -> {
                 replica.scrub.onObject();
+                if (!repaired) {
+                  maybeStoreDamage(replica);
+                }
                 long last = object.getSize() % (1 << 20);
                 replica.scrub.onBytes(last);
                 pause(Math.max(OBJECT_BYTES, last), () -> scrub(page, rest, object.getInode()));
@@ -230,14 +237,25 @@ final class Scrubber {
     running = null;
     long nowMs = complete ? nowMs() : 0;
     replica.scrub.onEnded(nowMs);
-    if (complete) {
-      try {
-        context.db().putScrubbed(replica.set, nowMs);
-      } catch (IOException e) {
-        LOG.warn(
-            "the scrub of set {} is not stored: {}", Long.toHexString(replica.set), e.toString());
-      }
+    if (complete && !replica.scrub.isDamaged()) {
+      store(replica, nowMs);
     }
     runNext();
+  }
+
+  /** Only memory knows which blocks are lost, so the next run of the daemon has to look again. */
+  private void maybeStoreDamage(Replica replica) {
+    if (replica.scrub.isDamaged()) {
+      store(replica, ScrubState.UNVERIFIED);
+    }
+  }
+
+  private void store(Replica replica, long scrubbedMs) {
+    try {
+      context.db().putScrubbed(replica.set, scrubbedMs);
+    } catch (IOException e) {
+      LOG.warn(
+          "the scrub of set {} is not stored: {}", Long.toHexString(replica.set), e.toString());
+    }
   }
 }

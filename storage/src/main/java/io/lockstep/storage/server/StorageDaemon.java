@@ -75,6 +75,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
   private final Consumer<Outcome> onFatal;
   private final StaleMarks staleMarks;
   private final Scrubber scrubber;
+  private final QuarantineKeeper quarantine;
   private final Map<Long, HealRunner> heals = new HashMap<>();
   private final Set<Long> inStep = new HashSet<>();
   private Registration registration;
@@ -95,6 +96,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     this.listings = new Listings(context.db(), context.directories());
     this.dispatch = new RequestDispatch(context, listings);
     this.staleMarks = new StaleMarks(context);
+    this.quarantine = new QuarantineKeeper(context);
     this.scrubber = new Scrubber(context, listings);
     LayerSweeper sweeper = new LayerSweeper(context);
     context.layers().whenReleased(family -> context.toControl(() -> sweeper.onReleased(family)));
@@ -288,7 +290,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
             QUARANTINE_NS,
             () -> {
               if (!closing) {
-                replicas.emptyQuarantine();
+                quarantine.onHour();
                 scheduleQuarantine();
               }
             });
@@ -366,7 +368,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
           control(payload, responder, () -> responder.reply(ReplicaRows.activity(context)));
       case LIST_QUARANTINE -> {
         payload.release();
-        if (!context.onIo(() -> replicas.listQuarantine(responder))) {
+        if (!context.onIo(() -> quarantine.list(responder))) {
           responder.fail(ErrorCode.CLOSING, "the storage daemon is closing");
         }
       }

@@ -93,12 +93,21 @@ final class BlockChecks {
     }
   }
 
-  /** The blocks of a range that do not match their checksums. Missing bytes count as zeros. */
+  /**
+   * The blocks of a range that do not match their checksums, or that the disk cannot read. Missing
+   * bytes count as zeros.
+   */
   List<Long> wrong(ObjectBytes open, long offset, int length) throws IOException, Outcome {
     List<Long> wrong = new ArrayList<>();
     ByteBuffer chunk = buffers.take(length);
     try {
-      open.read(chunk.limit(length), offset);
+      try {
+        open.read(chunk.limit(length), offset);
+      } catch (LostLayer e) {
+        throw e;
+      } catch (IOException e) {
+        return wrongOneByOne(open, offset, length, e);
+      }
       int end = chunk.position();
       for (int at = 0; at < length; at += BLOCK) {
         chunk.limit(Math.max(at, Math.min(end, at + BLOCK))).position(at);
@@ -110,6 +119,33 @@ final class BlockChecks {
     } finally {
       buffers.give(chunk);
     }
+  }
+
+  /**
+   * Finds the bad sectors of a range that could not be read. Writing them anew mends them. If no
+   * block can be read, the disk as a whole has failed, and that failure is thrown.
+   */
+  private List<Long> wrongOneByOne(ObjectBytes open, long offset, int length, IOException failure)
+      throws IOException, Outcome {
+    List<Long> wrong = new ArrayList<>();
+    long blocks = BlockSums.blocks(length);
+    int unreadable = 0;
+    for (long block = offset / BLOCK; block < offset / BLOCK + blocks; block++) {
+      boolean known = sums.isKnown(block);
+      int expected = sums.sum(block);
+      try {
+        if (readSum(open, block) != expected && known) {
+          wrong.add(block);
+        }
+      } catch (IOException e) {
+        wrong.add(block);
+        unreadable++;
+      }
+    }
+    if (unreadable == blocks && blocks > 1) {
+      throw failure;
+    }
+    return wrong;
   }
 
   /** Whether the checksum of this block is known, and that of these bytes is another one. */

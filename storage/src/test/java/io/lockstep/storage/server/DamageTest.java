@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
+import io.lockstep.core.MemberMode;
 import io.lockstep.core.Token;
 import io.lockstep.storage.server.TestCluster.Answer;
 import io.lockstep.storage.store.ReplicaDirectory;
@@ -205,6 +206,25 @@ class DamageTest {
         assertThat(cluster.read(member, 100, (long) WRONG * BLOCK, 10).code())
             .isEqualTo(ErrorCode.CORRUPT);
       }
+    }
+  }
+
+  /** The daemons of this test have no schedule of scrubs. */
+  @Test
+  void lostBlockIsNotForgottenByARestart() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 1).start()) {
+      byte[] bytes = write(cluster, FIRST, 1);
+      damage(file(cluster, 1, FIRST), Damage.FLIPPED, bytes);
+      assertThat(scrubbed(cluster, 1).getLostBlocks()).isEqualTo(1);
+      cluster.stopDaemon(1);
+      cluster.startDaemon(1);
+      assertThat(scrub(cluster, 1, false).getRebuilt()).as("to be read back").isTrue();
+      cluster.become(1, MemberMode.RW);
+      cluster.adopt(false, 1);
+      while (scrub(cluster, 1, false).getRebuilt()) {
+        Thread.onSpinWait();
+      }
+      assertThat(scrub(cluster, 1, true).getLostBlocks()).as("during the next scrub").isEqualTo(1);
     }
   }
 

@@ -95,6 +95,7 @@ final class TestCluster implements AutoCloseable {
   private MarkRules markRules = MarkRules.DEFAULT;
   private HealRules healRules = HealRules.DEFAULT;
   private long reserveBytes = 64L << 20;
+  private long verifyNs = StorageDaemonOptions.VERIFY_NS;
   private Upkeep upkeep = Upkeep.NONE;
   private LayerRules layerRules = LayerRules.PRODUCTION;
   private ReplicaRules replicaRules = ReplicaRules.PRODUCTION;
@@ -130,6 +131,11 @@ final class TestCluster implements AutoCloseable {
 
   TestCluster with(LayerRules rules) {
     layerRules = rules;
+    return this;
+  }
+
+  TestCluster verifyingEvery(long ns) {
+    verifyNs = ns;
     return this;
   }
 
@@ -237,7 +243,7 @@ final class TestCluster implements AutoCloseable {
         usual.openFilesMax(),
         usual.heartbeatNs(),
         usual.callTimeoutNs(),
-        usual.verifyNs(),
+        verifyNs,
         upkeep);
   }
 

@@ -292,6 +292,45 @@ class StoredObjectTest {
     assertThat(counters.stoppedObjects.sum()).isEqualTo(1);
   }
 
+  /** A disk on which the blocks of [from, to) cannot be read. */
+  private ObjectBytes unreadable(long from, long to) throws Exception {
+    ObjectBytes sound = object().backing().bytes();
+    return new ObjectBytes() {
+      @Override
+      public long size() throws IOException {
+        return sound.size();
+      }
+
+      @Override
+      public void read(ByteBuffer target, long offset) throws IOException {
+        if (offset < to * BLOCK && offset + target.remaining() > from * BLOCK) {
+          throw new IOException("Input/output error");
+        }
+        sound.read(target, offset);
+      }
+
+      @Override
+      public void write(ByteBuffer bytes, long offset) {
+        throw new AssertionError("a scrub only reads");
+      }
+
+      @Override
+      public void truncate(long size) {
+        throw new AssertionError("a scrub only reads");
+      }
+    };
+  }
+
+  @Test
+  void badSectorIsAWrongBlockAndADeadDiskIsAFailure() throws Exception {
+    object().write(0, new ByteBuffer[] {ByteBuffer.allocate(4 * BLOCK)});
+    BlockChecks checks =
+        new BlockChecks(KEY, object().sums(), table.buffers(), table.blockBuffer(), block -> {});
+    assertThat(checks.wrong(unreadable(2, 3), 0, 4 * BLOCK)).containsExactly(2L);
+    assertThatThrownBy(() -> checks.wrong(unreadable(0, 4), 0, 4 * BLOCK))
+        .hasMessage("Input/output error");
+  }
+
   @Test
   void zeroingLeavesHolesAlone() throws Exception {
     mark(1);

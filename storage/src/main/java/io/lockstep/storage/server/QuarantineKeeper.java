@@ -1,0 +1,61 @@
+package io.lockstep.storage.server;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.IoReason;
+import io.lockstep.storage.store.Quarantine;
+import io.lockstep.wire.Responder;
+import io.lockstep.wire.message.ListQuarantineReply;
+import io.lockstep.wire.message.Reply;
+import java.io.IOException;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Lists the quarantine of a daemon, and empties it as time passes. Immutable. */
+final class QuarantineKeeper {
+  private static final Logger LOG = LoggerFactory.getLogger(QuarantineKeeper.class);
+
+  private final DaemonContext context;
+
+  QuarantineKeeper(DaemonContext context) {
+    this.context = context;
+  }
+
+  /** Deletes what was put aside long enough ago. Called every hour. */
+  void onHour() {
+    long hours = TimeUnit.NANOSECONDS.toHours(context.options().upkeep().quarantineNs());
+    context.onIo(
+        () -> {
+          try {
+            for (String deleted : context.directories().quarantine().onHour(hours)) {
+              LOG.info("deleted from quarantine: {}", deleted);
+            }
+          } catch (IOException e) {
+            LOG.warn("the quarantine cannot be emptied: {}", e.toString());
+          }
+        });
+  }
+
+  /** Answers what is in quarantine, and why. Runs on an I/O thread. */
+  void list(Responder responder) {
+    ListQuarantineReply.Builder reply = ListQuarantineReply.newBuilder();
+    long nowNs = context.control().clock().wallTimeNs();
+    long keptNs = context.options().upkeep().quarantineNs();
+    try {
+      for (Quarantine.Entry entry : context.directories().quarantine().list()) {
+        reply.addRows(
+            ListQuarantineReply.Row.newBuilder()
+                .setName(entry.path().toString())
+                .setReason(entry.reason())
+                .setBytes(entry.bytes())
+                .setSinceMs(TimeUnit.NANOSECONDS.toMillis(entry.sinceNs()))
+                .setUntilMs(
+                    TimeUnit.NANOSECONDS.toMillis(
+                        nowNs + keptNs - TimeUnit.HOURS.toNanos(entry.hours()))));
+      }
+      responder.reply(Reply.newBuilder().setListQuarantine(reply).build());
+    } catch (IOException e) {
+      responder.fail(ErrorCode.IO_ERROR, IoReason.withFile(e));
+    }
+  }
+}
