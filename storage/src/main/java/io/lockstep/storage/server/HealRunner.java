@@ -24,6 +24,7 @@ import io.lockstep.wire.message.SetConfigMessage;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -44,6 +45,7 @@ final class HealRunner implements RepairSteps.Machine {
   private final Replica.View view;
   private final Healer healer;
   private final RepairSteps steps;
+  private final long beganNs;
   private boolean stopped;
   private long counted;
 
@@ -61,6 +63,7 @@ final class HealRunner implements RepairSteps.Machine {
     this.listings = listings;
     this.replica = replica;
     this.view = view;
+    this.beganNs = context.nowNs();
     this.healer = new Healer(view.config().readers().stream().map(Member::id).toList(), compared);
     // Addresses may change within an epoch, so they are looked up for each call.
     this.steps =
@@ -78,6 +81,10 @@ final class HealRunner implements RepairSteps.Machine {
 
   long objectsFound() {
     return healer.objectsFound();
+  }
+
+  long ageMs() {
+    return TimeUnit.NANOSECONDS.toMillis(context.nowNs() - beganNs);
   }
 
   void start() {

@@ -25,9 +25,16 @@ final class ReplicaRows {
       if (replica != null) {
         fill(row, replica);
       }
+      if (!record.whole()) {
+        // The rebuild may end before the next heartbeat, and the master would show this row.
+        row.setScrub(row.getScrub().toBuilder().setRebuilt(true));
+      }
       HealRunner heal = heals.get(record.set());
       if (heal != null) {
-        row.setHealing(true).setHealDone(heal.objectsDone()).setHealTotal(heal.objectsFound());
+        row.setHealing(true)
+            .setHealDone(heal.objectsDone())
+            .setHealTotal(heal.objectsFound())
+            .setHealMs(heal.ageMs());
       }
       rows.add(row.build());
     }
@@ -50,6 +57,9 @@ final class ReplicaRows {
   }
 
   private static void fill(ReplicaRow.Builder row, Replica replica) {
+    if (replica.isLost()) {
+      row.setState("LOST");
+    }
     row.setEpoch(replica.view().epoch())
         .setObjects(Math.max(0, replica.objects.sum()))
         .setDirty(Math.max(0, replica.dirty.sum()))

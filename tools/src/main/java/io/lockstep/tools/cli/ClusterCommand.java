@@ -92,13 +92,13 @@ final class ClusterCommand extends CommandGroup {
       name = "status",
       description = {
         "Shows the master, the storage daemons, the volumes and the mounts.",
-        "Exit code 0 if every process answers and no disk is full, 1 otherwise."
+        "Exit code 0 if every process answers, no disk is full and all replicas are clean, 1 otherwise."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep cluster status --output json"})
   static final class Status implements Callable<Integer> {
     /** A daemon with less room refuses most writes. */
-    private static final long ROOM_BYTES_MIN = 1 << 20;
+    static final long ROOM_BYTES_MIN = 1 << 20;
 
     @Mixin private ClusterOptions cluster;
     @Mixin private OutputOptions output;
@@ -118,10 +118,21 @@ final class ClusterCommand extends CommandGroup {
             daemons(view.daemons(), status.getDaemonsList()),
             volumes(status.getVolumesList()),
             mounts(view.mounts()));
-        StorageAdmin.explain(connection, status, output.err());
+        boolean complete = StorageAdmin.explain(connection, status, output.err());
         DaemonWarnings.of(status).forEach(output.err()::println);
-        return output.explain(ill(view));
+        List<Finding> ill = ill(view);
+        // A process or a disk that is not well explains what its replicas lack.
+        return ill.isEmpty() ? explainReplicas(status, complete) : output.explain(ill);
       }
+    }
+
+    private int explainReplicas(ClusterStatusReply status, boolean complete) throws UserError {
+      HealCommand.HealView replicas = HealCommand.view(status, null);
+      if (!replicas.clean()) {
+        output.err().println("lockstep: " + HealCommand.next(replicas, status.getLeader()));
+        output.err().flush();
+      }
+      return replicas.clean() && complete ? 0 : Main.EXIT_FAILED;
     }
 
     private static void foreign(PrintWriter out, ClusterStatusReply status) {

@@ -31,7 +31,7 @@ final class Diagnosis {
 
   /** What {@link #cluster} says of the process or the volume instead. */
   private static final Set<String> SAID_ELSEWHERE =
-      Set.of("clean", HealCommand.AWAY, HealCommand.CLOSED);
+      Set.of("clean", HealCommand.AWAY, HealCommand.CLOSED, HealCommand.FULL);
 
   private Diagnosis() {}
 
@@ -94,6 +94,13 @@ final class Diagnosis {
     MemberView first = members.get(0);
     String volumes = members.stream().map(MemberView::volume).distinct().collect(joined());
     String note = first.note().isEmpty() ? "" : ": " + first.note();
+    if (first.state().equals(HealCommand.LOST)) {
+      return new Finding(
+          first.name(),
+          "has lost its replica, for volume " + volumes,
+          first.note(),
+          NextStep.forLostReplica(first.name()));
+    }
     if (first.state().equals(HealCommand.DAMAGED)) {
       return new Finding(
           first.name(),

@@ -11,6 +11,7 @@ import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRow;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
@@ -26,6 +27,11 @@ final class HealCommand extends CommandGroup {
   static final String AWAY = "away";
   static final String CLOSED = "closed";
   static final String DAMAGED = "damaged";
+  static final String LOST = "lost";
+  static final String FULL = "full";
+  private static final String CLEAN = "clean";
+  private static final String VERIFYING = "verifying";
+  private static final long FIRST_EPOCH = 1;
 
   HealCommand() {
     super("command");
@@ -35,7 +41,8 @@ final class HealCommand extends CommandGroup {
    * One member of a replica set.
    *
    * @param state clean, healing, waiting (to be healed), verifying (after a rebuild), damaged,
-   *     closed, out of step, or away
+   *     lost, full, closed, out of step, or away
+   * @param healLeftMs at the pace of the files so far; 0 = unknown
    */
   record MemberView(
       String volume,
@@ -50,6 +57,7 @@ final class HealCommand extends CommandGroup {
       long healDone,
       long healTotal,
       long healBytes,
+      long healLeftMs,
       String note) {}
 
   /**
@@ -76,23 +84,17 @@ final class HealCommand extends CommandGroup {
     }
     boolean clean =
         members.stream()
-            .allMatch(m -> m.mode().equals("RW") && m.state().equals("clean") && m.pending() == 0);
+            .allMatch(m -> m.mode().equals("RW") && m.state().equals(CLEAN) && m.pending() == 0);
     return new HealView(clean, HealRateCommand.bytesPerSecond(status), members);
   }
 
   private static MemberView view(
       ClusterStatusReply status, VolumeRow volume, SetConfigMessage set, MemberMessage member) {
-    DaemonRow daemon =
-        status.getDaemonsList().stream()
-            .filter(row -> row.getDaemon().equals(member.getDaemon()))
-            .findFirst()
-            .orElse(DaemonRow.getDefaultInstance());
-    ReplicaRow replica =
-        daemon.getReplicasList().stream()
-            .filter(row -> row.getSet() == set.getSet())
-            .findFirst()
-            .orElse(ReplicaRow.getDefaultInstance());
+    DaemonRow daemon = daemon(status, member);
+    ReplicaRow replica = replica(daemon, set);
     String mode = Words.mode(member);
+    long left = replica.getHealing() ? objectsLeft(status, set, replica) : 0;
+    long done = replica.getHealDone();
     return new MemberView(
         volume.getName(),
         set.getSet(),
@@ -100,46 +102,129 @@ final class HealCommand extends CommandGroup {
         Words.name(member.getName(), member.getDaemon()),
         mode,
         member.getAddress(),
-        state(daemon.getAlive(), mode, set.getOpen(), replica),
+        state(daemon, mode, set, replica),
         replica.getDirty(),
         replica.getPending(),
-        replica.getHealDone(),
-        replica.getHealTotal(),
+        done,
+        done + left,
         replica.getHealBytes(),
+        done == 0 ? 0 : replica.getHealMs() * left / done,
         replica.getNote().isEmpty() ? replica.getScrub().getProblem() : replica.getNote());
   }
 
+  private static DaemonRow daemon(ClusterStatusReply status, MemberMessage member) {
+    return status.getDaemonsList().stream()
+        .filter(row -> row.getDaemon().equals(member.getDaemon()))
+        .findFirst()
+        .orElse(DaemonRow.getDefaultInstance());
+  }
+
+  /** The default instance if the daemon has not reported this replica yet. */
+  private static ReplicaRow replica(DaemonRow daemon, SetConfigMessage set) {
+    return daemon.getReplicasList().stream()
+        .filter(row -> row.getSet() == set.getSet())
+        .findFirst()
+        .orElse(ReplicaRow.getDefaultInstance());
+  }
+
+  /** A healing member knows only the objects that it has listed so far. Its sources know all. */
+  private static long objectsLeft(
+      ClusterStatusReply status, SetConfigMessage set, ReplicaRow healing) {
+    long left = healing.getHealTotal() - healing.getHealDone();
+    for (MemberMessage member : set.getMembersList()) {
+      if (Words.mode(member).equals("RW")) {
+        ReplicaRow source = replica(daemon(status, member), set);
+        left =
+            Math.max(
+                left, Math.max(source.getPending(), source.getObjects() - healing.getObjects()));
+      }
+    }
+    return left;
+  }
+
   /** The state in words. A killed member counts as alive until the master notices its silence. */
-  private static String state(boolean alive, String mode, boolean open, ReplicaRow replica) {
-    if (!alive) {
+  private static String state(
+      DaemonRow daemon, String mode, SetConfigMessage set, ReplicaRow replica) {
+    if (!daemon.getAlive()) {
       return AWAY;
     }
-    if (!open) {
+    if (replica.getState().equals("LOST")) {
+      return LOST;
+    }
+    if (!set.getOpen()) {
       return CLOSED;
     }
+    if (daemon.getCapacityBytes() > 0
+        && daemon.getFreeBytes() < ClusterCommand.Status.ROOM_BYTES_MIN) {
+      return FULL;
+    }
     return switch (mode) {
-      case "RW" -> inStep(replica);
+      case "RW" -> inStep(set, replica);
       case "WO" -> replica.getHealing() ? "healing" : "waiting";
       default -> "out of step";
     };
   }
 
   /** A copy is clean only if no block is lost, and if it was read back after its rebuild. */
-  private static String inStep(ReplicaRow replica) {
+  private static String inStep(SetConfigMessage set, ReplicaRow replica) {
     if (replica.getHealing()) {
       return "healing";
     }
     if (replica.getScrub().getLostBlocks() > 0) {
       return DAMAGED;
     }
-    return replica.getScrub().getRebuilt() ? "verifying" : "clean";
+    // A small rebuild ends before its daemon has reported the replica. A new set has had none.
+    boolean unread = replica.getScrub().getRebuilt() || replica.getSet() == 0;
+    return unread && set.getEpoch() != FIRST_EPOCH ? VERIFYING : CLEAN;
+  }
+
+  /** What to do about the member that needs it most; empty if all are clean. */
+  static String next(HealView view, String master) throws UserError {
+    List<String> states = view.members().stream().map(MemberView::state).toList();
+    if (states.contains(AWAY)) {
+      String who =
+          view.members().stream()
+              .filter(member -> member.state().equals(AWAY))
+              .map(MemberView::name)
+              .distinct()
+              .collect(Collectors.joining(", "));
+      return who + " does not answer; " + NextStep.forStorage(master);
+    }
+    for (MemberView member : view.members()) {
+      if (member.state().equals(LOST)) {
+        return String.format(
+            "%s has lost its replica of volume '%s': %s; %s",
+            member.name(), member.volume(), member.note(), NextStep.forLostReplica(member.name()));
+      }
+      if (member.state().equals(FULL)) {
+        return "the disk of " + member.name() + " is full; " + NextStep.FULL;
+      }
+      if (member.state().equals(DAMAGED)) {
+        return String.format(
+            "%s has blocks of volume '%s' that no other replica has; next: lockstep scrub %s",
+            member.name(), member.volume(), member.volume());
+      }
+    }
+    if (states.contains(CLOSED)) {
+      return "a volume waits until enough of its replicas are back and have been compared;"
+          + " this ends by itself";
+    }
+    if (states.contains(VERIFYING) && Set.of(CLEAN, VERIFYING).containsAll(states)) {
+      return "a replica is read back from its disk; this ends by itself";
+    }
+    return view.clean()
+        ? ""
+        : "a replica has missed writes; this heals by itself, "
+            + HealRateCommand.text(view.bytesPerSecond())
+            + " on each storage daemon: lockstep heal status shows how far it is";
   }
 
   @Command(
       name = "status",
       description = {
         "Shows each member: clean, healing with its progress, waiting to be healed, verifying (its "
-            + "rebuild is read back), damaged, closed (too few members are back), out of step (it "
+            + "rebuild is read back), damaged, lost (its directory is gone), full (its disk is), "
+            + "closed (too few members are back), out of step (it "
             + "failed, and has not come back), or away.",
         "Exit code 0 if all are clean, 1 otherwise."
       },
@@ -167,36 +252,6 @@ final class HealCommand extends CommandGroup {
         }
         return view.clean() && complete ? 0 : Main.EXIT_FAILED;
       }
-    }
-
-    /** What to do about the member that needs it most; empty if all are clean. */
-    private static String next(HealView view, String master) throws UserError {
-      List<String> states = view.members().stream().map(MemberView::state).toList();
-      if (states.contains(AWAY)) {
-        String who =
-            view.members().stream()
-                .filter(member -> member.state().equals(AWAY))
-                .map(MemberView::name)
-                .distinct()
-                .collect(Collectors.joining(", "));
-        return who + " does not answer; " + NextStep.forStorage(master);
-      }
-      for (MemberView member : view.members()) {
-        if (member.state().equals(DAMAGED)) {
-          return String.format(
-              "%s has blocks of volume '%s' that no other replica has; next: lockstep scrub %s",
-              member.name(), member.volume(), member.volume());
-        }
-      }
-      if (states.contains(CLOSED)) {
-        return "a volume waits until enough of its replicas are back and have been compared;"
-            + " this ends by itself";
-      }
-      return view.clean()
-          ? ""
-          : "this heals by itself, "
-              + HealRateCommand.text(view.bytesPerSecond())
-              + " on each storage daemon: repeat the command to see how far it is";
     }
 
     private Table table(HealView view) {
@@ -228,9 +283,13 @@ final class HealCommand extends CommandGroup {
 
     private static String healed(MemberView member) {
       String bytes = Words.bytes(member.healBytes());
-      return member.healTotal() == 0
-          ? bytes
-          : member.healDone() + "/" + member.healTotal() + ", " + bytes;
+      if (member.healTotal() == 0) {
+        return bytes;
+      }
+      String done = member.healDone() + "/" + member.healTotal() + ", " + bytes;
+      long seconds = (member.healLeftMs() + 999) / 1000;
+      String left = seconds < 120 ? seconds + " s" : seconds / 60 + " min";
+      return seconds == 0 ? done : done + ", about " + left + " left";
     }
   }
 }

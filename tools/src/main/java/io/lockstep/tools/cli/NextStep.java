@@ -42,6 +42,14 @@ final class NextStep {
     return toStart(" quickstart status", local(master, null));
   }
 
+  /** The next step when a running daemon no longer finds the directory of a replica. */
+  static String forLostReplica(String daemon) {
+    return "put that directory back and restart the daemon, or rebuild on another one: lockstep"
+        + " storage replace "
+        + daemon
+        + " NEW";
+  }
+
   private static String toStart(String ofQuickstart, Optional<ClusterDirectory> local)
       throws UserError {
     return local.filter(ClusterDirectory::isMachine).isPresent()

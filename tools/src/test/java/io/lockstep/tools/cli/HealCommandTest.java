@@ -47,6 +47,61 @@ class HealCommandTest {
     assertThat(inStep(true, lost).clean()).isFalse();
   }
 
+  private static DaemonRow.Builder daemon(ByteString id, ReplicaRow.Builder... replicas) {
+    DaemonRow.Builder daemon = DaemonRow.newBuilder().setDaemon(id).setAlive(true);
+    for (ReplicaRow.Builder replica : replicas) {
+      daemon.addReplicas(replica.setSet(SET));
+    }
+    return daemon;
+  }
+
+  /** The first daemon has this mode, the others are RW. */
+  private static HealCommand.HealView view(long epoch, MemberMode mode, DaemonRow.Builder... all) {
+    SetConfigMessage.Builder set =
+        SetConfigMessage.newBuilder().setSet(SET).setEpoch(epoch).setOpen(true);
+    ClusterStatusReply.Builder status = ClusterStatusReply.newBuilder();
+    for (DaemonRow.Builder daemon : all) {
+      set.addMembers(
+          MemberMessage.newBuilder()
+              .setDaemon(daemon.getDaemon())
+              .setName("storage-1")
+              .setMode((daemon == all[0] ? mode : MemberMode.RW).number()));
+      status.addDaemons(daemon);
+    }
+    return HealCommand.view(status.addVolumes(VolumeRow.newBuilder().addSets(set)).build(), null);
+  }
+
+  @Test
+  void lostReplicaAndFullDiskAreNotCleanAndNameTheNextStep() throws Exception {
+    HealCommand.HealView lost =
+        view(2, MemberMode.RW, daemon(DAEMON, ReplicaRow.newBuilder().setState("LOST")));
+    assertThat(lost.clean()).isFalse();
+    assertThat(HealCommand.next(lost, "")).contains("lockstep storage replace storage-1");
+    HealCommand.HealView full =
+        view(2, MemberMode.RW, daemon(DAEMON, ReplicaRow.newBuilder()).setCapacityBytes(1L << 30));
+    assertThat(full.clean()).isFalse();
+    assertThat(HealCommand.next(full, "")).contains("is full; delete files");
+  }
+
+  @Test
+  void replicaThatWasNotReportedYetIsCleanOnlyInANewSet() {
+    assertThat(view(1, MemberMode.RW, daemon(DAEMON)).clean()).isTrue();
+    assertThat(view(4, MemberMode.RW, daemon(DAEMON)).clean()).isFalse();
+  }
+
+  @Test
+  void timeLeftCountsTheMarksThatTheHealHasNotListedYet() {
+    ReplicaRow.Builder healing =
+        ReplicaRow.newBuilder().setHealing(true).setHealDone(100).setHealTotal(256).setHealMs(2000);
+    DaemonRow.Builder source =
+        daemon(
+            ByteString.copyFromUtf8("fedcba9876543210"), ReplicaRow.newBuilder().setPending(900));
+    HealCommand.MemberView member =
+        view(2, MemberMode.WO, daemon(DAEMON, healing), source).members().get(0);
+    assertThat(member.healTotal()).isEqualTo(1000);
+    assertThat(member.healLeftMs()).isEqualTo(18_000);
+  }
+
   @ParameterizedTest
   @CsvSource({
     "RW, true, false, clean",
