@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.lockstep.tools.it.TestCluster.Said;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import org.awaitility.core.ConditionTimeoutException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -20,12 +22,23 @@ class FaultRunIT {
   /** If set, only these faults happen, in this order. For somebody who looks for a bug. */
   private static final String ONLY = System.getProperty("faults.only", "");
 
+  private static final int POWER_CUTS = Integer.getInteger("faults.cuts", 3);
+
   private final long seed = Long.getLong("seed", 41);
   private TestCluster cluster;
 
   @Test
   void everyFaultIsSurvived() throws Exception {
-    FaultPlan plan = plan();
+    run(plan());
+  }
+
+  @Test
+  @Tag("soak")
+  void onePowerCutAfterAnotherLosesNothingThatWasSynced() throws Exception {
+    run(FaultPlan.of(seed, Collections.nCopies(POWER_CUTS, Fault.POWER_CUT)));
+  }
+
+  private void run(FaultPlan plan) throws Exception {
     System.out.println("faults with seed " + seed + ": " + plan.steps());
     try (FaultCluster faults = FaultCluster.start()) {
       try {

@@ -281,6 +281,19 @@ final class TestCluster implements AutoCloseable {
     cluster.startStorage(storage(number), directory.masterAddress());
   }
 
+  /** Starts a storage daemon whose replica check runs all the time, and counts into a file. */
+  void startWatchedStorage(int number, Path report) throws Exception {
+    cluster.start(
+        storage(number),
+        List.of(
+            "repro-storage",
+            "--variant=lockstep",
+            "--report=" + report,
+            "--data=" + directory.data(storage(number)),
+            "--masters=" + directory.masterAddress(),
+            "--secret-file=" + directory.secretFile()));
+  }
+
   /**
    * Mounts {@code volume} and waits until the mount is ready. A killed mount in the same place is
    * replaced.
