@@ -1,5 +1,6 @@
 package io.lockstep.storage.store;
 
+import java.util.Arrays;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Check;
 import io.lockstep.core.Outcome;
@@ -95,6 +96,10 @@ public final class RocksRows implements RowStore {
 
     @Override
     public void deleteRange(byte[] from, byte[] to) {
+      if (Arrays.equals(from, to)) {
+        // RocksDB numbers an empty range when it writes it, but not when it recovers it.
+        return;
+      }
       try {
         batch.deleteRange(from, to);
       } catch (RocksDBException e) {
