@@ -1,11 +1,11 @@
 package io.lockstep.storage.store;
 
-import java.util.Arrays;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Check;
 import io.lockstep.core.Outcome;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.BlockBasedTableConfig;
