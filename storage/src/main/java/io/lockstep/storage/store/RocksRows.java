@@ -5,6 +5,7 @@ import io.lockstep.core.Check;
 import io.lockstep.core.Outcome;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.BlockBasedTableConfig;
@@ -37,6 +38,7 @@ public final class RocksRows implements RowStore {
   private final WriteOptions relaxed = new WriteOptions().setSync(false);
   private final ReentrantReadWriteLock lock = new ReentrantReadWriteLock();
   private final RocksDB db;
+  private final SyncedSequence synced;
 
   @GuardedBy("lock")
   private boolean closed;
@@ -61,6 +63,13 @@ public final class RocksRows implements RowStore {
       throw new IOException(directory + " cannot be opened: " + e.getMessage(), e);
     }
     db = opened;
+    try {
+      synced = SyncedSequence.open(directory, db.getLatestSequenceNumber());
+    } catch (IOException e) {
+      db.close();
+      closeOptions();
+      throw e;
+    }
   }
 
   /** A batch in native memory. Confined to its maker. */
@@ -87,6 +96,10 @@ public final class RocksRows implements RowStore {
 
     @Override
     public void deleteRange(byte[] from, byte[] to) {
+      if (Arrays.equals(from, to)) {
+        // RocksDB numbers an empty range when it writes it, but not when it recovers it.
+        return;
+      }
       try {
         batch.deleteRange(from, to);
       } catch (RocksDBException e) {
@@ -120,7 +133,13 @@ public final class RocksRows implements RowStore {
     lock.readLock().lock();
     try {
       checkOpen();
-      db.write(sync ? durable : relaxed, ((RocksBatch) batch).batch);
+      WriteBatch changes = ((RocksBatch) batch).batch;
+      // Asked before the write: afterwards it may count changes of others that are not synced.
+      long before = db.getLatestSequenceNumber();
+      db.write(sync ? durable : relaxed, changes);
+      if (sync) {
+        synced.onSynced(before + changes.count());
+      }
     } catch (RocksDBException e) {
       throw new IOException("the database cannot be written: " + e.getMessage(), e);
     } finally {
@@ -176,6 +195,7 @@ public final class RocksRows implements RowStore {
         closed = true;
         db.close();
         closeOptions();
+        synced.close();
       }
     } finally {
       lock.writeLock().unlock();

@@ -102,7 +102,7 @@ class StoredObjectTest {
 
   private void clear(long cycle) throws IOException, Outcome {
     StoredObject object = object();
-    StoredObject.Sync sync = object.beginSync(false);
+    ObjectSync sync = object.beginSync(false);
     if (sync != null) {
       sync.run();
       object.onSynced(sync, null);
@@ -282,7 +282,7 @@ class StoredObjectTest {
   @Test
   void failedSyncStopsTheObject() throws Exception {
     write(1, 0, random(1, BLOCK));
-    StoredObject.Sync sync = object().beginSync(false);
+    ObjectSync sync = object().beginSync(false);
     object().onSynced(sync, new IOException("no space left on device"));
     assertThatThrownBy(() -> object().beginSync(false))
         .isInstanceOfSatisfying(
@@ -290,6 +290,45 @@ class StoredObjectTest {
     assertThatThrownBy(() -> write(2, 0, new byte[1])).isInstanceOf(Outcome.class);
     assertThatThrownBy(() -> read(0, 1)).isInstanceOf(Outcome.class);
     assertThat(counters.stoppedObjects.sum()).isEqualTo(1);
+  }
+
+  /** A disk on which the blocks of [from, to) cannot be read. */
+  private ObjectBytes unreadable(long from, long to) throws Exception {
+    ObjectBytes sound = object().backing().bytes();
+    return new ObjectBytes() {
+      @Override
+      public long size() throws IOException {
+        return sound.size();
+      }
+
+      @Override
+      public void read(ByteBuffer target, long offset) throws IOException {
+        if (offset < to * BLOCK && offset + target.remaining() > from * BLOCK) {
+          throw new IOException("Input/output error");
+        }
+        sound.read(target, offset);
+      }
+
+      @Override
+      public void write(ByteBuffer bytes, long offset) {
+        throw new AssertionError("a scrub only reads");
+      }
+
+      @Override
+      public void truncate(long size) {
+        throw new AssertionError("a scrub only reads");
+      }
+    };
+  }
+
+  @Test
+  void badSectorIsAWrongBlockAndADeadDiskIsAFailure() throws Exception {
+    object().write(0, new ByteBuffer[] {ByteBuffer.allocate(4 * BLOCK)});
+    BlockChecks checks =
+        new BlockChecks(KEY, object().sums(), table.buffers(), table.blockBuffer(), block -> {});
+    assertThat(checks.wrong(unreadable(2, 3), 0, 4 * BLOCK)).containsExactly(2L);
+    assertThatThrownBy(() -> checks.wrong(unreadable(0, 4), 0, 4 * BLOCK))
+        .hasMessage("Input/output error");
   }
 
   @Test
@@ -346,7 +385,7 @@ class StoredObjectTest {
     }
     assertThat(counters.openFiles.sum()).isEqualTo(4);
     for (int inode = 1; inode <= 50; inode++) {
-      StoredObject.Sync sync = table.object(new ObjectKey(7, inode)).beginSync(false);
+      ObjectSync sync = table.object(new ObjectKey(7, inode)).beginSync(false);
       sync.run();
     }
   }
