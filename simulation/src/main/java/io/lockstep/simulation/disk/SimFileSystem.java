@@ -13,6 +13,7 @@ import java.nio.file.WatchService;
 import java.nio.file.attribute.UserPrincipalLookupService;
 import java.nio.file.spi.FileSystemProvider;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -94,6 +95,22 @@ final class SimFileSystem extends FileSystem {
     return file;
   }
 
+  void link(SimPath link, SimPath existing) throws IOException {
+    requireParent(link);
+    if (node(existing) == null) {
+      throw new NoSuchFileException(existing.toString());
+    }
+    if (node(link) != null) {
+      throw new FileAlreadyExistsException(link.toString());
+    }
+    change(Map.of(link.toAbsolutePath().toString(), node(existing)), Set.of());
+  }
+
+  /** How many names the file has. */
+  int links(Node file) {
+    return Collections.frequency(names.values(), file);
+  }
+
   private void requireParent(SimPath path) throws IOException {
     Path parent = path.toAbsolutePath().getParent();
     if (parent != null && !(node((SimPath) parent) instanceof Directory)) {
@@ -110,7 +127,7 @@ final class SimFileSystem extends FileSystem {
       throw new DirectoryNotEmptyException(path.toString());
     }
     change(Map.of(), Set.of(path.toAbsolutePath().toString()));
-    if (node instanceof SimFile file) {
+    if (node instanceof SimFile file && links(file) == 0) {
       file.onDeleted();
     }
   }

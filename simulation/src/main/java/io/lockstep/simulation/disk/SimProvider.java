@@ -111,6 +111,11 @@ final class SimProvider extends FileSystemProvider {
   }
 
   @Override
+  public void createLink(Path link, Path existing) throws IOException {
+    system.link((SimPath) link, (SimPath) existing);
+  }
+
+  @Override
   public void delete(Path path) throws IOException {
     system.delete((SimPath) path);
   }
@@ -165,7 +170,10 @@ final class SimProvider extends FileSystemProvider {
 
   @Override
   public Map<String, Object> readAttributes(Path path, String names, LinkOption... options) {
-    throw new UnsupportedOperationException();
+    if (!names.equals("unix:nlink")) {
+      throw new UnsupportedOperationException();
+    }
+    return Map.of("nlink", system.links(system.node((SimPath) path)));
   }
 
   @Override

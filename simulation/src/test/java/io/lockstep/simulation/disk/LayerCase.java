@@ -44,7 +44,7 @@ import java.util.UUID;
 /**
  * One seeded run of a few objects that share blocks on a simulated disk, beside a model. Syncs,
  * loans and sweeps are split into their steps, and other operations come between them, as on the
- * threads of a daemon.
+ * threads of a daemon. With half of the seeds, the objects are in two replicas, as for a clone.
  */
 final class LayerCase {
   private static final int BLOCK = Limits.BLOCK_BYTES;
@@ -61,8 +61,8 @@ final class LayerCase {
     StoredObject.Sync sync;
     byte[] syncing;
 
-    Subject(long number) {
-      key = new ObjectKey(SET, number << 8);
+    Subject(long set, long number) {
+      key = new ObjectKey(set, number << 8);
     }
   }
 
@@ -75,6 +75,7 @@ final class LayerCase {
   /** Where the changes are: at the start of the objects, or across two groups of their maps. */
   private final int origin;
 
+  private final List<Long> sets;
   private final List<Subject> subjects = new ArrayList<>();
   private final Set<Family> released = new LinkedHashSet<>();
   private RowStore rows;
@@ -96,10 +97,18 @@ final class LayerCase {
     this.disk = new SimDisk(time, new SimHost(time, "storage", random), random);
     Files.createDirectory(disk.root());
     this.directories = new ReplicaDirectory(disk.root(), new UUID(1, 2));
-    DurableFiles.sync(Files.createDirectories(directories.directory(SET).resolve("objects/00")));
-    while (subjects.size() < OBJECTS) {
-      subjects.add(new Subject(++numbers));
+    this.sets = seed % 4 < 2 ? List.of(SET, SET + 1) : List.of(SET);
+    for (long set : sets) {
+      DurableFiles.sync(Files.createDirectories(directories.directory(set).resolve("objects/00")));
     }
+    while (subjects.size() < OBJECTS) {
+      subjects.add(newSubject());
+    }
+  }
+
+  private Subject newSubject() {
+    numbers++;
+    return new Subject(sets.get((int) (numbers % sets.size())), numbers);
   }
 
   /** How many loans were taken. */
@@ -201,7 +210,7 @@ final class LayerCase {
   private void delete(Subject subject) throws IOException, Outcome {
     StoredObject object = table.object(subject.key);
     mark(object, ObjectMarks.DEAD);
-    subjects.set(subjects.indexOf(subject), new Subject(++numbers));
+    subjects.set(subjects.indexOf(subject), newSubject());
     object.deleteFile();
     if (subject.sync != null) {
       advanceSync(subject);
@@ -305,7 +314,8 @@ final class LayerCase {
 
   private void sweep() throws IOException {
     for (Family family : List.copyOf(released)) {
-      if (new LayerSweep(layers, family).step()) {
+      LayerSweep sweep = new LayerSweep(layers, family);
+      if (sweep.step() && !sweep.hasSpared()) {
         released.remove(family);
       }
     }
@@ -320,7 +330,9 @@ final class LayerCase {
     released.clear();
     layers.whenReleased(released::add);
     // No row was lost here, so a sweep takes the place of quarantine.
-    released.addAll(layers.open(SET));
+    for (long set : sets) {
+      released.addAll(layers.open(set));
+    }
     table = newTable();
   }
 
@@ -391,10 +403,12 @@ final class LayerCase {
       delete(subjects.get(i));
     }
     settle(last);
+    // The first one deletes the links of the other replica.
+    sweep();
     sweep();
     checkEqual(table, last);
     List<Integer> kept = new ArrayList<>();
-    for (Path file : files(directories.layers(SET))) {
+    for (Path file : files(directories.layers(last.key.set()))) {
       byte[] bytes = Files.readAllBytes(file);
       for (int at = 0; at < bytes.length; at += BLOCK) {
         if (bytes[at] != SimFile.SPOILED) {
@@ -411,7 +425,7 @@ final class LayerCase {
   /** All files and rows, each with a hash of its content. */
   private List<String> everything() throws IOException, Outcome {
     List<String> all = new ArrayList<>();
-    for (Path file : files(directories.directory(SET))) {
+    for (Path file : files(directories.directory(SET).getParent())) {
       all.add(file + " " + Arrays.hashCode(Files.readAllBytes(file)));
     }
     rows.scan(

@@ -109,6 +109,18 @@ class LayersFuzzTest {
         },
         new SimLayerRules(0) {
           @Override
+          protected boolean syncsLinks() {
+            return false;
+          }
+        },
+        new SimLayerRules(0) {
+          @Override
+          protected boolean sparesLinked() {
+            return false;
+          }
+        },
+        new SimLayerRules(0) {
+          @Override
           protected boolean syncsBeforeFreeing() {
             return false;
           }

@@ -6,7 +6,9 @@ import io.lockstep.storage.store.LayerSweep;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,6 +37,9 @@ final class LayerSweeper {
 
   /** The first one has its turn. At most one for each family. */
   private final ArrayDeque<LayerSweep> turns = new ArrayDeque<>();
+
+  /** The families that are swept again after a pause. */
+  private final Set<Family> postponed = new HashSet<>();
 
   LayerSweeper(DaemonContext context) {
     this.context = context;
@@ -75,13 +80,28 @@ final class LayerSweeper {
       return sweep.step();
     } catch (IOException e) {
       LOG.warn("unused blocks of layers {} stay for now: {}", sweep.family(), IoReason.withFile(e));
-      context.control().schedule(RETRY_NS, () -> onReleased(sweep.family()));
+      context.toControl(() -> postpone(sweep.family()));
       return true;
     }
   }
 
+  private void postpone(Family family) {
+    if (postponed.add(family)) {
+      context.control().schedule(RETRY_NS, () -> resume(family));
+    }
+  }
+
+  private void resume(Family family) {
+    postponed.remove(family);
+    onReleased(family);
+  }
+
   private void onStepped(boolean ended) {
     LayerSweep sweep = turns.remove();
+    if (ended && sweep.hasSpared()) {
+      // Nothing tells this family when the other replica deletes its link.
+      postpone(sweep.family());
+    }
     if (!ended) {
       turns.add(sweep);
     } else if (again.remove(sweep.family())) {

@@ -47,6 +47,16 @@ public class LayerRules {
     return true;
   }
 
+  /** Whether a link to a layer is durable before a map of its replica names the layer. */
+  protected boolean syncsLinks() {
+    return true;
+  }
+
+  /** Whether a sweep frees no block of a layer that another replica has, too. */
+  protected boolean sparesLinked() {
+    return true;
+  }
+
   /** Whether a sweep makes the maps that it has read durable before it frees anything. */
   protected boolean syncsBeforeFreeing() {
     return true;

@@ -24,6 +24,10 @@ import java.util.TreeSet;
  * durable map and in no loan is unused for ever (I12). A sweep therefore needs no lock and no
  * record of its own, and it may stop anywhere.
  *
+ * <p>A layer may have a hard link in another replica, whose maps a sweep does not read. Such a
+ * layer gets no holes. Each family deletes its own link when it needs no block of the layer any
+ * more.
+ *
  * <p>Confined to one thread at a time. A daemon runs one step of one sweep at a time.
  */
 public final class LayerSweep {
@@ -42,6 +46,8 @@ public final class LayerSweep {
   /** Whether the maps that this step has read are known to be durable. */
   private boolean mapsSynced;
 
+  private boolean spared;
+
   public LayerSweep(Layers layers, Family family) {
     this.layers = layers;
     this.family = family;
@@ -49,6 +55,11 @@ public final class LayerSweep {
 
   public Family family() {
     return family;
+  }
+
+  /** Whether unused blocks have stayed because another replica has their layer, too. */
+  public boolean hasSpared() {
+    return spared;
   }
 
   /**
@@ -63,6 +74,8 @@ public final class LayerSweep {
       maps.forEach(map -> frozen.remove(map.head()));
     }
     Map<Long, BitSet> named = namedBlocks(maps);
+    // Only a loan makes links, so these count under the same condition as the maps.
+    Set<Long> linked = linkedLayers();
     if (!layers.loans().wasQuiet(family) && layers.rules().waitsForLoans()) {
       return false;
     }
@@ -77,8 +90,12 @@ public final class LayerSweep {
         syncMaps();
         Files.deleteIfExists(file);
       } else if (Files.exists(file) && Holes.hasData(file, gaps)) {
-        syncMaps();
-        layers.rules().free(file, gaps);
+        if (linked.contains(layer) && layers.rules().sparesLinked()) {
+          spared = true;
+        } else {
+          syncMaps();
+          layers.rules().free(file, gaps);
+        }
       }
     }
     if (maps.isEmpty()) {
@@ -106,6 +123,16 @@ public final class LayerSweep {
       }
     }
     return maps;
+  }
+
+  private Set<Long> linkedLayers() throws IOException {
+    Set<Long> linked = new HashSet<>();
+    for (long layer : frozen) {
+      if (layers.isLinked(family, layer)) {
+        linked.add(layer);
+      }
+    }
+    return linked;
   }
 
   /** For each layer, the blocks of this step that a map names. */

@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -124,12 +125,7 @@ public final class Layers {
   /** Makes the file of the next head and returns its number. A failure does the object no harm. */
   long prepareFreeze(ObjectKey key, Family family) throws IOException {
     long next = newNumber();
-    Path directory = directory(family);
-    if (!Files.exists(directory)) {
-      Files.createDirectories(directory);
-      DurableFiles.sync(directory.getParent());
-      DurableFiles.sync(directories.directory(key.set()));
-    }
+    Path directory = ensureDirectory(family);
     Path head = directories.object(key);
     Path path = Files.createFile(path(family, next));
     ObjectFile file = ObjectFile.open(path);
@@ -146,6 +142,51 @@ public final class Layers {
     }
     DurableFiles.sync(directory);
     return next;
+  }
+
+  private Path ensureDirectory(Family family) throws IOException {
+    Path directory = directory(family);
+    if (!Files.exists(directory)) {
+      Files.createDirectories(directory);
+      DurableFiles.sync(directory.getParent());
+      DurableFiles.sync(directories.directory(family.set()));
+    }
+    return directory;
+  }
+
+  /**
+   * Gives a family of another replica hard links to frozen layers; durable on return. Both families
+   * must have an open loan. Returns false, and leaves no new link, if that is not possible.
+   */
+  boolean tryLink(Family from, Family to, Set<Long> frozen) throws IOException {
+    List<Path> made = new ArrayList<>();
+    try {
+      Path directory = ensureDirectory(to);
+      for (long layer : frozen) {
+        Path link = path(to, layer);
+        // An earlier link serves only while the lender has its own: else it may have got holes.
+        if (!Files.exists(link) || !Files.exists(path(from, layer))) {
+          made.add(Files.createLink(link, path(from, layer)));
+        }
+      }
+      if (rules.syncsLinks()) {
+        DurableFiles.sync(directory);
+      }
+      return true;
+    } catch (IOException e) {
+      LOG.warn("layers {} are copied instead of shared: {}", from, IoReason.withFile(e));
+      // A sweep would delete such a link even if a later loan had found it meanwhile.
+      for (Path link : made) {
+        Files.delete(link);
+      }
+      return false;
+    }
+  }
+
+  /** Whether a family of another replica has this layer, too. */
+  boolean isLinked(Family family, long layer) throws IOException {
+    Path file = path(family, layer);
+    return Files.exists(file) && (int) Files.getAttribute(file, "unix:nlink") > 1;
   }
 
   void finishFreeze(ObjectKey key, BlockMap map) throws IOException {

@@ -1,5 +1,6 @@
 package io.lockstep.storage.store;
 
+import io.lockstep.core.Check;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
@@ -9,12 +10,19 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A range of one object on its way into another one: where its blocks are, and their checksums. No
  * byte is read. The blocks stay on the disk until the loan is closed, whatever happens to the
- * lender. Confined to the disk agent of the lender, then to that of the borrower.
+ * lender.
+ *
+ * <p>A borrower in the same replica joins the lender's family. A borrower in another replica founds
+ * a family there, with hard links to the layers. So either replica stays whole without the other.
+ *
+ * <p>Confined to the disk agent of the lender, then to that of the borrower.
  */
 public final class Loan implements AutoCloseable {
   /** A checksum, and at worst a run of the map. */
@@ -28,6 +36,9 @@ public final class Loan implements AutoCloseable {
   private final BitSet known = new BitSet();
   private final List<Run> shared = new ArrayList<>();
   private final List<Range> rest = new ArrayList<>();
+
+  /** The borrower's family, if that is in another replica. */
+  private @Nullable Family linked;
 
   private Loan(Layers layers, Family family, long sizeBytes, long from, long to) {
     this.layers = layers;
@@ -139,21 +150,26 @@ public final class Loan implements AutoCloseable {
    * the borrower may be under way.
    *
    * @return false if nothing was done, because the borrower has another size, another family, or
-   *     changes that are not durable
+   *     changes that are not durable, or because the disk makes no link
    */
   public boolean tryGiveTo(StoredObject borrower) throws IOException, Outcome {
     BlockMap map = borrower.map();
+    boolean foreign = borrower.key().set() != family.set();
     boolean fits = borrower.sizeBytes() == sizeBytes && borrower.marks().healing();
     boolean mapFits =
-        map == null || (map.family().equals(family) && map.header().sizeBytes() == sizeBytes);
+        map == null
+            || ((foreign || map.family().equals(family)) && map.header().sizeBytes() == sizeBytes);
     if (!fits || !mapFits || !isAtRest(borrower)) {
       return false;
     }
     if (map == null) {
-      map = newMap(layers, borrower, family.id());
+      map = newMap(layers, borrower, foreign ? layers.newNumber() : family.id());
       borrower.setMap(map);
     }
     try {
+      if (foreign && !tryLinkTo(map)) {
+        return false;
+      }
       for (Run run : shared) {
         map.put(run);
       }
@@ -167,6 +183,18 @@ public final class Loan implements AutoCloseable {
     }
     layers.rules().free(borrower.path(), shared.stream().map(Run::bytes).toList());
     return true;
+  }
+
+  private boolean tryLinkTo(BlockMap map) throws IOException {
+    Check.that(linked == null, "a loan of family %s is given twice", family);
+    linked = map.family();
+    layers.loans().begin(linked);
+    // The next run would put links into quarantine if their family had no object.
+    layers.commit(map);
+    Set<Long> frozen = new TreeSet<>();
+    shared.forEach(run -> frozen.add(run.layer()));
+    frozen.remove(BlockMap.HOLE);
+    return layers.tryLink(family, linked, frozen);
   }
 
   private void copySums(Run run, BlockSums target) throws IOException, Outcome {
@@ -184,5 +212,9 @@ public final class Loan implements AutoCloseable {
   public void close() {
     layers.loans().end(family);
     layers.onReleased(family);
+    if (linked != null) {
+      layers.loans().end(linked);
+      layers.onReleased(linked);
+    }
   }
 }

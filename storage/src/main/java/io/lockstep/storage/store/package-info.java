@@ -14,7 +14,8 @@
  * DIR/db/                    RocksDB
  * DIR/replicas/SET/replica   kind, version, set, volume, daemon
  * DIR/replicas/SET/objects/XX/INODE.0      bytes of the head layer; XX = last byte of INODE
- * DIR/replicas/SET/layers/FAMILY/LAYER     a former head, whose blocks several objects may share
+ * DIR/replicas/SET/layers/FAMILY/LAYER     a former head, whose blocks several objects may share;
+ *                                          the replica of a clone has hard links to such files
  * DIR/quarantine/            what a scan or verify removed, each with a file that says why
  * </pre>
  */

@@ -88,12 +88,24 @@ class LayersTest {
   }
 
   private StoredObject copy() throws Exception {
-    StoredObject copy = newObject();
+    return copyTo(newObject());
+  }
+
+  private StoredObject inOtherReplica() throws Exception {
+    Files.createDirectories(directories.directory(SET + 1).resolve("objects/00"));
+    return table.object(new ObjectKey(SET + 1, ++inodes << 8));
+  }
+
+  private Loan lendTo(StoredObject copy) throws Exception {
     copy.setMarks(MarkRules.DEFAULT.onRenewal(ObjectMarks.NONE).marks());
     copy.truncate(file.sizeBytes());
     sync(copy);
     sync(file);
-    try (Loan loan = Loan.tryOpen(layers, file, Range.ALL)) {
+    return Loan.tryOpen(layers, file, Range.ALL);
+  }
+
+  private StoredObject copyTo(StoredObject copy) throws Exception {
+    try (Loan loan = lendTo(copy)) {
       assertThat(loan.tryGiveTo(copy)).isTrue();
       for (Range rest : loan.rest()) {
         copy.write(rest.offset(), file.read(rest.offset(), (int) rest.length()).buffers());
@@ -122,6 +134,30 @@ class LayersTest {
     byte[] expected = new byte[length];
     Arrays.fill(expected, (byte) value);
     assertThat(Arrays.mismatch(object.read(offset, length).toByteArray(), expected)).isNegative();
+  }
+
+  @Test
+  void layerOfTwoReplicasGetsHolesOnlyWhenOneIsLeft() throws Exception {
+    StoredObject clone = copyTo(inOtherReplica());
+    Path layer = frozen().get(0);
+    write(0, 2, MIB / 2);
+    sweep();
+    assertThat(used(layer) + used(clone.path())).isEqualTo(MIB);
+    assertFilled(clone, 0, 1, MIB);
+    directories.delete(SET + 1);
+    sweep();
+    assertThat(used(layer)).isEqualTo(MIB / 2);
+  }
+
+  @Test
+  void loanOfADeletedReplicaIsDeclined() throws Exception {
+    StoredObject first = copyTo(inOtherReplica());
+    StoredObject second = inOtherReplica();
+    try (Loan loan = lendTo(second)) {
+      directories.delete(SET);
+      assertThat(loan.tryGiveTo(second)).isFalse();
+    }
+    assertFilled(first, 0, 1, MIB);
   }
 
   @Test
