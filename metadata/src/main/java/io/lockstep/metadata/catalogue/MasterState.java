@@ -48,6 +48,7 @@ public final class MasterState {
   private final VolumeOperations volumes;
   private final SnapshotOperations snapshots;
   private final RevertOperations reverts;
+  private final CloneOperations clones;
   private final IdentityOperations identities;
 
   public MasterState(Namespace namespace) {
@@ -60,6 +61,7 @@ public final class MasterState {
     this.volumes = new VolumeOperations(namespace);
     this.snapshots = new SnapshotOperations(namespace);
     this.reverts = new RevertOperations(namespace);
+    this.clones = new CloneOperations(namespace, volumes);
   }
 
   /** Executes an entry and returns one reply for each operation, in order. */
@@ -130,6 +132,8 @@ public final class MasterState {
       case SCHEDULE_SNAPSHOTS -> Schedules.change(state, operation.getScheduleSnapshots());
       case REVERT_SNAPSHOT -> reverts.begin(state, operation.getRevertSnapshot());
       case ADVANCE_REVERT -> reverts.advance(state, operation.getAdvanceRevert(), nowNs);
+      case CLONE_SNAPSHOT -> clones.begin(state, operation.getCloneSnapshot(), nowNs);
+      case ADVANCE_CLONE -> clones.advance(state, operation.getAdvanceClone(), nowNs);
       case KEEP_OBJECT -> snapshots.keep(state, operation.getKeepObject().getInode(), nowNs);
       case KEPT_OBJECT -> snapshots.kept(state, operation.getKeptObject(), nowNs);
       case BODY_NOT_SET -> throw new AssertionError("the log has passed on an unknown operation");

@@ -15,6 +15,7 @@ import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeSnapshotsRecord;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,6 +23,9 @@ import org.jspecify.annotations.Nullable;
  * whichever comes second is refused. Immutable.
  */
 final class RevertOperations {
+  /** The request ids of so many earlier reverts are kept, so that a late repeat changes nothing. */
+  private static final int FORMER_MAX = 64;
+
   private final Namespace namespace;
 
   RevertOperations(Namespace namespace) {
@@ -43,20 +47,20 @@ final class RevertOperations {
     if (last.getRequestId() == request.getRequestId()) {
       return reply(last);
     }
+    if (all.getFormerRevertsList().contains(request.getRequestId())) {
+      return Replies.failure(
+          ErrorCode.INVALID_ARGUMENT, "this revert has ended, and another one has followed it");
+    }
     if (Reverting.isUnderWay(last)) {
-      // Also for the same snapshot: only one request id is stored, so a request that had joined
+      // Also for the same snapshot: a revert has only one request id, so a request that had joined
       // this revert would begin another one if it were repeated after the end.
       return SnapshotOperations.busyWith(last);
     }
-    SnapshotRecord snapshot = SnapshotOperations.named(all, request.getName());
-    if (snapshot == null || snapshot.getState() != SnapshotRecord.State.READY) {
-      return Replies.failure(
-          ErrorCode.NOT_FOUND, "there is no snapshot named '" + request.getName() + "'");
-    }
-    Reply refusal = refusal(catalogue, volume, snapshot);
+    Reply refusal = refusal(catalogue, volume, request.getName());
     if (refusal != null) {
       return refusal;
     }
+    SnapshotRecord snapshot = SnapshotOperations.named(all, request.getName());
     RevertRecord begun =
         RevertRecord.newBuilder()
             .setPhase(RevertRecord.Phase.COPYING)
@@ -64,16 +68,19 @@ final class RevertOperations {
             .setName(snapshot.getName())
             .setRequestId(request.getRequestId())
             .build();
-    Catalogue.put(state, volume.getVolume(), all.toBuilder().setRevert(begun).build());
+    VolumeSnapshotsRecord.Builder changed = all.toBuilder().setRevert(begun).clearFormerReverts();
+    Stream.concat(Stream.of(last.getRequestId()), all.getFormerRevertsList().stream())
+        .filter(id -> id != 0)
+        .limit(FORMER_MAX)
+        .forEach(changed::addFormerReverts);
+    Catalogue.put(state, volume.getVolume(), changed.build());
     return reply(begun);
   }
 
-  private static @Nullable Reply refusal(
-      Catalogue catalogue, VolumeRecord volume, SnapshotRecord snapshot) {
-    if (snapshot.getRestored()) {
-      return Replies.failure(
-          ErrorCode.INVALID_ARGUMENT,
-          "snapshot '" + snapshot.getName() + "' comes from a backup, and can only be deleted");
+  private static @Nullable Reply refusal(Catalogue catalogue, VolumeRecord volume, String name) {
+    Reply unreadable = SnapshotOperations.unreadable(catalogue.snapshots(volume.getVolume()), name);
+    if (unreadable != null) {
+      return unreadable;
     }
     for (SessionRecord session : catalogue.sessions()) {
       if (session.getVolume() == volume.getVolume()) {

@@ -7,6 +7,7 @@ import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.CutSnapshot;
 import io.lockstep.wire.message.KeptObject;
 import io.lockstep.wire.message.PruneSnapshot;
@@ -96,6 +97,20 @@ public final class SnapshotOperations {
         .filter(each -> each.getName().equals(name) && each.getState() != State.DELETING)
         .findFirst()
         .orElse(null);
+  }
+
+  /** The reason why no snapshot of this name can be read, or null if one can. */
+  static @Nullable Reply unreadable(VolumeSnapshotsRecord all, String name) {
+    SnapshotRecord snapshot = named(all, name);
+    if (snapshot == null || snapshot.getState() != State.READY) {
+      return Replies.failure(ErrorCode.NOT_FOUND, "there is no snapshot named '" + name + "'");
+    }
+    if (snapshot.getRestored()) {
+      return Replies.failure(
+          ErrorCode.INVALID_ARGUMENT,
+          "snapshot '" + name + "' comes from a backup, and can only be deleted");
+    }
+    return null;
   }
 
   /** Whether the bytes of a file must be kept before somebody may write it. */
@@ -197,6 +212,11 @@ public final class SnapshotOperations {
     RevertRecord revert = all.getRevert();
     if (Reverting.isUnderWay(revert) && revert.getSnapshot() == retire.getSnapshot()) {
       return busyWith(revert);
+    }
+    for (CloneRecord clone : CloneOperations.underWay(all)) {
+      if (clone.getSnapshot() == retire.getSnapshot()) {
+        return CloneOperations.busyWith(clone);
+      }
     }
     int index = index(all, retire.getSnapshot());
     return index < 0 ? Replies.OK : put(state, retire.getVolume(), all, index, State.DELETING);

@@ -9,6 +9,7 @@ import io.lockstep.metadata.namespace.Stamp;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AddVolume;
 import io.lockstep.wire.message.ChangeVolume;
+import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.RemoveVolume;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.RetireVolume;
@@ -20,6 +21,7 @@ import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeReply;
 import io.lockstep.wire.message.VolumeRow;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -187,6 +189,10 @@ public final class VolumeOperations {
     if (volume == null) {
       return Replies.failure(ErrorCode.NOT_FOUND, "volume " + retire.getVolume() + " is gone");
     }
+    List<CloneRecord> clones = CloneOperations.underWay(catalogue.snapshots(volume.getVolume()));
+    if (!clones.isEmpty()) {
+      return CloneOperations.busyWith(clones.get(0));
+    }
     if (volume.getState() == VolumeRecord.State.LIVE) {
       for (SessionRecord session : catalogue.sessions()) {
         if (session.getVolume() == volume.getVolume()) {
@@ -221,6 +227,7 @@ public final class VolumeOperations {
                 + " snapshots: --force deletes them, too");
       }
     }
+    CloneOperations.maybeFail(state, volume, "the new volume was deleted");
     VolumeRecord retired = volume.toBuilder().setState(VolumeRecord.State.DELETING).build();
     Catalogue.put(state, retired);
     return reply(catalogue, retired);

@@ -90,9 +90,7 @@ final class Change {
   /** Adds an entry for {@code child}. The caller adjusts the link count of {@code child}. */
   void addEntry(Inode directory, ByteString name, Inode child, long position) {
     Dentry dentry = new Dentry(name, child.id(), child.type(), position);
-    transaction.put(KeyLayout.name(directory.id(), name), dentry.nameValue());
-    transaction.put(KeyLayout.position(directory.id(), position), dentry.positionValue());
-    transaction.put(KeyLayout.link(child.id(), directory.id(), name), KeyLayout.NOTHING);
+    dentry.put(transaction, directory.id());
     countEntry(directory, dentry, 1);
   }
 

@@ -3,6 +3,7 @@ package io.lockstep.metadata.namespace;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Check;
 import io.lockstep.metadata.kv.Keys;
+import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.wire.message.FileType;
 import java.nio.ByteBuffer;
 
@@ -16,6 +17,13 @@ record Dentry(ByteString name, long inode, FileType type, long position) {
 
   boolean isDirectory() {
     return type == FileType.DIRECTORY;
+  }
+
+  /** Writes the three rows of this entry. The caller changes the inodes. */
+  void put(KvTransaction state, long directory) {
+    state.put(KeyLayout.name(directory, name), nameValue());
+    state.put(KeyLayout.position(directory, position), positionValue());
+    state.put(KeyLayout.link(inode, directory, name), KeyLayout.NOTHING);
   }
 
   byte[] nameValue() {

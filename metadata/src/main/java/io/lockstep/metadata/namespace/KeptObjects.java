@@ -198,10 +198,15 @@ final class KeptObjects {
 
   /** An inode without a name, whose object becomes a copy of that of {@code file}. */
   static long make(KvTransaction state, Inode file, Timestamp now) {
+    return make(state, file, file.volume(), file.set(), now);
+  }
+
+  /** The same in any volume and set. */
+  static long make(KvTransaction state, Inode file, long volume, long set, Timestamp now) {
     Change change = new Change(state, now);
-    Inode made = change.create(file.volume(), FileType.REGULAR);
+    Inode made = change.create(volume, FileType.REGULAR);
     Attributes like = file.attributes();
-    made.change().setMode(MODE).setNlink(0).setSet(file.set()).setSize(like.getSize());
+    made.change().setMode(MODE).setNlink(0).setSet(set).setSize(like.getSize());
     made.setAllocated(like.hasAllocated(), like.getAllocated());
     change.save();
     return made.id();

@@ -22,6 +22,7 @@ import java.nio.ByteBuffer;
  *   0a | snapshot | key           -> 0 = absent, or 1 | value          kept row: see {@link KeptRows}
  *   0b | inode                    -> KeptObjectRecord                  only as a kept row
  *   0c | inode                    -> KeptObjectRecord                  the same: see {@link Replacements}
+ *   0d | volume | inode           -> KeptObjectRecord                  twins: see {@link Cloning}
  *   80 .. ff                         belong to the catalogue of the master
  * </pre>
  *
@@ -51,6 +52,7 @@ final class KeyLayout {
   static final byte KEPT = 0x0a;
   static final byte OBJECT = 0x0b;
   static final byte REPLACEMENT = 0x0c;
+  static final byte TWIN = 0x0d;
 
   /** Positions are below this. */
   static final long POSITION_END = 1L << 48;
@@ -121,6 +123,14 @@ final class KeyLayout {
 
   static byte[] object(long inode) {
     return Keys.of(OBJECT, inode);
+  }
+
+  static byte[] twin(long volume, long inode) {
+    return Keys.of(TWIN, volume, inode);
+  }
+
+  static byte[] twins(long volume) {
+    return Keys.of(TWIN, volume);
   }
 
   /** Whether this key belongs to one inode or directory, whose number follows the first byte. */

@@ -7,6 +7,7 @@ import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.wire.message.AdoptObjects;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.KeepObjectReply;
 import io.lockstep.wire.message.Reply;
@@ -260,6 +261,21 @@ public final class Namespace {
   public Reverting reverting(
       KvTransaction transaction, long volume, VolumeSnapshotsRecord snapshots, long nowNs) {
     return new Reverting(transaction, volume, snapshots, Timestamps.ofWall(nowNs), rules);
+  }
+
+  /**
+   * Continues a clone where its record says.
+   *
+   * @param root of the volume of the snapshots
+   */
+  public Cloning cloning(
+      KvTransaction transaction,
+      CloneRecord clone,
+      List<SnapshotRecord> snapshots,
+      long root,
+      long nowNs) {
+    SnapshotView view = new SnapshotView(transaction, snapshots, clone.getSnapshot());
+    return new Cloning(transaction, clone, view, root, Timestamps.ofWall(nowNs), rules);
   }
 
   /**

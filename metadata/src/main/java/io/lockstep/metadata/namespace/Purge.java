@@ -34,6 +34,9 @@ final class Purge {
         return inode.id();
       }
     }
+    if (next[0] == 0 && !deleteAll(KeyLayout.twins(volume))) {
+      return new Rows(transaction).nextInode();
+    }
     if (next[0] == 0) {
       transaction.delete(KeyLayout.usage(volume));
     }

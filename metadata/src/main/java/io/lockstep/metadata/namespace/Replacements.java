@@ -2,8 +2,8 @@ package io.lockstep.metadata.namespace;
 
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.wire.message.FileCopy;
 import io.lockstep.wire.message.KeptObjectRecord;
-import io.lockstep.wire.message.RevertCopy;
 import io.lockstep.wire.message.Timestamp;
 import java.util.ArrayList;
 import java.util.List;
@@ -68,14 +68,14 @@ final class Replacements {
   }
 
   /** Begins a try to copy the file, and gives up the one before. */
-  RevertCopy begin(long file) {
+  FileCopy begin(long file) {
     if (of(file) != null) {
       discard(file);
     }
     Inode former = new Rows(view).inode(file);
     long object = KeptObjects.make(state, former, now);
     put(file, object, false);
-    return RevertCopy.newBuilder()
+    return FileCopy.newBuilder()
         .setFile(file)
         .setFrom(view.objectOf(former.attributes()))
         .setTo(object)
@@ -85,7 +85,7 @@ final class Replacements {
   }
 
   /** Records that the members have made a copy. Returns false if that does not count. */
-  boolean tryComplete(RevertCopy copy) {
+  boolean tryComplete(FileCopy copy) {
     KeptObjectRecord begun = of(copy.getFile());
     if (begun == null || begun.getWhole()) {
       return false;

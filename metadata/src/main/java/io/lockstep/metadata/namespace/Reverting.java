@@ -5,7 +5,7 @@ import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.wire.message.AdvanceRevert;
-import io.lockstep.wire.message.RevertCopy;
+import io.lockstep.wire.message.FileCopy;
 import io.lockstep.wire.message.RevertRecord;
 import io.lockstep.wire.message.RevertRecord.Phase;
 import io.lockstep.wire.message.RevertReply;
@@ -49,7 +49,7 @@ public final class Reverting {
   private final SnapshotRules rules;
 
   /** The copies that this step has begun, by file. */
-  private final Map<Long, RevertCopy> copies = new TreeMap<>();
+  private final Map<Long, FileCopy> copies = new TreeMap<>();
 
   private int rowsLeft;
 
@@ -138,7 +138,7 @@ public final class Reverting {
   }
 
   private void beginCopy(long file) {
-    RevertCopy copy = replacements.begin(file);
+    FileCopy copy = replacements.begin(file);
     if (copy.getSize() == 0) {
       complete(copy);
     } else {
@@ -146,7 +146,7 @@ public final class Reverting {
     }
   }
 
-  private void complete(RevertCopy copy) {
+  private void complete(FileCopy copy) {
     if (replacements.tryComplete(copy)) {
       revert.setCopiedFiles(revert.getCopiedFiles() + 1);
       revert.setCopiedBytes(revert.getCopiedBytes() + copy.getSize());
@@ -247,10 +247,7 @@ public final class Reverting {
   private void moveName(byte[] link, long file) {
     long directory = Keys.number(link, Keys.SECOND_ID);
     Dentry old = new Rows(state).dentry(directory, KeyLayout.nameInLink(link));
-    Dentry moved = new Dentry(old.name(), file, old.type(), old.position());
-    state.put(KeyLayout.name(directory, moved.name()), moved.nameValue());
-    state.put(KeyLayout.position(directory, moved.position()), moved.positionValue());
-    state.put(KeyLayout.link(file, directory, moved.name()), KeyLayout.NOTHING);
+    new Dentry(old.name(), file, old.type(), old.position()).put(state, directory);
     state.delete(link);
   }
 

@@ -53,10 +53,10 @@ class SnapshotRules {
   }
 
   /**
-   * Whether a revert uses a copy that the members have made.
+   * Whether a revert or a clone uses a copy that the members have made.
    *
    * @param newestTry false = the copy was given up meanwhile
-   * @param sameSource false = the source may have been deleted while it was copied
+   * @param sameSource false = the source may have been written or deleted while it was copied
    */
   boolean usesCopy(boolean newestTry, boolean sameSource) {
     return newestTry && sameSource;

@@ -4,6 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.BadPaths;
 import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.CloneOperations;
 import io.lockstep.metadata.catalogue.Identities;
 import io.lockstep.metadata.catalogue.KeeperRules;
 import io.lockstep.metadata.namespace.Reverting;
@@ -55,6 +56,7 @@ final class Control {
   private final Snapshots snapshots;
   private final SnapshotScheduler scheduler;
   private final Reverts reverts;
+  private final Clones clones;
   private final LongSupplier lockdTerm;
   private final MasterName name;
   private final CallBacks callBacks;
@@ -92,6 +94,7 @@ final class Control {
     this.snapshots = snapshots;
     this.scheduler = new SnapshotScheduler(ports, snapshots);
     this.reverts = new Reverts(ports, board, settler);
+    this.clones = new Clones(ports, parts);
     this.lockdTerm = lockdTerm;
     this.name = name;
     this.callBacks = new CallBacks(ports);
@@ -117,6 +120,7 @@ final class Control {
     placement.begin();
     snapshots.begin(all);
     reverts.begin();
+    clones.begin();
     scheduleTick(run);
   }
 
@@ -129,6 +133,7 @@ final class Control {
     placement.begin();
     snapshots.begin(List.of());
     reverts.begin();
+    clones.begin();
   }
 
   private List<SetRecord> liveSets(List<VolumeRecord> all) {
@@ -167,10 +172,15 @@ final class Control {
       return;
     }
     for (VolumeRecord volume : all) {
+      if (volume.getState() == VolumeRecord.State.DELETING) {
+        // A clone that fails leaves its volume so.
+        volumes.remove(volume);
+      }
       if (volume.getState() != VolumeRecord.State.LIVE) {
         continue;
       }
       VolumeSnapshotsRecord ofVolume = snapshots.snapshots(volume.getVolume());
+      CloneOperations.underWay(ofVolume).forEach(clones::tick);
       if (Reverting.isUnderWay(ofVolume.getRevert())) {
         reverts.tick(volume, ofVolume.getRevert());
       } else {
@@ -253,6 +263,10 @@ final class Control {
       case REVERT_SNAPSHOT ->
           ports.log(
               LogOperation.newBuilder().setRevertSnapshot(request.getRevertSnapshot()),
+              responder::reply);
+      case CLONE_SNAPSHOT ->
+          ports.log(
+              LogOperation.newBuilder().setCloneSnapshot(request.getCloneSnapshot()),
               responder::reply);
       case LIST_VOLUMES -> responder.reply(status.volumes());
       case GET_VOLUME -> responder.reply(status.volume(request.getGetVolume().getName()));

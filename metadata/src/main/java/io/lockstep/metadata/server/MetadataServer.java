@@ -32,6 +32,7 @@ import io.lockstep.wire.Responder;
 import io.lockstep.wire.identity.Grant;
 import io.lockstep.wire.identity.Holder;
 import io.lockstep.wire.message.AuthorityRecord;
+import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.GrantMessage;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.LogOperation;
@@ -45,7 +46,6 @@ import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeRow;
 import java.io.IOException;
-import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
@@ -73,73 +73,11 @@ import org.slf4j.LoggerFactory;
 public final class MetadataServer implements RequestHandler, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(MetadataServer.class);
 
-  private static final Set<BodyCase> QUERIES =
-      EnumSet.of(
-          BodyCase.WALK,
-          BodyCase.GET_ATTRIBUTES,
-          BodyCase.READ_DIRECTORY,
-          BodyCase.READ_LINK,
-          BodyCase.GET_XATTR,
-          BodyCase.LIST_XATTR,
-          BodyCase.LIST_SET_INODES,
-          BodyCase.FIND_PATHS,
-          BodyCase.GET_SET_CONFIGS,
-          BodyCase.OPEN_INODE,
-          BodyCase.LIST_SNAPSHOTS,
-          BodyCase.MEASURE_SNAPSHOT);
-
-  private static final Set<BodyCase> MUTATIONS =
-      EnumSet.of(
-          BodyCase.CREATE_INODE,
-          BodyCase.REMOVE_ENTRY,
-          BodyCase.RENAME_ENTRY,
-          BodyCase.LINK_INODE,
-          BodyCase.SET_ATTRIBUTES,
-          BodyCase.REFRESH_INODES,
-          BodyCase.SET_XATTR,
-          BodyCase.REMOVE_XATTR);
-
-  private static final Set<BodyCase> CONTROL =
-      EnumSet.of(
-          BodyCase.STAT_FILESYSTEM,
-          BodyCase.RENEW_SESSION,
-          BodyCase.CLOSE_SESSION,
-          BodyCase.REPORT_MEMBER,
-          BodyCase.REGISTER_DAEMON,
-          BodyCase.DAEMON_HEARTBEAT,
-          BodyCase.REPORT_HEALED,
-          BodyCase.CREATE_VOLUME,
-          BodyCase.LIST_VOLUMES,
-          BodyCase.GET_VOLUME,
-          BodyCase.CHANGE_VOLUME,
-          BodyCase.SET_HEAL_RATE,
-          BodyCase.DELETE_VOLUME,
-          BodyCase.CREATE_SNAPSHOT,
-          BodyCase.DELETE_SNAPSHOT,
-          BodyCase.SCHEDULE_SNAPSHOTS,
-          BodyCase.REVERT_SNAPSHOT,
-          BodyCase.CLUSTER_STATUS,
-          BodyCase.RETIRE_DAEMON,
-          BodyCase.FORGET_DAEMON,
-          BodyCase.LIST_MOVES,
-          BodyCase.REVOKE_IDENTITY);
-
   /** Requests of clients, daemons and the command line. The process routes them to this handler. */
-  public static final Set<BodyCase> CLIENT_KINDS = clientKinds();
+  public static final Set<BodyCase> CLIENT_KINDS = MasterRequests.all();
 
   private static final long WATCH_NS = TimeUnit.MILLISECONDS.toNanos(500);
   private static final long STALL_NS = TimeUnit.SECONDS.toNanos(2);
-
-  private static Set<BodyCase> clientKinds() {
-    EnumSet<BodyCase> kinds = EnumSet.copyOf(QUERIES);
-    kinds.addAll(MUTATIONS);
-    kinds.addAll(CONTROL);
-    kinds.addAll(Certificates.KINDS);
-    kinds.add(BodyCase.OPEN_SESSION);
-    kinds.add(BodyCase.CLOSE_INODES);
-    kinds.addAll(MasterGroup.KINDS);
-    return Set.copyOf(kinds);
-  }
 
   private final MetadataServerOptions options;
   private final Clock clock;
@@ -386,11 +324,11 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
             && kind != BodyCase.OPEN_SESSION
             && !sessions.contains(request.getSession()))) {
       refuseSession(request, responder);
-    } else if (QUERIES.contains(kind)) {
+    } else if (MasterRequests.QUERIES.contains(kind)) {
       queries.onQuery(request, responder);
     } else if (request.getSnapshot() != 0) {
       responder.fail(ErrorCode.READ_ONLY, "a snapshot cannot be changed");
-    } else if (MUTATIONS.contains(kind)) {
+    } else if (MasterRequests.MUTATIONS.contains(kind)) {
       mutations.onRequest(request, responder);
     } else if (kind == BodyCase.CLOSE_INODES) {
       openTable.close(request.getSession(), request.getCloseInodes().getInodesList());
@@ -507,6 +445,12 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
         case RETIRE_DAEMON, FORGET_DAEMON -> enter(control::onDaemonsChanged);
         case PUBLISH_VOLUME ->
             enter(() -> control.onPublished(reply.getVolume().getVolume().getVolume()));
+        case ADVANCE_CLONE -> {
+          CloneRecord clone = reply.getClone().getClone();
+          if (clone.getPhase() == CloneRecord.Phase.DONE) {
+            enter(() -> control.onPublished(clone.getNewVolume()));
+          }
+        }
         case CHANGE_VOLUME ->
             reply
                 .getVolume()

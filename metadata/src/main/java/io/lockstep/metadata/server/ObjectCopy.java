@@ -7,6 +7,7 @@ import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.CloneObject;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SealObject;
@@ -23,7 +24,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tries once, at one epoch, to make a new object a copy of another one of the same replica set:
+ * Tries once, at one epoch, to make a new object a copy of another one on the same daemons:
  *
  * <pre>
  * seal the copy on all members -> each member copies, range by range -> seal with a newer token
@@ -46,9 +47,10 @@ final class ObjectCopy {
   /**
    * What to copy.
    *
+   * @param origin the set of {@code from}: that of the copy, unless the copy is for a clone
    * @param seal newer than {@code token}
    */
-  record Order(long from, long to, long size, Token token, Token seal) {}
+  record Order(SetConfig origin, long from, long to, long size, Token token, Token seal) {}
 
   private final MasterContext ports;
   private final MasterSettler settler;
@@ -86,11 +88,10 @@ final class ObjectCopy {
   }
 
   void start() {
-    if (config == null || !config.open() || config.readers().isEmpty()) {
+    if (config == null || !order.origin().open() || !tryChooseSources()) {
       then.accept(ErrorCode.SET_CLOSED);
       return;
     }
-    config.writers().forEach(member -> sources.put(member.id(), source(member)));
     // A member that is dead is found within one call here, not only after the time of a range.
     sealCopy(order.token(), () -> copyFrom(0));
   }
@@ -122,15 +123,22 @@ final class ObjectCopy {
         });
   }
 
-  /** The member itself if its file is complete and undamaged, else another one; or null. */
-  private Member source(Member of) {
-    if (of.mode() == MemberMode.RW && !damaged.contains(of.id())) {
-      return of;
+  /** Each member copies from itself if it can, else from another one. False = none can serve. */
+  private boolean tryChooseSources() {
+    List<Member> sound = config.readers().stream().filter(this::isSound).toList();
+    if (sound.isEmpty()) {
+      return false;
     }
-    return config.readers().stream()
-        .filter(member -> !damaged.contains(member.id()))
-        .findFirst()
-        .orElse(null);
+    for (Member member : config.writers()) {
+      sources.put(member.id(), sound.contains(member) ? member : sound.get(0));
+    }
+    return true;
+  }
+
+  /** Whether the daemon of this member has the object to copy, complete and undamaged. */
+  private boolean isSound(Member member) {
+    Member inOrigin = order.origin().memberOn(member.daemon());
+    return inOrigin != null && inOrigin.mode() == MemberMode.RW && !damaged.contains(member.id());
   }
 
   private void copyFrom(long offset) {
@@ -149,10 +157,19 @@ final class ObjectCopy {
         member -> {
           Member source = sources.get(member.id());
           range.setSource(source.id()).setSourceAddress(ports.address(source.daemon()));
-          return Request.newBuilder().setSettleObject(range).build();
+          return request(range);
         },
         RANGE_CALLS * ports.times().memberCallNs(),
         replies -> onCopied(offset, last, replies));
+  }
+
+  private Request request(SettleObject.Builder range) {
+    long from = order.origin().set();
+    return from == config.set()
+        ? Request.newBuilder().setSettleObject(range).build()
+        : Request.newBuilder()
+            .setCloneObject(CloneObject.newBuilder().setCopy(range).setFromSet(from))
+            .build();
   }
 
   private void onCopied(long offset, boolean last, Map<Integer, Reply> replies) {
@@ -188,8 +205,7 @@ final class ObjectCopy {
   }
 
   private void copyFromOthers(long offset) {
-    config.writers().forEach(member -> sources.put(member.id(), source(member)));
-    if (sources.containsValue(null)) {
+    if (!tryChooseSources()) {
       LOG.warn("inode {} is damaged on all members, so it cannot be copied", order.from());
       then.accept(ErrorCode.CORRUPT);
     } else {

@@ -179,8 +179,9 @@ final class ObjectKeeper {
       }
       copy = numbered.getObject();
       underWay.add(copy);
-      ObjectCopy.Order order = new ObjectCopy.Order(inode, copy, numbered.getSize(), token, seal);
       SetConfig config = board.config(numbered.getSet());
+      ObjectCopy.Order order =
+          new ObjectCopy.Order(config, inode, copy, numbered.getSize(), token, seal);
       new ObjectCopy(ports, settler, config, order, () -> started == run, this::onCopied).start();
     }
 

@@ -1,23 +1,14 @@
 package io.lockstep.metadata.server;
 
-import io.lockstep.core.ErrorCode;
-import io.lockstep.core.SetConfig;
-import io.lockstep.core.Token;
 import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AdvanceRevert;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
-import io.lockstep.wire.message.RevertCopy;
 import io.lockstep.wire.message.RevertRecord;
 import io.lockstep.wire.message.VolumeRecord;
-import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,11 +20,6 @@ import org.slf4j.LoggerFactory;
 final class Reverts {
   private static final Logger LOG = LoggerFactory.getLogger(Reverts.class);
   private static final int ROWS_PER_ENTRY = 256;
-  private static final long RETRY_NS = TimeUnit.MILLISECONDS.toNanos(500);
-
-  // Each try has a new object, so these tokens need only be older than all that lockd gives out.
-  private static final Token COPYING = new Token(0, 1);
-  private static final Token COPIED = new Token(0, 2);
 
   private final MasterContext ports;
   private final ReplicaSets board;
@@ -64,22 +50,11 @@ final class Reverts {
     }
   }
 
-  private static String describe(ErrorCode code) {
-    return switch (code) {
-      case NO_SPACE -> "a disk is full, so delete files or other snapshots";
-      case CORRUPT -> "it is damaged on all replicas, so copy the other files out of .snapshots";
-      default -> "the replicas keep failing (" + code + "), see lockstep heal status";
-    };
-  }
-
   /** One revert under one leader. Confined to the master agent. */
   private final class Run {
     private final VolumeRecord volume;
     private final long requestId;
-    private final RevertPatience patience = new RevertPatience();
-
-    /** The copies that the present step has started. */
-    private final List<ObjectCopy> started = new ArrayList<>();
+    private final CopyRounds rounds = new CopyRounds(ports, board, settler, null, this::isCurrent);
 
     Run(VolumeRecord volume, long requestId) {
       this.volume = volume;
@@ -112,57 +87,16 @@ final class Reverts {
       } else if (reply.getRevert().getCopiesCount() == 0) {
         log(AdvanceRevert.newBuilder());
       } else {
-        copyAll(reply.getRevert().getCopiesList());
+        rounds.run(reply.getRevert().getCopiesList(), this::onCopied);
       }
     }
 
-    private void copyAll(List<RevertCopy> copies) {
-      started.clear();
-      Map<RevertCopy, ErrorCode> results = new LinkedHashMap<>();
-      for (RevertCopy copy : copies) {
-        copy(
-            copy,
-            code -> {
-              results.put(copy, code);
-              if (results.size() == copies.size()) {
-                onCopied(results);
-              }
-            });
+    private void onCopied(CopyRounds.Round round) {
+      AdvanceRevert.Builder next = AdvanceRevert.newBuilder().addAllWhole(round.whole());
+      if (!round.failure().isEmpty()) {
+        next.setFailedFile(round.broken().get(0).getFile()).setFailure(round.failure());
       }
-    }
-
-    private void copy(RevertCopy copy, Consumer<ErrorCode> then) {
-      SetConfig config = board.config(copy.getSet());
-      if (config == null || !config.isWritable()) {
-        then.accept(ErrorCode.NOT_ENOUGH_REPLICAS);
-        return;
-      }
-      ObjectCopy.Order order =
-          new ObjectCopy.Order(copy.getFrom(), copy.getTo(), copy.getSize(), COPYING, COPIED);
-      ObjectCopy next = new ObjectCopy(ports, settler, config, order, this::isCurrent, then);
-      started.add(next);
-      next.start();
-    }
-
-    private void onCopied(Map<RevertCopy, ErrorCode> results) {
-      if (results.containsValue(ErrorCode.OK)) {
-        patience.onAdvanced();
-      } else if (started.stream().anyMatch(ObjectCopy::hasProgressed)) {
-        patience.onBroken(ports.nowNs());
-      } else {
-        patience.onStalled(ports.nowNs());
-      }
-      boolean tooLong = patience.isOver(ports.nowNs());
-      AdvanceRevert.Builder next = AdvanceRevert.newBuilder();
-      results.forEach(
-          (copy, code) -> {
-            if (code.isOk()) {
-              next.addWhole(copy);
-            } else if (tooLong || code == ErrorCode.NO_SPACE || code == ErrorCode.CORRUPT) {
-              next.setFailedFile(copy.getFile()).setFailure(describe(code));
-            }
-          });
-      ports.after(next.getWholeCount() == results.size() ? 0 : RETRY_NS, () -> log(next));
+      log(next);
     }
   }
 }

@@ -64,6 +64,10 @@ final class SnapshotReads {
     ListSnapshotsReply.Builder list = ListSnapshotsReply.newBuilder();
     all.getSnapshotsList().forEach(each -> list.addSnapshots(SnapshotOperations.row(each)));
     list.addAllSchedules(all.getSchedulesList()).setRevert(all.getRevert());
+    if (!name.isEmpty()) {
+      // Clones are other volumes, of which a client of this one must learn nothing.
+      list.addAllClones(all.getClonesList());
+    }
     return Reply.newBuilder().setListSnapshots(list).build();
   }
 

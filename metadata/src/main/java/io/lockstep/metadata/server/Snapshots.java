@@ -187,7 +187,9 @@ final class Snapshots {
     }
   }
 
-  /** Tries until the log has it, a revert needs the snapshot, or this master stops leading. */
+  /**
+   * Tries until the log has it, a revert or clone needs the snapshot, or this master stops leading.
+   */
   void retire(long volume, long snapshot, Consumer<Reply> then) {
     long started = run;
     ports.log(

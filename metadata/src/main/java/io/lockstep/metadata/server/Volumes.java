@@ -171,15 +171,19 @@ final class Volumes {
     }
     List<Consumer<Reply>> all = new ArrayList<>(List.of(then));
     making.put(id, all);
-    ensureAll(
-        volume,
-        deadlineNs,
+    Consumer<Reply> answer =
         reply -> {
           if (making.get(id) == all) {
             making.remove(id);
           }
           all.forEach(each -> each.accept(reply));
-        });
+        };
+    ensureAll(volume, deadlineNs, ensured -> onEnsured(volume, ensured, answer));
+  }
+
+  /** Has the daemons make the replicas of a clone. The answer is OK when all exist. */
+  void ensureReplicas(VolumeRecord volume, Consumer<Reply> then) {
+    ensureAll(volume, ports.nowNs() + CREATE_NS, then);
   }
 
   private Reply made(VolumeRecord volume) {
@@ -189,7 +193,7 @@ final class Volumes {
   private void ensureAll(VolumeRecord volume, long deadlineNs, Consumer<Reply> then) {
     List<SetConfig> sets = configs(volume);
     int[] left = {sets.stream().mapToInt(set -> set.members().size()).sum()};
-    Reply[] failure = {null};
+    Reply[] result = {Replies.OK};
     for (SetConfig set : sets) {
       for (Member member : set.members()) {
         ensure(
@@ -199,11 +203,11 @@ final class Volumes {
             deadlineNs,
             reply -> {
               if (!Replies.isOk(reply)) {
-                failure[0] = reply;
+                result[0] = reply;
               }
               left[0]--;
               if (left[0] == 0) {
-                onEnsured(volume, failure[0], then);
+                then.accept(result[0]);
               }
             });
       }
@@ -238,7 +242,7 @@ final class Volumes {
                     ErrorCode.NOT_ENOUGH_REPLICAS,
                     String.format(
                         "daemon %s at %s cannot make a replica: %s %s",
-                        member.daemon(),
+                        name(member.daemon()),
                         ports.address(member.daemon()),
                         code,
                         reply.getMessage())));
@@ -246,8 +250,13 @@ final class Volumes {
         });
   }
 
-  private void onEnsured(VolumeRecord volume, Reply failure, Consumer<Reply> then) {
-    if (failure == null) {
+  private String name(UUID id) {
+    Daemons.Daemon daemon = daemons.get(id);
+    return daemon == null || daemon.name().isEmpty() ? id.toString() : daemon.name();
+  }
+
+  private void onEnsured(VolumeRecord volume, Reply ensured, Consumer<Reply> then) {
+    if (Replies.isOk(ensured)) {
       ports.log(
           LogOperation.newBuilder()
               .setPublishVolume(PublishVolume.newBuilder().setVolume(volume.getVolume())),
@@ -260,8 +269,8 @@ final class Volumes {
       then.accept(made(now));
       return;
     }
-    LOG.warn("volume '{}' is not made: {}", volume.getName(), failure.getMessage());
-    retire(volume, true, reply -> then.accept(failure));
+    LOG.warn("volume '{}' is not made: {}", volume.getName(), ensured.getMessage());
+    retire(volume, true, reply -> then.accept(ensured));
   }
 
   // ---- delete
@@ -295,7 +304,8 @@ final class Volumes {
         });
   }
 
-  private void remove(VolumeRecord volume) {
+  /** Deletes the replicas and rows of a volume that is DELETING, unless that is under way. */
+  void remove(VolumeRecord volume) {
     if (underWay.add(volume.getVolume())) {
       List<Runnable> deletions = new ArrayList<>();
       int[] left = {0};

@@ -3,18 +3,23 @@ package io.lockstep.metadata.namespace;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
 import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.CloneOperations;
 import io.lockstep.metadata.catalogue.MasterState;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.kv.MemoryKvStore;
 import io.lockstep.wire.Convert;
+import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AddVolume;
 import io.lockstep.wire.message.AdvanceRevert;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.CloneSnapshot;
 import io.lockstep.wire.message.CollectInodes;
 import io.lockstep.wire.message.CreateInode;
 import io.lockstep.wire.message.CutSnapshot;
+import io.lockstep.wire.message.FileCopy;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.KeepObject;
 import io.lockstep.wire.message.KeptObject;
@@ -24,12 +29,14 @@ import io.lockstep.wire.message.PruneSnapshot;
 import io.lockstep.wire.message.PublishVolume;
 import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.RemoveEntry;
+import io.lockstep.wire.message.RemoveVolume;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RetireSnapshot;
-import io.lockstep.wire.message.RevertCopy;
+import io.lockstep.wire.message.RetireVolume;
 import io.lockstep.wire.message.RevertSnapshot;
 import io.lockstep.wire.message.SnapshotReady;
+import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeRow;
 import io.lockstep.wire.message.VolumeSnapshotsRecord;
 import java.util.ArrayList;
@@ -200,38 +207,73 @@ final class LoggedVolume {
     return AdvanceRevert.newBuilder().setVolume(id).setRequestId(requestId).setRowsMax(rowsMax);
   }
 
-  List<RevertCopy> advance(AdvanceRevert.Builder step) {
+  List<FileCopy> advance(AdvanceRevert.Builder step) {
     return log(entry().setAdvanceRevert(step)).getRevert().getCopiesList();
   }
 
+  /** The volume of this name, or null. */
+  VolumeRecord record(String name) {
+    return read(state -> new Catalogue(state).volume(name));
+  }
+
+  Reply beginClone(String snapshot, String made, long requestId) {
+    CloneSnapshot.Builder clone = CloneSnapshot.newBuilder().setVolume(NAME).setName(snapshot);
+    return log(entry().setCloneSnapshot(clone.setNewVolume(made).setRequestId(requestId)));
+  }
+
+  boolean isCloning() {
+    return !CloneOperations.underWay(snapshots()).isEmpty();
+  }
+
+  Reply retireVolume(long volume) {
+    return log(entry().setRetireVolume(RetireVolume.newBuilder().setVolume(volume).setForce(true)));
+  }
+
+  /** Removes a volume that is being deleted, in steps. */
+  void removeVolume(long volume, int rowsMax) {
+    RemoveVolume.Builder remove = RemoveVolume.newBuilder().setVolume(volume).setRowsMax(rowsMax);
+    Reply reply;
+    do {
+      reply = log(entry().setRemoveVolume(remove));
+    } while (Replies.code(reply) == ErrorCode.BUSY);
+    Tree.ok(reply);
+  }
+
   /** Does what the members do. A source that is gone gives wrong bytes. */
-  void copy(RevertCopy copy) {
+  void copy(FileCopy copy) {
     bytes.put(copy.getTo(), bytes.getOrDefault(copy.getFrom(), -1L));
   }
 
-  /** Everything that a mount shows, by path, but for inode numbers. */
+  /** Everything that a mount shows, by path, but for the numbers of inodes, volume and set. */
   Map<String, List<Object>> manifest() {
-    return read(state -> manifest(state, Attributes::getInode));
+    return manifestOf(NAME);
+  }
+
+  Map<String, List<Object>> manifestOf(String volume) {
+    return read(state -> manifest(state, record(volume), Attributes::getInode));
   }
 
   Map<String, List<Object>> manifest(long snapshot) {
     return read(
         state -> {
           SnapshotView view = new SnapshotView(state, snapshots().getSnapshotsList(), snapshot);
-          return manifest(view, view::objectOf);
+          return manifest(view, record(NAME), view::objectOf);
         });
   }
 
-  private Map<String, List<Object>> manifest(KvReader state, Function<Attributes, Long> objects) {
+  private Map<String, List<Object>> manifest(
+      KvReader state, VolumeRecord volume, Function<Attributes, Long> objects) {
     Map<String, List<Object>> manifest = new TreeMap<>();
     Map<Long, String> firstPaths = new HashMap<>();
-    TreeMap<String, Long> open = new TreeMap<>(Map.of("", root));
+    TreeMap<String, Long> open = new TreeMap<>(Map.of("", volume.getRoot()));
     while (!open.isEmpty()) {
       String path = open.firstKey();
       Inode inode = new Rows(state).inode(open.remove(path));
       assertThat(inode != null && path.length() < 1000).as("a tree at %s", path).isTrue();
       List<Object> facts = new ArrayList<>();
-      facts.add(inode.attributes().toBuilder().clearInode().build());
+      assertThat(inode.volume()).isEqualTo(volume.getVolume());
+      assertThat(inode.set()).isEqualTo(inode.isRegular() ? volume.getSets(0) : 0);
+      facts.add(inode.attributes().toBuilder().clearInode().clearVolume().clearSet().build());
       facts.add(firstPaths.computeIfAbsent(inode.id(), first -> path));
       facts.add(inode.symlinkTarget());
       if (inode.isRegular() && inode.size() > 0) {

@@ -47,6 +47,7 @@ public final class NamespaceAudit {
     audit.each(KeyLayout.ORPHAN, audit::checkOrphan);
     audit.each(KeyLayout.SET_INDEX, audit::checkSetIndex);
     audit.each(KeyLayout.USAGE, audit::checkUsage);
+    audit.each(KeyLayout.TWIN, (key, value) -> audit.report("a clone has left its table"));
     audit.usages.forEach((volume, usage) -> audit.report("volume %d has no usage row", volume));
     return audit.problems;
   }

@@ -3,23 +3,16 @@ package io.lockstep.metadata.namespace;
 import static io.lockstep.metadata.namespace.LoggedVolume.entry;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.protobuf.ByteString;
-import io.lockstep.metadata.kv.Keys;
-import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.wire.message.AdvanceRevert;
+import io.lockstep.wire.message.FileCopy;
 import io.lockstep.wire.message.FileType;
-import io.lockstep.wire.message.LogOperation;
-import io.lockstep.wire.message.Request;
-import io.lockstep.wire.message.RevertCopy;
 import io.lockstep.wire.message.RevertRecord.Phase;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Random;
 import java.util.Set;
-import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -93,20 +86,16 @@ final class RevertingFuzzTest {
   private record Cut(long id, String name, Map<String, List<Object>> manifest) {}
 
   /** One cluster. */
-  private static final class Run {
-    private final Random random;
-    private final LoggedVolume volume;
+  private static final class Run extends RandomUse {
     private final long otherRoot;
     private final List<Cut> cuts = new ArrayList<>();
-    private final List<LogOperation.Builder> late = new ArrayList<>();
     private final Set<Phase> met = EnumSet.noneOf(Phase.class);
 
     /** Files that were orphans: lockd may have condemned them, so they must get no name again. */
     private final Set<Long> condemned = new HashSet<>();
 
     Run(long seed, SnapshotRules rules) {
-      random = new Random(seed);
-      volume = new LoggedVolume(rules);
+      super(seed, rules);
       otherRoot = volume.addVolume("other").getRoot();
     }
 
@@ -140,7 +129,7 @@ final class RevertingFuzzTest {
       condemned.addAll(inodes(inode -> inode.isRegular() && inode.isDead()));
       boolean diskFills = random.nextInt(5) == 0;
       Tree.ok(volume.revert(to.name(), requestId));
-      List<RevertCopy> copies = List.of();
+      List<FileCopy> copies = List.of();
       for (int entries = 0; volume.isReverting(); entries++) {
         assertThat(entries).as("entries of one revert").isLessThan(10_000);
         met.add(volume.snapshots().getRevert().getPhase());
@@ -165,9 +154,9 @@ final class RevertingFuzzTest {
       }
     }
 
-    private AdvanceRevert.Builder makeSome(List<RevertCopy> copies, boolean diskFills) {
+    private AdvanceRevert.Builder makeSome(List<FileCopy> copies, boolean diskFills) {
       AdvanceRevert.Builder step = volume.step(1 + random.nextInt(random.nextBoolean() ? 4 : 60));
-      for (RevertCopy copy : copies) {
+      for (FileCopy copy : copies) {
         if (random.nextInt(4) != 0) {
           volume.copy(copy);
           step.addWhole(copy);
@@ -185,85 +174,6 @@ final class RevertingFuzzTest {
     private void delete(Cut cut) {
       Tree.ok(volume.retire(cut.id()));
       cuts.remove(cut);
-    }
-
-    private void background() {
-      int dice = random.nextInt(10);
-      if (dice == 0) {
-        volume.collect(1 + random.nextInt(8));
-      } else if (dice == 1) {
-        volume.prune(1 + random.nextInt(20));
-      } else if (dice < 5 && !late.isEmpty()) {
-        int recent = dice == 2 ? 40 : 2;
-        volume.log(pick(late.subList(Math.max(0, late.size() - recent), late.size())));
-      }
-    }
-
-    private void change(int count) {
-      for (int i = 0; i < count; i++) {
-        List<Long> files = inodes(inode -> inode.isRegular() && !inode.isDead());
-        int dice = files.isEmpty() ? 0 : random.nextInt(20);
-        if (dice < 3) {
-          volume.create(directory(), name(), FileType.REGULAR);
-        } else if (dice < 5) {
-          volume.create(directory(), name(), dice == 3 ? FileType.DIRECTORY : FileType.SYMLINK);
-        } else if (dice < 9) {
-          volume.remove(directory(), name(), dice < 7);
-        } else if (dice < 13) {
-          volume.write(pick(files), random.nextInt(4));
-        } else if (dice < 14) {
-          late.add(volume.beginKeeping(pick(files)));
-        } else {
-          volume.mutate(otherChange(pick(inodes(inode -> !inode.isDead()))));
-        }
-        background();
-      }
-    }
-
-    private Request.Builder otherChange(long inode) {
-      Request.Builder request = Request.newBuilder();
-      ByteString name = Tree.bytes(name());
-      ByteString xattr = Tree.bytes("user." + random.nextInt(2));
-      switch (random.nextInt(6)) {
-        case 0 -> request.getSetAttributesBuilder().setInode(inode).setMode(random.nextInt(0777));
-        case 1 -> request.getSetXattrBuilder().setInode(inode).setName(xattr).setValue(name);
-        case 2 -> request.getRemoveXattrBuilder().setInode(inode).setName(xattr);
-        case 3 ->
-            request
-                .getLinkInodeBuilder()
-                .setInode(inode)
-                .setNewParent(directory())
-                .setNewName(name);
-        default ->
-            request
-                .getRenameEntryBuilder()
-                .setParent(directory())
-                .setName(Tree.bytes(name()))
-                .setNewParent(directory())
-                .setNewName(name);
-      }
-      return request;
-    }
-
-    private List<Long> inodes(Predicate<Inode> wanted) {
-      List<Inode> all = new ArrayList<>();
-      try (KvStore.Snapshot state = volume.store.snapshot()) {
-        state.scan(Keys.of(KeyLayout.INODE), (key, value) -> all.add(Inode.decode(value)));
-      }
-      all.removeIf(inode -> inode.volume() != volume.id);
-      return all.stream().filter(wanted).map(Inode::id).toList();
-    }
-
-    private long directory() {
-      return pick(inodes(inode -> inode.isDirectory() && !inode.isDead()));
-    }
-
-    private String name() {
-      return "n" + random.nextInt(6);
-    }
-
-    private <T> T pick(List<T> all) {
-      return all.get(random.nextInt(all.size()));
     }
   }
 }

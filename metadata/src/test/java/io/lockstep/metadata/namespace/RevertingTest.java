@@ -10,13 +10,13 @@ import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.wire.message.EndSession;
+import io.lockstep.wire.message.FileCopy;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.RemoveVolume;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RetireVolume;
-import io.lockstep.wire.message.RevertCopy;
 import io.lockstep.wire.message.RevertRecord.Phase;
 import io.lockstep.wire.message.SetAttributes;
 import java.util.ArrayList;
@@ -46,7 +46,7 @@ class RevertingTest {
 
   /** Does up to so many small steps. Returns whether the revert has ended. */
   private boolean advance(int steps) {
-    List<RevertCopy> copies = List.of();
+    List<FileCopy> copies = List.of();
     for (int i = 0; i < steps && volume.isReverting(); i++) {
       copies.forEach(volume::copy);
       copies = volume.advance(volume.step(2).addAllWhole(copies));
@@ -122,6 +122,16 @@ class RevertingTest {
   }
 
   @Test
+  void requestThatIsLateByFurtherRevertsChangesNothing() {
+    for (long request = 1; request <= 3; request++) {
+      ok(volume.revert("s", request));
+      advance(ALL);
+    }
+    assertThat(volume.revert("s", 1).getMessage()).contains("another one has followed");
+    assertThat(volume.isReverting()).isFalse();
+  }
+
+  @Test
   void onlyWrittenAndDeletedFilesAreCopied() {
     ok(
         volume.mutate(
@@ -153,7 +163,7 @@ class RevertingTest {
     LogOperation.Builder kept = volume.beginKeeping(file);
     volume.remove(volume.root, "f", false);
     ok(volume.revert("s", 1));
-    List<RevertCopy> copies = volume.advance(volume.step(ALL));
+    List<FileCopy> copies = volume.advance(volume.step(ALL));
     volume.log(kept);
     volume.collect(ALL);
     copies.forEach(volume::copy);

@@ -17,6 +17,7 @@ import io.lockstep.wire.message.RegisterDaemon;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetConfigMessage;
+import io.lockstep.wire.message.SettleObject;
 import io.lockstep.wire.message.SyncObjectsReply;
 import io.lockstep.wire.message.Timestamp;
 import java.util.ArrayList;
@@ -261,6 +262,12 @@ final class FakeDaemon implements Peer {
         }
         object.setExists(true).setSize(from.getSize()).setHalfRepaired(false);
         yield Reply.newBuilder().setObjectState(object).build();
+      }
+      case CLONE_OBJECT -> {
+        SettleObject copy = request.getCloneObject().getCopy();
+        ObjectState from = state(request.getCloneObject().getFromSet(), copy.getFromInode());
+        object(copy.getSet(), copy.getInode()).setExists(true).setSize(from.getSize());
+        yield Replies.OK;
       }
       case SYNC_OBJECTS ->
           Reply.newBuilder().setSyncObjects(SyncObjectsReply.getDefaultInstance()).build();

@@ -5,10 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Token;
+import io.lockstep.metadata.namespace.Cloning;
 import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AttributesReply;
+import io.lockstep.wire.message.CloneRecord;
+import io.lockstep.wire.message.CloneSnapshot;
 import io.lockstep.wire.message.CloseSession;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.GetAttributes;
@@ -20,6 +23,7 @@ import io.lockstep.wire.message.Request.BodyCase;
 import io.lockstep.wire.message.RevertRecord;
 import io.lockstep.wire.message.RevertSnapshot;
 import io.lockstep.wire.message.SessionReply;
+import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.SettleObject;
 import java.nio.file.Path;
 import java.util.List;
@@ -33,7 +37,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Tests how files are kept for a snapshot and copied back by a revert, as the daemons see it. */
+/**
+ * Tests how files are kept for a snapshot and copied by a revert or a clone, as the daemons see it.
+ */
 class ObjectKeeperTest {
   private static final long SIZE = 5000;
 
@@ -340,5 +346,53 @@ class ObjectKeeperTest {
     revertWith(ErrorCode.NO_SPACE);
     assertThat(awaitRevert().getFailure()).startsWith("/f cannot be copied: a disk is full");
     master.openSession("demo");
+  }
+
+  private void beginClone() {
+    CloneSnapshot.Builder clone = CloneSnapshot.newBuilder().setVolume("demo").setName("s");
+    master.ok(
+        Request.newBuilder().setCloneSnapshot(clone.setNewVolume("twin").setRequestId(1)).build());
+  }
+
+  private CloneRecord awaitClone() {
+    Request list =
+        Request.newBuilder().setListSnapshots(ListSnapshots.newBuilder().setVolume("demo")).build();
+    return Awaitility.await()
+        .atMost(90, TimeUnit.SECONDS)
+        .until(
+            () -> master.ok(list).getListSnapshots().getClones(0),
+            clone -> !Cloning.isUnderWay(clone));
+  }
+
+  @Test
+  void cloneTakesADamagedFileFromAnotherDaemon() throws Exception {
+    start(SIZE);
+    FakeDaemon damaged = master.daemons.get(1);
+    damaged.refuseOne(BodyCase.CLONE_OBJECT, ErrorCode.CORRUPT);
+    beginClone();
+    CloneRecord clone = awaitClone();
+    assertThat(clone.getPhase()).isEqualTo(CloneRecord.Phase.DONE);
+    SettleObject again = damaged.requests(BodyCase.CLONE_OBJECT).get(1).getCloneObject().getCopy();
+    assertThat(again.getSourceAddress()).isNotEqualTo(damaged.address);
+    assertThat(damaged.state(clone.getNewSet(), again.getInode()).getSize()).isEqualTo(SIZE);
+
+    damaged.restart();
+    Awaitility.await("the new set has a controller")
+        .atMost(90, TimeUnit.SECONDS)
+        .until(() -> damaged.isHealing(clone.getNewSet()));
+  }
+
+  @Test
+  void fullDiskEndsACloneAndItsReplicasAreDeleted() throws Exception {
+    start(SIZE);
+    SetConfigMessage before = master.set("demo");
+    master.daemons.get(1).refuseOne(BodyCase.CLONE_OBJECT, ErrorCode.NO_SPACE);
+    beginClone();
+    CloneRecord clone = awaitClone();
+    assertThat(clone.getFailure()).startsWith("/f cannot be copied: a disk is full");
+    Awaitility.await()
+        .atMost(90, TimeUnit.SECONDS)
+        .until(() -> master.daemons.stream().noneMatch(each -> each.hasReplica(clone.getNewSet())));
+    assertThat(master.set("demo")).isEqualTo(before);
   }
 }

@@ -13,7 +13,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets one object share a range with another object of the same replica. The disk agent of the
+ * Lets one object share a range with another object of the same daemon. The disk agent of the
  * lender opens a {@link Loan}, and that of the borrower takes it. Each first syncs its object,
  * once. If either declines, the caller copies the bytes instead. Immutable.
  */
@@ -27,14 +27,14 @@ final class BlockSharing {
   private final DaemonContext context;
   private final RepairOperation.Owner owner;
   private final HealEffect.Share share;
-  private final long lender;
+  private final ObjectKey lender;
   private final Listener listener;
 
   BlockSharing(
       DaemonContext context,
       RepairOperation.Owner owner,
       HealEffect.Share share,
-      long lender,
+      ObjectKey lender,
       Listener listener) {
     this.context = context;
     this.owner = owner;
@@ -44,7 +44,7 @@ final class BlockSharing {
   }
 
   void start() {
-    context.disk(lender).submit(new Lend());
+    context.disk(lender.inode()).submit(new Lend());
   }
 
   /** Confined to the disk agent of the lender. */
@@ -54,7 +54,10 @@ final class BlockSharing {
     @Override
     boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
       owner.replica().checkEpoch(owner.epoch());
-      StoredObject object = agent.table().object(new ObjectKey(owner.replica().set, lender));
+      if (!context.replicas().containsKey(lender.set())) {
+        throw new Outcome(ErrorCode.NO_REPLICA, "the replica of object " + lender + " is deleted");
+      }
+      StoredObject object = agent.table().object(lender);
       if (!synced && Loan.isWorthIt(context.layers(), object.sizeBytes())) {
         synced = true;
         agent.sync(object, (code, message) -> agent.resume(this));

@@ -1,27 +1,36 @@
 package io.lockstep.storage.server;
 
 import io.lockstep.core.Check;
+import io.lockstep.core.ErrorCode;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerIdentity;
+import io.lockstep.wire.Replies;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 
 /**
- * Reads another object of this member for a repair whose source is the member itself. The answers
+ * Reads another object of this daemon for a repair whose source is the member itself. The answers
  * are those that another member would send. Immutable.
  */
 final class OwnReads {
   private final DaemonContext context;
-  private final Replica replica;
+  private final long set;
 
-  OwnReads(DaemonContext context, Replica replica) {
+  OwnReads(DaemonContext context, long set) {
     this.context = context;
-    this.replica = replica;
+    this.set = set;
   }
 
   void ask(Request request, Peer.ReplyHandler onReply) {
+    Replica replica = context.replicas().get(set);
+    if (replica == null || replica.isLost()) {
+      onReply.onReply(
+          Replies.failure(ErrorCode.NO_REPLICA, "this daemon has no replica of set " + set),
+          Payload.EMPTY);
+      return;
+    }
     long deadlineNs = context.nowNs() + context.options().callTimeoutNs();
     RequestOperation.Call call =
         new RequestOperation.Call(replica, Payload.EMPTY, new Answer(onReply), deadlineNs);

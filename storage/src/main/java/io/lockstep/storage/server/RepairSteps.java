@@ -7,6 +7,7 @@ import io.lockstep.core.Limits;
 import io.lockstep.core.Token;
 import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.heal.SourceState;
+import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
@@ -42,6 +43,11 @@ final class RepairSteps {
     /** The address of a member, or an empty string. */
     String address(int member);
 
+    /** The replica set of the source's objects, for objects of {@code set}. */
+    default long set(long set) {
+      return set;
+    }
+
     /** The object of the source that {@code inode} is made equal to. */
     default long inode(long inode) {
       return inode;
@@ -55,6 +61,7 @@ final class RepairSteps {
   private final long epoch;
   private final @Nullable Token seal;
   private final Source source;
+  private final long sourceSet;
   private final OwnReads own;
   private final Machine machine;
 
@@ -73,7 +80,8 @@ final class RepairSteps {
     this.epoch = epoch;
     this.seal = seal;
     this.source = source;
-    this.own = new OwnReads(context, replica);
+    this.sourceSet = source.set(replica.set);
+    this.own = new OwnReads(context, sourceSet);
     this.machine = machine;
   }
 
@@ -122,8 +130,8 @@ final class RepairSteps {
   void share(HealEffect.Share share, BlockSharing.Listener then) {
     BlockSharing.Listener onControl =
         (code, rest) -> context.toControl(() -> then.onEnded(code, rest));
-    new BlockSharing(context, owner(share.task()), share, source.inode(share.inode()), onControl)
-        .start();
+    ObjectKey lender = new ObjectKey(sourceSet, source.inode(share.inode()));
+    new BlockSharing(context, owner(share.task()), share, lender, onControl).start();
   }
 
   /** Declares a half repaired object whole, as it is. */
@@ -185,7 +193,7 @@ final class RepairSteps {
         effect.member(),
         Request.newBuilder()
             .setStatObject(
-                StatObject.newBuilder().setSet(replica.set).setInode(source.inode(effect.inode()))),
+                StatObject.newBuilder().setSet(sourceSet).setInode(source.inode(effect.inode()))),
         reply -> {
           ObjectState state = reply.getObjectState();
           machine.onStat(
@@ -214,7 +222,7 @@ final class RepairSteps {
         Request.newBuilder()
             .setPullObject(
                 PullObject.newBuilder()
-                    .setSet(replica.set)
+                    .setSet(sourceSet)
                     .setInode(source.inode(effect.inode()))
                     .setOffset(effect.offset())
                     .setLength(effect.length())),
@@ -271,7 +279,7 @@ final class RepairSteps {
           Request.newBuilder()
               .setHashObject(
                   HashObject.newBuilder()
-                      .setSet(replica.set)
+                      .setSet(sourceSet)
                       .setInode(RepairSteps.this.source.inode(effect.inode()))
                       .setOffset(effect.offset())
                       .setBlocks(effect.blocks())),

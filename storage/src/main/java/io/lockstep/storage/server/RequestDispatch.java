@@ -16,6 +16,7 @@ import io.lockstep.wire.message.ObjectContext;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
+import io.lockstep.wire.message.SettleObject;
 import io.lockstep.wire.message.SyncObjects;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicLong;
@@ -81,6 +82,8 @@ final class RequestDispatch {
       case SEAL_OBJECT -> at(r.getSealObject().getSet(), r.getSealObject().getEpoch());
       case LIST_MARKS -> at(r.getListMarks().getSet(), r.getListMarks().getEpoch());
       case SETTLE_OBJECT -> at(r.getSettleObject().getSet(), r.getSettleObject().getEpoch());
+      case CLONE_OBJECT ->
+          at(r.getCloneObject().getCopy().getSet(), r.getCloneObject().getCopy().getEpoch());
       case CLEAR_PENDING -> at(r.getClearPending().getSet(), r.getClearPending().getEpoch());
       case DELETE_OBJECTS -> at(r.getDeleteObjects().getSet(), r.getDeleteObjects().getEpoch());
       case STAT_OBJECT -> new Scope(r.getStatObject().getSet(), false, 0);
@@ -120,7 +123,9 @@ final class RequestDispatch {
       case STAT_OBJECT -> submit(r.getStatObject().getInode(), Reads.stat(call, r.getStatObject()));
       case HASH_OBJECT -> submit(r.getHashObject().getInode(), Reads.hash(call, r.getHashObject()));
       case PULL_OBJECT -> submit(r.getPullObject().getInode(), Reads.pull(call, r.getPullObject()));
-      case SETTLE_OBJECT -> settle(r, call);
+      case SETTLE_OBJECT -> settle(r.getSettleObject(), call.replica().set, call);
+      case CLONE_OBJECT ->
+          settle(r.getCloneObject().getCopy(), r.getCloneObject().getFromSet(), call);
       case LIST_MARKS -> listMarks(r.getListMarks(), call);
       case LIST_OBJECTS -> listObjects(r.getListObjects(), call);
       default -> runItems(r, call);
@@ -135,9 +140,9 @@ final class RequestDispatch {
     context.disk(inode).submit(operation);
   }
 
-  private void settle(Request r, Call call) {
+  private void settle(SettleObject request, long fromSet, Call call) {
     long task = settleTasks.decrementAndGet();
-    context.toControl(() -> new SettleRunner(context, call, r.getSettleObject(), task).start());
+    context.toControl(() -> new SettleRunner(context, call, request, fromSet, task).start());
   }
 
   private void runItems(Request r, Call call) {

@@ -17,23 +17,31 @@ import java.util.List;
 /**
  * Answers one SettleObject request: seals the object on this member, makes it equal to the source
  * that the master chose, and returns its state (P1). If the request names another object, this one
- * becomes a copy of it for a snapshot (P16). Confined to the control agent.
+ * becomes a copy of it for a snapshot or a clone (P16). Confined to the control agent.
  */
 final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
   private final DaemonContext context;
   private final RequestOperation.Call call;
   private final SettleObject request;
+  private final long fromSet;
   private final long task;
   private final Settler settler;
   private final RepairSteps steps;
 
   /**
+   * @param fromSet the replica set of the object that is copied
    * @param task a negative number that was never used before
    */
-  SettleRunner(DaemonContext context, RequestOperation.Call call, SettleObject request, long task) {
+  SettleRunner(
+      DaemonContext context,
+      RequestOperation.Call call,
+      SettleObject request,
+      long fromSet,
+      long task) {
     this.context = context;
     this.call = call;
     this.request = request;
+    this.fromSet = fromSet;
     this.task = task;
     this.settler =
         copiesOther()
@@ -67,6 +75,11 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
   @Override
   public String address(int member) {
     return request.getSourceAddress();
+  }
+
+  @Override
+  public long set(long set) {
+    return fromSet;
   }
 
   @Override

@@ -7,8 +7,10 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Token;
 import io.lockstep.wire.Convert;
+import io.lockstep.wire.message.CloneObject;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SettleObject;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -114,6 +116,18 @@ class ObjectCopyTest extends StorageCase {
       rest.getSettleObjectBuilder().setOffset(4 * MIB);
       ok(cluster.call(1, rest));
       assertThat(cluster.content(1, KEPT)).isEqualTo(cluster.content(1, FILE));
+    }
+  }
+
+  /** The copy must not become an empty object. */
+  @Test
+  void cloneFromAReplicaThatIsNotHereIsRefused() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 1).start()) {
+      SettleObject copy = copy(cluster, NEXT, 1).getSettleObject();
+      CloneObject.Builder clone =
+          CloneObject.newBuilder().setCopy(copy).setFromSet(copy.getSet() + 1);
+      assertThat(cluster.call(1, Request.newBuilder().setCloneObject(clone)).code())
+          .isEqualTo(ErrorCode.NO_REPLICA);
     }
   }
 

@@ -2,10 +2,12 @@ package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.metadata.catalogue.Schedules;
+import io.lockstep.metadata.namespace.Cloning;
 import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.VolumeSnapshots.View;
 import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.DeleteSnapshot;
 import io.lockstep.wire.message.ListSnapshotsReply;
@@ -27,7 +29,7 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "snapshot",
     description = {
-      "Snapshots of a volume: create, list, info, delete, revert, schedule.",
+      "Snapshots of a volume: create, list, info, delete, revert, clone, schedule.",
       "Each mount shows them in the directory .snapshots of the volume, which ls does not list."
     },
     subcommands = {
@@ -36,6 +38,7 @@ import picocli.CommandLine.Spec;
       SnapshotCommand.Describe.class,
       SnapshotCommand.Delete.class,
       SnapshotCommand.Revert.class,
+      SnapshotCloneCommand.class,
       SnapshotScheduleCommand.class,
     },
     footer = {"", "Example: lockstep snapshot create photos before-the-move"})
@@ -141,6 +144,12 @@ final class SnapshotCommand extends CommandGroup {
         RevertRecord revert = all.getRevert();
         if (Reverting.isUnderWay(revert) || revert.getPhase() == RevertRecord.Phase.FAILED) {
           output.err().println("lockstep: " + snapshots.describe(revert));
+        }
+        for (CloneRecord clone : all.getClonesList()) {
+          boolean last = clone.equals(all.getClones(all.getClonesCount() - 1));
+          if (Cloning.isUnderWay(clone) || (last && clone.getPhase() == CloneRecord.Phase.FAILED)) {
+            output.err().println("lockstep: " + snapshots.describe(clone));
+          }
         }
       }
       return 0;

@@ -88,7 +88,7 @@ final class VolumeCommand extends CommandGroup {
     }
   }
 
-  private static Table table(List<VolumeRow> rows, WideOption wide) {
+  static Table table(List<VolumeRow> rows, WideOption wide) {
     Table table =
         wide.table(
             List.of("VOLUME", "STATE", "REPLICAS", "FILES", "SIZE", "SETS"), "CREATED", "ID");

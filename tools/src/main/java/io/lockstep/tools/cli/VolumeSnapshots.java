@@ -2,11 +2,15 @@ package io.lockstep.tools.cli;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.metadata.namespace.Cloning;
 import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.wire.message.CloneRecord;
+import io.lockstep.wire.message.CloneSnapshot;
 import io.lockstep.wire.message.ListSnapshots;
 import io.lockstep.wire.message.ListSnapshotsReply;
+import io.lockstep.wire.message.ListVolumes;
 import io.lockstep.wire.message.MeasureSnapshot;
 import io.lockstep.wire.message.MeasureSnapshotReply;
 import io.lockstep.wire.message.Reply;
@@ -115,13 +119,18 @@ final class VolumeSnapshots {
       Request request = Request.newBuilder().setRevertSnapshot(begin).build();
       return await(connection.ask(request, MASTER_NS).getRevert().getRevert(), progress);
     } catch (Outcome e) {
-      if (e.code().advice() != ErrorCode.Advice.RETRY) {
-        throw e;
-      }
-      throw UserError.failed(
-          "%s; the revert may go on when a master is back: see lockstep snapshot list %s",
-          e.getMessage(), volume);
+      throw withoutMaster(e, "revert");
     }
+  }
+
+  /** Throws the outcome itself if the master has refused. */
+  private UserError withoutMaster(Outcome e, String work) throws Outcome {
+    if (e.code().advice() != ErrorCode.Advice.RETRY) {
+      throw e;
+    }
+    return UserError.failed(
+        "%s; the %s may go on when a master is back: see lockstep snapshot list %s",
+        e.getMessage(), work, volume);
   }
 
   private RevertRecord await(RevertRecord begun, Consumer<String> progress)
@@ -155,6 +164,65 @@ final class VolumeSnapshots {
               "the revert of " + what + " has changed nothing: " + revert.getFailure();
           default -> "reverting " + what + copied;
         });
+  }
+
+  /**
+   * Begins a clone and waits for its end. The master ends one that makes no progress.
+   *
+   * @param progress gets a line every few seconds
+   */
+  CloneRecord clone(String name, VolumeName made, Consumer<String> progress)
+      throws UserError, Outcome {
+    CloneSnapshot begin =
+        CloneSnapshot.newBuilder()
+            .setVolume(volume)
+            .setName(name)
+            .setNewVolume(made.text())
+            .setRequestId(AdminConnection.newRequestId())
+            .build();
+    try {
+      Request request = Request.newBuilder().setCloneSnapshot(begin).build();
+      CloneRecord clone = connection.ask(request, MASTER_NS).getClone().getClone();
+      for (long polls = 1; Cloning.isUnderWay(clone); polls++) {
+        if (polls % POLLS_PER_LINE == 0) {
+          progress.accept(describe(clone) + soFar(clone));
+        }
+        LockSupport.parkNanos(POLL_NS);
+        clone = reread(clone);
+      }
+      return clone;
+    } catch (Outcome e) {
+      throw withoutMaster(e, "clone");
+    }
+  }
+
+  private CloneRecord reread(CloneRecord clone) throws UserError, Outcome {
+    for (CloneRecord each : list(MASTER_NS).getClonesList()) {
+      if (each.getRequestId() == clone.getRequestId()) {
+        return each;
+      }
+    }
+    throw UserError.failed(
+        "many clones have ended since this one: lockstep volume list shows whether %s was made",
+        clone.getNewName());
+  }
+
+  /** Empty if the new volume has just been deleted. */
+  private String soFar(CloneRecord clone) throws Outcome {
+    Request list = Request.newBuilder().setListVolumes(ListVolumes.getDefaultInstance()).build();
+    return connection.ask(list, MASTER_NS).getListVolumes().getVolumesList().stream()
+        .filter(row -> row.getVolume() == clone.getNewVolume())
+        .map(row -> " (files so far: " + row.getInodes() + ", " + Words.bytes(row.getBytes()) + ")")
+        .findFirst()
+        .orElse("");
+  }
+
+  String describe(CloneRecord clone) {
+    String what = "snapshot " + clone.getName() + " of " + volume + " to " + clone.getNewName();
+    return Words.oneLine(
+        clone.getPhase() == CloneRecord.Phase.FAILED
+            ? "the clone of " + what + " has failed: " + clone.getFailure()
+            : "cloning " + what);
   }
 
   Reply ask(Request.Builder request) throws Outcome {

@@ -206,6 +206,37 @@ class SnapshotIT extends ClusterCase {
     snapshot("delete", "before");
   }
 
+  @Test
+  void cloneSharesBlocksAndOutlivesItsOrigin() throws Exception {
+    cluster.createVolume("origin", 3);
+    Path top = cluster.mount("mount-c", "origin");
+    String cut =
+        change(top, "mkdir d; seq 999999 >d/a; ln d/a b; seq 99999 >c; seq 5 >e; ln -s c l");
+    succeeds("snapshot", "create", "origin", "s");
+    String later = change(top, "seq 7 >>c; rm e; sync c");
+
+    Said made = succeeds("snapshot", "clone", "origin", "s", "twin", "--output=json");
+    assertThat(made.json().path("state").asText()).isEqualTo("LIVE");
+    String linked = "find \"$1\" -xdev -path '*/layers/*' -size +6M -links 2 | wc -l";
+    assertThat(TestCluster.shell(linked, cluster.top()).trim()).as("links to d/a").isEqualTo("6");
+    Said refused = cluster.ask("snapshot", "clone", "origin", "s", "twin");
+    assertThat(refused.exitCode()).isEqualTo(1);
+    assertThat(refused.err()).contains("there is a volume named 'twin' already");
+
+    Path twin = cluster.mount("mount-d", "twin");
+    assertThat(change(twin, "true")).isEqualTo(cut);
+    String own = change(twin, "seq 3 | dd of=b conv=notrunc,fsync seek=9 status=none; rm c");
+    assertThat(change(top, "true")).isEqualTo(later);
+    unmount();
+    succeeds("volume", "delete", "origin", "--force");
+    cluster.eventually(
+        "the origin is gone", 60, () -> !cluster.ask("volume", "list").out().contains("origin"));
+    assertThat(change(twin, "dd if=b iflag=nocache count=0 status=none")).isEqualTo(own);
+    unmount("mount-d");
+    succeeds("volume", "check", "twin");
+    succeeds("volume", "delete", "twin", "--force");
+  }
+
   /** Two branches of one volume, each read back through a mount after a revert to it. */
   @Order(Integer.MAX_VALUE) // The other tests need the first daemons.
   @Test
@@ -257,11 +288,15 @@ class SnapshotIT extends ClusterCase {
   }
 
   private static void unmount() throws Exception {
-    cluster.stop("mount-c");
+    unmount("mount-c");
+  }
+
+  private static void unmount(String mount) throws Exception {
+    cluster.stop(mount);
     cluster.eventually(
         "the session ends",
         60,
-        () -> !cluster.ask("cluster", "status").out().contains("mount-c-point"));
+        () -> !cluster.ask("cluster", "status").out().contains(mount + "-point"));
   }
 
   private static Said succeeds(String... words) {

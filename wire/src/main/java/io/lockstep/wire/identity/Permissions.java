@@ -82,6 +82,7 @@ public final class Permissions {
       case SCRUB_REPLICAS, LIST_QUARANTINE, LIST_ACTIVITY -> ADMIN;
       case SEAL_OBJECT,
           SETTLE_OBJECT,
+          CLONE_OBJECT,
           DELETE_OBJECTS,
           FORGET_TOMBSTONES,
           ENSURE_REPLICA,
@@ -104,6 +105,7 @@ public final class Permissions {
           MEASURE_SNAPSHOT,
           SCHEDULE_SNAPSHOTS,
           REVERT_SNAPSHOT,
+          CLONE_SNAPSHOT,
           CLUSTER_STATUS,
           LIST_SET_INODES,
           FIND_PATHS,

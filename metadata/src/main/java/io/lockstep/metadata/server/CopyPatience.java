@@ -3,11 +3,11 @@ package io.lockstep.metadata.server;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Decides when a revert gives up, so that the volume can be mounted again. Time in which the
- * members copy does not count. But a broken copy starts from its beginning, so those are counted.
- * Confined to the master agent.
+ * Decides when a revert or a clone gives up, so that it holds up nothing for ever. Time in which
+ * the members copy does not count. But a broken copy starts from its beginning, so those are
+ * counted. Confined to the master agent.
  */
-final class RevertPatience {
+final class CopyPatience {
   static final long STALLED_NS_MAX = TimeUnit.MINUTES.toNanos(1);
   static final int BROKEN_TRIES_MAX = 10;
 

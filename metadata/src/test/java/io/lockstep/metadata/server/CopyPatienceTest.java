@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
-class RevertPatienceTest {
-  private static final long MINUTE_NS = RevertPatience.STALLED_NS_MAX;
+class CopyPatienceTest {
+  private static final long MINUTE_NS = CopyPatience.STALLED_NS_MAX;
 
-  private final RevertPatience patience = new RevertPatience();
+  private final CopyPatience patience = new CopyPatience();
 
   @Test
   void minuteBeginsAfterTheLastProgress() {
@@ -23,7 +23,7 @@ class RevertPatienceTest {
   void copyThatAlwaysBreaksIsGivenUp() {
     patience.onBroken(0);
     patience.onAdvanced();
-    for (int i = 0; i < RevertPatience.BROKEN_TRIES_MAX; i++) {
+    for (int i = 0; i < CopyPatience.BROKEN_TRIES_MAX; i++) {
       assertThat(patience.isOver(0)).isFalse();
       patience.onBroken(0);
     }

@@ -1,0 +1,205 @@
+package io.lockstep.metadata.catalogue;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Member;
+import io.lockstep.core.MemberMode;
+import io.lockstep.core.SetConfig;
+import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.metadata.namespace.Cloning;
+import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.AddVolume;
+import io.lockstep.wire.message.AdvanceClone;
+import io.lockstep.wire.message.CloneRecord;
+import io.lockstep.wire.message.CloneRecord.Phase;
+import io.lockstep.wire.message.CloneReply;
+import io.lockstep.wire.message.CloneSnapshot;
+import io.lockstep.wire.message.DaemonRecord;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.SetRecord;
+import io.lockstep.wire.message.SnapshotRecord;
+import io.lockstep.wire.message.VolumeRecord;
+import io.lockstep.wire.message.VolumeSnapshotsRecord;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Begins, continues and ends clones ({@link Cloning}). The new volume is CLONING until the last
+ * step makes it LIVE, or a failure makes it DELETING. The record of a clone is stored with the
+ * snapshots of its origin, so it outlives a new volume that has failed. Immutable.
+ */
+public final class CloneOperations {
+  /** Of one volume. */
+  static final int UNDER_WAY_MAX = 8;
+
+  /** The records of so many clones of a volume stay after their end, for repeated requests. */
+  static final int ENDED_MAX = 16;
+
+  private final Namespace namespace;
+  private final VolumeOperations volumes;
+
+  CloneOperations(Namespace namespace, VolumeOperations volumes) {
+    this.namespace = namespace;
+    this.volumes = volumes;
+  }
+
+  /** The clones of these snapshots that have begun and not ended. */
+  public static List<CloneRecord> underWay(VolumeSnapshotsRecord all) {
+    return all.getClonesList().stream().filter(Cloning::isUnderWay).toList();
+  }
+
+  /** The answer to a request that would delete what a clone still reads. */
+  static Reply busyWith(CloneRecord clone) {
+    return Replies.failure(
+        ErrorCode.RESOURCE_BUSY,
+        String.format(
+            "snapshot '%s' is being cloned to volume '%s': wait for that, or delete that volume",
+            clone.getName(), clone.getNewName()));
+  }
+
+  Reply begin(KvTransaction state, CloneSnapshot request, long nowNs) {
+    if (request.getRequestId() == 0) {
+      return Replies.failure(ErrorCode.BAD_REQUEST, "a clone needs a request id");
+    }
+    Catalogue catalogue = new Catalogue(state);
+    VolumeRecord origin = catalogue.volume(request.getVolume());
+    if (origin == null || origin.getState() != VolumeRecord.State.LIVE) {
+      return Replies.failure(
+          ErrorCode.NOT_FOUND, "there is no volume named '" + request.getVolume() + "'");
+    }
+    VolumeSnapshotsRecord all = catalogue.snapshots(origin.getVolume());
+    for (CloneRecord known : all.getClonesList()) {
+      if (known.getRequestId() == request.getRequestId()) {
+        return reply(known);
+      }
+    }
+    SetRecord set = catalogue.set(origin.getSets(0));
+    Reply refusal = refusal(catalogue, all, set, request);
+    if (refusal != null) {
+      return refusal;
+    }
+    // Only on the same daemons can the replicas share blocks.
+    AddVolume add =
+        AddVolume.newBuilder()
+            .setName(request.getNewVolume())
+            .setReplicas(origin.getReplicas())
+            .setMinReplicas(origin.getMinReplicas())
+            .addAllMembers(set.getConfig().getMembersList())
+            .build();
+    Reply added = volumes.add(state, add, nowNs);
+    if (!Replies.isOk(added)) {
+      return added;
+    }
+    VolumeRecord made = catalogue.volume(added.getVolume().getVolume().getVolume());
+    Catalogue.put(
+        state,
+        made.toBuilder()
+            .setState(VolumeRecord.State.CLONING)
+            .setOrigin(origin.getVolume())
+            .build());
+    CloneRecord begun =
+        CloneRecord.newBuilder()
+            .setPhase(Phase.PREPARING)
+            .setSnapshot(SnapshotOperations.named(all, request.getName()).getSnapshot())
+            .setName(request.getName())
+            .setRequestId(request.getRequestId())
+            .setNewVolume(made.getVolume())
+            .setNewName(made.getName())
+            .setNewSet(made.getSets(0))
+            .build();
+    put(state, origin.getVolume(), begun);
+    return reply(begun);
+  }
+
+  private static @Nullable Reply refusal(
+      Catalogue catalogue, VolumeSnapshotsRecord all, SetRecord set, CloneSnapshot request) {
+    Reply unreadable = SnapshotOperations.unreadable(all, request.getName());
+    if (unreadable != null) {
+      return unreadable;
+    }
+    VolumeRecord there = catalogue.volume(request.getNewVolume());
+    if (there != null && there.getState() == VolumeRecord.State.DELETING) {
+      return Replies.failure(
+          ErrorCode.EXISTS,
+          "a volume named '"
+              + there.getName()
+              + "' is still being deleted: wait, or take another name");
+    }
+    if (underWay(all).size() >= UNDER_WAY_MAX) {
+      return Replies.failure(
+          ErrorCode.RESOURCE_BUSY,
+          UNDER_WAY_MAX + " clones of this volume are being made: try again when one has ended");
+    }
+    SetConfig config = Catalogue.config(set);
+    for (Member member : config.members()) {
+      if (!config.open() || member.mode() != MemberMode.RW) {
+        DaemonRecord daemon = catalogue.daemon(member.daemon());
+        return Replies.failure(
+            ErrorCode.RESOURCE_BUSY,
+            String.format(
+                "a clone needs all replicas of volume '%s', and that on %s is not in step:"
+                    + " see lockstep heal status",
+                request.getVolume(), daemon == null ? member.daemon() : daemon.getName()));
+      }
+    }
+    return null;
+  }
+
+  Reply advance(KvTransaction state, AdvanceClone step, long nowNs) {
+    Catalogue catalogue = new Catalogue(state);
+    VolumeRecord volume = catalogue.volume(step.getVolume());
+    CloneRecord clone = volume == null ? null : filling(catalogue, volume);
+    if (clone == null) {
+      return Replies.failure(ErrorCode.NOT_FOUND, "the clone has ended");
+    }
+    long origin = volume.getOrigin();
+    List<SnapshotRecord> snapshots = catalogue.snapshots(origin).getSnapshotsList();
+    long root = catalogue.volume(origin).getRoot();
+    CloneReply reply = namespace.cloning(state, clone, snapshots, root, nowNs).step(step);
+    CloneRecord next = reply.getClone();
+    put(state, origin, next);
+    if (!Cloning.isUnderWay(next)) {
+      boolean done = next.getPhase() == Phase.DONE;
+      VolumeRecord.State ended = done ? VolumeRecord.State.LIVE : VolumeRecord.State.DELETING;
+      Catalogue.put(
+          state, volume.toBuilder().setState(ended).setRoot(next.getRoot()).clearOrigin().build());
+    }
+    return Reply.newBuilder().setClone(reply).build();
+  }
+
+  /** Ends the clone that fills this volume, if there is one. The volume stays as it is. */
+  static void maybeFail(KvTransaction state, VolumeRecord volume, String why) {
+    CloneRecord clone = filling(new Catalogue(state), volume);
+    if (clone != null) {
+      put(
+          state,
+          volume.getOrigin(),
+          clone.toBuilder().setPhase(Phase.FAILED).clearCursor().setFailure(why).build());
+    }
+  }
+
+  private static @Nullable CloneRecord filling(Catalogue catalogue, VolumeRecord volume) {
+    return underWay(catalogue.snapshots(volume.getOrigin())).stream()
+        .filter(clone -> clone.getNewVolume() == volume.getVolume())
+        .findFirst()
+        .orElse(null);
+  }
+
+  /** Stores a record as the last one, so those that have ended are in the order of their ends. */
+  private static void put(KvTransaction state, long origin, CloneRecord clone) {
+    VolumeSnapshotsRecord all = new Catalogue(state).snapshots(origin);
+    List<CloneRecord> clones = new ArrayList<>(all.getClonesList());
+    clones.removeIf(each -> each.getNewVolume() == clone.getNewVolume());
+    clones.add(clone);
+    List<CloneRecord> ended = clones.stream().filter(each -> !Cloning.isUnderWay(each)).toList();
+    if (ended.size() > ENDED_MAX) {
+      clones.remove(ended.get(0));
+    }
+    Catalogue.put(state, origin, all.toBuilder().clearClones().addAllClones(clones).build());
+  }
+
+  private static Reply reply(CloneRecord clone) {
+    return Reply.newBuilder().setClone(CloneReply.newBuilder().setClone(clone)).build();
+  }
+}

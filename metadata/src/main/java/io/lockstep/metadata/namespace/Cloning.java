@@ -1,0 +1,299 @@
+package io.lockstep.metadata.namespace;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.metadata.kv.Keys;
+import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.wire.message.AdvanceClone;
+import io.lockstep.wire.message.CloneRecord;
+import io.lockstep.wire.message.CloneRecord.Phase;
+import io.lockstep.wire.message.CloneReply;
+import io.lockstep.wire.message.FileCopy;
+import io.lockstep.wire.message.KeptObjectRecord;
+import io.lockstep.wire.message.Timestamp;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Fills a new volume with the files of a snapshot, in steps of the log (P16). The new volume has no
+ * session meanwhile. The volume of the snapshot may be in use, and is only read.
+ *
+ * <pre>
+ * PREPARING   the master has the storage daemons make the replicas
+ * COPYING     each inode gets a twin with its attributes and bytes; a table notes the pair
+ * NAMING      each entry of a directory is repeated between the twins, so hard links stay
+ * FORGETTING  the table is deleted -> DONE
+ * </pre>
+ *
+ * <p>The first two phases need the daemons, and may end in FAILED. The caller then deletes the new
+ * volume. Each try to copy a file has a new twin, so a late message of an earlier try changes
+ * nothing that counts.
+ *
+ * <p>Confined to one operation of the log.
+ */
+public final class Cloning {
+  /** The members make the copies of one step at the same time. */
+  private static final int COPIES_MAX = 16;
+
+  private final KvTransaction state;
+  private final CloneRecord.Builder clone;
+  private final SnapshotView view;
+  private final Inode formerRoot;
+  private final Timestamp now;
+  private final SnapshotRules rules;
+
+  /** The copies that this step has begun. */
+  private final List<FileCopy> copies = new ArrayList<>();
+
+  private int rowsLeft;
+
+  /**
+   * @param root of the volume of the snapshot
+   */
+  Cloning(
+      KvTransaction state,
+      CloneRecord clone,
+      SnapshotView view,
+      long root,
+      Timestamp now,
+      SnapshotRules rules) {
+    this.state = state;
+    this.clone = clone.toBuilder();
+    this.view = view;
+    this.formerRoot = new Rows(view).inode(root);
+    this.now = now;
+    this.rules = rules;
+  }
+
+  /** Whether the clone has begun and not ended. */
+  public static boolean isUnderWay(CloneRecord clone) {
+    Phase phase = clone.getPhase();
+    return phase != Phase.NONE && phase != Phase.DONE && phase != Phase.FAILED;
+  }
+
+  /** Does one step. The caller stores the new record in the same transaction. */
+  public CloneReply step(AdvanceClone step) {
+    rowsLeft = Math.max(1, step.getRowsMax());
+    switch (clone.getPhase()) {
+      case PREPARING -> prepare(step);
+      case COPYING -> copy(step);
+      case NAMING -> name();
+      case FORGETTING -> forget();
+      default -> {
+        // It has ended, and this step is late.
+      }
+    }
+    return CloneReply.newBuilder().setClone(clone).addAllCopies(copies).build();
+  }
+
+  // ---- the phases
+
+  private void prepare(AdvanceClone step) {
+    if (step.getFailure().isEmpty()) {
+      become(Phase.COPYING);
+      // No inode of a volume is older than its root.
+      continueAt(KeyLayout.inode(formerRoot.id()));
+    } else {
+      fail(step.getFailure());
+    }
+  }
+
+  private void copy(AdvanceClone step) {
+    if (step.hasFailed() && counts(step.getFailed())) {
+      Rows former = new Rows(view);
+      String path = former.path(former.inode(step.getFailed().getFile())).toStringUtf8();
+      fail(path + " cannot be copied: " + step.getFailure());
+      return;
+    }
+    List<Inode> inodes = nextInodes();
+    for (FileCopy copy : step.getWholeList()) {
+      if (counts(copy)) {
+        complete(new Rows(view).inode(copy.getFile()), copy.getTo());
+      }
+    }
+    for (Inode former : inodes) {
+      if (lacksTwin(former)) {
+        begin(former);
+      }
+      // The cursor never passes a file without a whole copy, so the next step tries it again.
+      if (copies.isEmpty()) {
+        continueAt(KeyLayout.inode(former.id() + 1));
+      }
+      if (copies.size() == COPIES_MAX || rowsLeft <= 0) {
+        return;
+      }
+    }
+    if (inodes.isEmpty()) {
+      clone.setRoot(twin(formerRoot.id()).getObject());
+      become(Phase.NAMING);
+    }
+  }
+
+  /** The cursor is the key of a position in a directory of the snapshot. */
+  private void name() {
+    byte[] cursor = cursor();
+    long first = cursor.length == 0 ? 0 : Keys.number(cursor, Keys.FIRST_ID);
+    List<Long> formers = withTwins(first);
+    for (long directory : formers) {
+      byte[] all = KeyLayout.positions(directory);
+      List<Dentry> entries = new ArrayList<>();
+      view.scan(
+          directory == first ? cursor : all,
+          Keys.endOf(all),
+          (key, value) -> entries.add(Dentry.ofPosition(key, value)) && entries.size() < rowsLeft);
+      for (Dentry entry : entries) {
+        repeat(directory, entry);
+        continueAt(Keys.after(KeyLayout.position(directory, entry.position())));
+      }
+      rowsLeft -= entries.size();
+      if (rowsLeft == 0) {
+        return;
+      }
+      continueAt(KeyLayout.positions(directory + 1));
+    }
+    if (formers.isEmpty()) {
+      become(Phase.FORGETTING);
+    }
+  }
+
+  private void forget() {
+    long first = clone.getCursor().isEmpty() ? 0 : Keys.number(cursor(), Keys.SECOND_ID);
+    List<Long> formers = withTwins(first);
+    for (long former : formers) {
+      state.delete(key(former));
+      continueAt(key(former));
+    }
+    if (formers.isEmpty()) {
+      become(Phase.DONE);
+    }
+  }
+
+  // ---- twins
+
+  /** The inodes from the cursor on, also those of other volumes. */
+  private List<Inode> nextInodes() {
+    List<Inode> inodes = new ArrayList<>();
+    view.scan(
+        cursor(),
+        KeyLayout.inode(clone.getSnapshot()),
+        (key, value) -> inodes.add(Inode.decode(value)) && inodes.size() < rowsLeft);
+    return inodes;
+  }
+
+  private boolean lacksTwin(Inode former) {
+    if (former.volume() != formerRoot.volume() || former.isDead()) {
+      return false;
+    }
+    KeptObjectRecord twin = twin(former.id());
+    return twin == null || !twin.getWhole();
+  }
+
+  /** Makes a twin, and gives up that of the try before. */
+  private void begin(Inode former) {
+    KeptObjectRecord before = twin(former.id());
+    if (before != null) {
+      KeptObjects.release(state, before, now);
+    }
+    long twin = KeptObjects.make(state, former, clone.getNewVolume(), clone.getNewSet(), now);
+    long source = view.objectOf(former.attributes());
+    if (source == 0) {
+      complete(former, twin);
+      return;
+    }
+    put(former.id(), twin, false);
+    copies.add(
+        FileCopy.newBuilder()
+            .setFile(former.id())
+            .setFrom(source)
+            .setTo(twin)
+            .setSet(former.set())
+            .setSize(former.size())
+            .build());
+  }
+
+  /**
+   * Whether the result of a try counts. A file is written only after the log has moved its bytes of
+   * the snapshot to another object. So if the source is still the same, nobody has written it.
+   */
+  private boolean counts(FileCopy copy) {
+    KeptObjectRecord begun = twin(copy.getFile());
+    if (begun == null || begun.getWhole()) {
+      return false;
+    }
+    long source = view.objectOf(new Rows(view).inode(copy.getFile()).attributes());
+    return rules.usesCopy(begun.getObject() == copy.getTo(), source == copy.getFrom());
+  }
+
+  /** Gives a twin everything but its names. The xattrs of one inode are limited. */
+  private void complete(Inode former, long id) {
+    Change change = new Change(state, now);
+    Inode twin = change.inode(id);
+    twin.becomeLike(former);
+    twin.change().setVolume(clone.getNewVolume());
+    if (former.isRegular()) {
+      twin.change().setSet(clone.getNewSet());
+      state.put(KeyLayout.setIndex(clone.getNewSet(), id), KeyLayout.NOTHING);
+    }
+    change.save();
+    view.scan(
+        KeyLayout.xattrs(former.id()),
+        (key, value) -> {
+          state.put(KeyLayout.xattr(id, KeyLayout.nameIn(key)), value);
+          rowsLeft--;
+          return true;
+        });
+    put(former.id(), id, true);
+  }
+
+  /** The twins have their counts of links and entries already. */
+  private void repeat(long directory, Dentry former) {
+    long file = twin(former.inode()).getObject();
+    new Dentry(former.name(), file, former.type(), former.position())
+        .put(state, twin(directory).getObject());
+  }
+
+  // ---- the table
+
+  private KeptObjectRecord twin(long former) {
+    return KeptObjects.decode(state.get(key(former)));
+  }
+
+  /**
+   * The inodes of the snapshot that have a twin, from {@code first} on, as many as a step takes.
+   */
+  private List<Long> withTwins(long first) {
+    List<Long> formers = new ArrayList<>();
+    state.scan(
+        key(first),
+        Keys.endOf(KeyLayout.twins(clone.getNewVolume())),
+        (key, value) -> formers.add(Keys.number(key, Keys.SECOND_ID)) && formers.size() < rowsLeft);
+    return formers;
+  }
+
+  private void put(long former, long twin, boolean whole) {
+    KeptObjectRecord row = KeptObjectRecord.newBuilder().setObject(twin).setWhole(whole).build();
+    state.put(key(former), row.toByteArray());
+  }
+
+  private byte[] key(long former) {
+    return KeyLayout.twin(clone.getNewVolume(), former);
+  }
+
+  // ---- the record
+
+  private byte[] cursor() {
+    return clone.getCursor().toByteArray();
+  }
+
+  private void continueAt(byte[] key) {
+    clone.setCursor(ByteString.copyFrom(key));
+  }
+
+  private void fail(String why) {
+    clone.setFailure(why);
+    become(Phase.FAILED);
+  }
+
+  private void become(Phase next) {
+    clone.setPhase(next).clearCursor();
+  }
+}

@@ -1,0 +1,74 @@
+package io.lockstep.metadata.server;
+
+import io.lockstep.metadata.raft.MasterGroup;
+import io.lockstep.wire.message.Request.BodyCase;
+import java.util.EnumSet;
+import java.util.Set;
+
+/** The kinds of requests that a master serves, by the part that serves them. Immutable. */
+final class MasterRequests {
+  static final Set<BodyCase> QUERIES =
+      EnumSet.of(
+          BodyCase.WALK,
+          BodyCase.GET_ATTRIBUTES,
+          BodyCase.READ_DIRECTORY,
+          BodyCase.READ_LINK,
+          BodyCase.GET_XATTR,
+          BodyCase.LIST_XATTR,
+          BodyCase.LIST_SET_INODES,
+          BodyCase.FIND_PATHS,
+          BodyCase.GET_SET_CONFIGS,
+          BodyCase.OPEN_INODE,
+          BodyCase.LIST_SNAPSHOTS,
+          BodyCase.MEASURE_SNAPSHOT);
+
+  static final Set<BodyCase> MUTATIONS =
+      EnumSet.of(
+          BodyCase.CREATE_INODE,
+          BodyCase.REMOVE_ENTRY,
+          BodyCase.RENAME_ENTRY,
+          BodyCase.LINK_INODE,
+          BodyCase.SET_ATTRIBUTES,
+          BodyCase.REFRESH_INODES,
+          BodyCase.SET_XATTR,
+          BodyCase.REMOVE_XATTR);
+
+  private static final Set<BodyCase> CONTROL =
+      EnumSet.of(
+          BodyCase.STAT_FILESYSTEM,
+          BodyCase.RENEW_SESSION,
+          BodyCase.CLOSE_SESSION,
+          BodyCase.REPORT_MEMBER,
+          BodyCase.REGISTER_DAEMON,
+          BodyCase.DAEMON_HEARTBEAT,
+          BodyCase.REPORT_HEALED,
+          BodyCase.CREATE_VOLUME,
+          BodyCase.LIST_VOLUMES,
+          BodyCase.GET_VOLUME,
+          BodyCase.CHANGE_VOLUME,
+          BodyCase.SET_HEAL_RATE,
+          BodyCase.DELETE_VOLUME,
+          BodyCase.CREATE_SNAPSHOT,
+          BodyCase.DELETE_SNAPSHOT,
+          BodyCase.SCHEDULE_SNAPSHOTS,
+          BodyCase.REVERT_SNAPSHOT,
+          BodyCase.CLONE_SNAPSHOT,
+          BodyCase.CLUSTER_STATUS,
+          BodyCase.RETIRE_DAEMON,
+          BodyCase.FORGET_DAEMON,
+          BodyCase.LIST_MOVES,
+          BodyCase.REVOKE_IDENTITY);
+
+  private MasterRequests() {}
+
+  static Set<BodyCase> all() {
+    EnumSet<BodyCase> kinds = EnumSet.copyOf(QUERIES);
+    kinds.addAll(MUTATIONS);
+    kinds.addAll(CONTROL);
+    kinds.addAll(Certificates.KINDS);
+    kinds.add(BodyCase.OPEN_SESSION);
+    kinds.add(BodyCase.CLOSE_INODES);
+    kinds.addAll(MasterGroup.KINDS);
+    return Set.copyOf(kinds);
+  }
+}

@@ -1,0 +1,63 @@
+package io.lockstep.tools.cli;
+
+import io.lockstep.core.Outcome;
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.VolumeCommand.VolumeView;
+import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.wire.message.CloneRecord;
+import io.lockstep.wire.message.VolumeRow;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+/** {@code lockstep snapshot clone}. Confined to the main thread. */
+@Command(
+    name = "clone",
+    description = {
+      "Makes a new volume that is equal to a snapshot, to mount and write.",
+      "It shares unchanged blocks with VOLUME, but files of up to 256 KiB are copied.",
+      "Afterwards, either volume and the snapshot can be deleted without the others.",
+      "The master does the work, and goes on if this command ends.",
+      "To cancel it: lockstep volume delete NEW"
+    },
+    mixinStandardHelpOptions = true,
+    footer = {"", "Example: lockstep snapshot clone photos before-the-move photos-test"})
+final class SnapshotCloneCommand implements Callable<Integer> {
+  @Mixin private ClusterOptions cluster;
+  @Mixin private OutputOptions output;
+  @Mixin private WideOption wide;
+
+  @Parameters(
+      index = "0",
+      paramLabel = "VOLUME",
+      description = "name of the volume",
+      converter = VolumeName.Converter.class)
+  private VolumeName volume;
+
+  @Parameters(index = "1", paramLabel = "NAME", description = "of the snapshot")
+  private String name;
+
+  @Parameters(
+      index = "2",
+      paramLabel = "NEW",
+      description = "name of the new volume",
+      converter = VolumeName.Converter.class)
+  private VolumeName made;
+
+  @Override
+  public Integer call() throws UserError, Outcome {
+    try (AdminConnection connection = cluster.connect()) {
+      VolumeSnapshots snapshots = new VolumeSnapshots(connection, volume);
+      snapshots.find(name);
+      CloneRecord ended = snapshots.clone(name, made, Terminal.progress(output.err()));
+      if (ended.getPhase() != CloneRecord.Phase.DONE) {
+        throw UserError.failed("%s", snapshots.describe(ended));
+      }
+      VolumeRow row = made.find(connection);
+      output.print(VolumeView.of(row), VolumeCommand.table(List.of(row), wide));
+    }
+    return 0;
+  }
+}
