@@ -20,21 +20,16 @@ import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeSnapshotsRecord;
-import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Begins, continues and ends clones ({@link Cloning}). The new volume is CLONING until the last
- * step makes it LIVE, or a failure makes it DELETING. The record of a clone is stored with the
- * snapshots of its origin, so it outlives a new volume that has failed. Immutable.
+ * step makes it LIVE, or a failure makes it DELETING. Immutable.
  */
-public final class CloneOperations {
+final class CloneOperations {
   /** Of one volume. */
-  static final int UNDER_WAY_MAX = 8;
-
-  /** The records of so many clones of a volume stay after their end, for repeated requests. */
-  static final int ENDED_MAX = 16;
+  private static final int UNDER_WAY_MAX = 8;
 
   private final Namespace namespace;
   private final VolumeOperations volumes;
@@ -42,20 +37,6 @@ public final class CloneOperations {
   CloneOperations(Namespace namespace, VolumeOperations volumes) {
     this.namespace = namespace;
     this.volumes = volumes;
-  }
-
-  /** The clones of these snapshots that have begun and not ended. */
-  public static List<CloneRecord> underWay(VolumeSnapshotsRecord all) {
-    return all.getClonesList().stream().filter(Cloning::isUnderWay).toList();
-  }
-
-  /** The answer to a request that would delete what a clone still reads. */
-  static Reply busyWith(CloneRecord clone) {
-    return Replies.failure(
-        ErrorCode.RESOURCE_BUSY,
-        String.format(
-            "snapshot '%s' is being cloned to volume '%s': wait for that, or delete that volume",
-            clone.getName(), clone.getNewName()));
   }
 
   Reply begin(KvTransaction state, CloneSnapshot request, long nowNs) {
@@ -108,7 +89,7 @@ public final class CloneOperations {
             .setNewName(made.getName())
             .setNewSet(made.getSets(0))
             .build();
-    put(state, origin.getVolume(), begun);
+    CloneRecords.put(state, origin.getVolume(), begun);
     return reply(begun);
   }
 
@@ -126,7 +107,7 @@ public final class CloneOperations {
               + there.getName()
               + "' is still being deleted: wait, or take another name");
     }
-    if (underWay(all).size() >= UNDER_WAY_MAX) {
+    if (CloneRecords.underWay(all).size() >= UNDER_WAY_MAX) {
       return Replies.failure(
           ErrorCode.RESOURCE_BUSY,
           UNDER_WAY_MAX + " clones of this volume are being made: try again when one has ended");
@@ -149,7 +130,7 @@ public final class CloneOperations {
   Reply advance(KvTransaction state, AdvanceClone step, long nowNs) {
     Catalogue catalogue = new Catalogue(state);
     VolumeRecord volume = catalogue.volume(step.getVolume());
-    CloneRecord clone = volume == null ? null : filling(catalogue, volume);
+    CloneRecord clone = volume == null ? null : CloneRecords.filling(catalogue, volume);
     if (clone == null) {
       return Replies.failure(ErrorCode.NOT_FOUND, "the clone has ended");
     }
@@ -158,7 +139,7 @@ public final class CloneOperations {
     long root = catalogue.volume(origin).getRoot();
     CloneReply reply = namespace.cloning(state, clone, snapshots, root, nowNs).step(step);
     CloneRecord next = reply.getClone();
-    put(state, origin, next);
+    CloneRecords.put(state, origin, next);
     if (!Cloning.isUnderWay(next)) {
       boolean done = next.getPhase() == Phase.DONE;
       VolumeRecord.State ended = done ? VolumeRecord.State.LIVE : VolumeRecord.State.DELETING;
@@ -166,37 +147,6 @@ public final class CloneOperations {
           state, volume.toBuilder().setState(ended).setRoot(next.getRoot()).clearOrigin().build());
     }
     return Reply.newBuilder().setClone(reply).build();
-  }
-
-  /** Ends the clone that fills this volume, if there is one. The volume stays as it is. */
-  static void maybeFail(KvTransaction state, VolumeRecord volume, String why) {
-    CloneRecord clone = filling(new Catalogue(state), volume);
-    if (clone != null) {
-      put(
-          state,
-          volume.getOrigin(),
-          clone.toBuilder().setPhase(Phase.FAILED).clearCursor().setFailure(why).build());
-    }
-  }
-
-  private static @Nullable CloneRecord filling(Catalogue catalogue, VolumeRecord volume) {
-    return underWay(catalogue.snapshots(volume.getOrigin())).stream()
-        .filter(clone -> clone.getNewVolume() == volume.getVolume())
-        .findFirst()
-        .orElse(null);
-  }
-
-  /** Stores a record as the last one, so those that have ended are in the order of their ends. */
-  private static void put(KvTransaction state, long origin, CloneRecord clone) {
-    VolumeSnapshotsRecord all = new Catalogue(state).snapshots(origin);
-    List<CloneRecord> clones = new ArrayList<>(all.getClonesList());
-    clones.removeIf(each -> each.getNewVolume() == clone.getNewVolume());
-    clones.add(clone);
-    List<CloneRecord> ended = clones.stream().filter(each -> !Cloning.isUnderWay(each)).toList();
-    if (ended.size() > ENDED_MAX) {
-      clones.remove(ended.get(0));
-    }
-    Catalogue.put(state, origin, all.toBuilder().clearClones().addAllClones(clones).build());
   }
 
   private static Reply reply(CloneRecord clone) {

@@ -65,7 +65,7 @@ public final class Restoring {
     for (VolumeRecord volume : catalogue.volumes()) {
       maybeEndRevert(state, namespace, volume);
       // The clone may have been completed and written since, so only an operator may delete it.
-      CloneOperations.maybeFail(
+      CloneRecords.maybeFail(
           state, volume, "the master was restored from a backup, so delete the new volume");
       markSnapshots(state, catalogue, volume.getVolume());
     }

@@ -213,9 +213,9 @@ public final class SnapshotOperations {
     if (Reverting.isUnderWay(revert) && revert.getSnapshot() == retire.getSnapshot()) {
       return busyWith(revert);
     }
-    for (CloneRecord clone : CloneOperations.underWay(all)) {
+    for (CloneRecord clone : CloneRecords.underWay(all)) {
       if (clone.getSnapshot() == retire.getSnapshot()) {
-        return CloneOperations.busyWith(clone);
+        return CloneRecords.busyWith(clone);
       }
     }
     int index = index(all, retire.getSnapshot());

@@ -189,9 +189,9 @@ public final class VolumeOperations {
     if (volume == null) {
       return Replies.failure(ErrorCode.NOT_FOUND, "volume " + retire.getVolume() + " is gone");
     }
-    List<CloneRecord> clones = CloneOperations.underWay(catalogue.snapshots(volume.getVolume()));
+    List<CloneRecord> clones = CloneRecords.underWay(catalogue.snapshots(volume.getVolume()));
     if (!clones.isEmpty()) {
-      return CloneOperations.busyWith(clones.get(0));
+      return CloneRecords.busyWith(clones.get(0));
     }
     if (volume.getState() == VolumeRecord.State.LIVE) {
       for (SessionRecord session : catalogue.sessions()) {
@@ -227,7 +227,7 @@ public final class VolumeOperations {
                 + " snapshots: --force deletes them, too");
       }
     }
-    CloneOperations.maybeFail(state, volume, "the new volume was deleted");
+    CloneRecords.maybeFail(state, volume, "the new volume was deleted");
     VolumeRecord retired = volume.toBuilder().setState(VolumeRecord.State.DELETING).build();
     Catalogue.put(state, retired);
     return reply(catalogue, retired);

@@ -4,7 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.BadPaths;
 import io.lockstep.metadata.catalogue.Catalogue;
-import io.lockstep.metadata.catalogue.CloneOperations;
+import io.lockstep.metadata.catalogue.CloneRecords;
 import io.lockstep.metadata.catalogue.Identities;
 import io.lockstep.metadata.catalogue.KeeperRules;
 import io.lockstep.metadata.namespace.Reverting;
@@ -180,7 +180,7 @@ final class Control {
         continue;
       }
       VolumeSnapshotsRecord ofVolume = snapshots.snapshots(volume.getVolume());
-      CloneOperations.underWay(ofVolume).forEach(clones::tick);
+      CloneRecords.underWay(ofVolume).forEach(clones::tick);
       if (Reverting.isUnderWay(ofVolume.getRevert())) {
         reverts.tick(volume, ofVolume.getRevert());
       } else {

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.metadata.catalogue.Catalogue;
-import io.lockstep.metadata.catalogue.CloneOperations;
+import io.lockstep.metadata.catalogue.CloneRecords;
 import io.lockstep.metadata.catalogue.MasterState;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
@@ -222,7 +222,7 @@ final class LoggedVolume {
   }
 
   boolean isCloning() {
-    return !CloneOperations.underWay(snapshots()).isEmpty();
+    return !CloneRecords.underWay(snapshots()).isEmpty();
   }
 
   Reply retireVolume(long volume) {
