@@ -175,8 +175,13 @@ public final class Files {
       return new Created(attributes, handles.add(enter(attributes.getInode(), mode)));
     }
     withdraw(proposal);
-    OpenFile file = enterExisting(caller, attributes, mode);
-    return new Created(contents.overlay(attributes), handles.add(file));
+    try {
+      OpenFile file = enterExisting(caller, attributes, mode);
+      return new Created(contents.overlay(attributes), handles.add(file));
+    } catch (Outcome e) {
+      openInodes.disown(attributes.getInode());
+      throw e;
+    }
   }
 
   /** Null as {@link #tryCreate}. */
@@ -509,7 +514,7 @@ public final class Files {
         : content.setAttributes(change, descriptor);
   }
 
-  /** Writes back what every open file holds and makes it durable, until the deadline. */
+  /** Writes back what every open file holds and makes it durable. Begins no file too late. */
   public void fsyncAll(long deadlineNs) {
     for (OpenFile file : handles.all()) {
       if (master.clock().nowNs() - deadlineNs >= 0) {

@@ -47,6 +47,9 @@ final class OpenInodes {
     /** The master may know it even if OPENING fails: it was just created, or no answer came. */
     private boolean made;
 
+    /** The master has confirmed that it knows it. */
+    private boolean confirmed;
+
     private int descriptors;
   }
 
@@ -93,6 +96,11 @@ final class OpenInodes {
         Entry entry = entries.get(inode);
         if (entry == null) {
           entries.put(inode, new Entry());
+          return true;
+        }
+        if (entry.state == State.DUE && !entry.confirmed) {
+          // The request that got no answer may never have arrived.
+          entry.state = State.OPENING;
           return true;
         }
         if (entry.state != State.OPENING && entry.state != State.CLOSING) {
@@ -147,6 +155,7 @@ final class OpenInodes {
         return false;
       }
       entry.made = true;
+      entry.confirmed = true;
       entry.state = entry.state == State.OPENING ? State.OPENING : State.OPEN;
       entry.descriptors++;
       return true;
@@ -161,6 +170,7 @@ final class OpenInodes {
     try {
       Entry entry = entries.get(inode);
       entry.state = State.OPEN;
+      entry.confirmed = true;
       entry.descriptors++;
       change = takeSettled();
     } finally {
@@ -191,6 +201,22 @@ final class OpenInodes {
       lock.unlock();
     }
     change.complete(null);
+  }
+
+  /** The master has counted the inode as open for a call that then failed. */
+  void disown(long inode) {
+    lock.lock();
+    try {
+      Entry entry = entries.get(inode);
+      if (entry == null) {
+        entry = new Entry();
+        entries.put(inode, entry);
+        becomeDue(inode, entry);
+      }
+      entry.made = true;
+    } finally {
+      lock.unlock();
+    }
   }
 
   /** One descriptor less. */

@@ -18,7 +18,12 @@ public record Threads(Clock clock, Waits waits, BiConsumer<String, Runnable> sta
 
   /** Real threads on this clock. */
   public static Threads of(Clock clock) {
-    return new Threads(clock, new OperationWaits(Waits.PARK, clock), Threads::daemon);
+    return of(clock, Waits.PARK, Threads::daemon);
+  }
+
+  /** Threads that block through {@code waits}. All waits of one operation have one deadline. */
+  public static Threads of(Clock clock, Waits waits, BiConsumer<String, Runnable> starter) {
+    return new Threads(clock, new OperationWaits(waits, clock), starter);
   }
 
   private static void daemon(String name, Runnable loop) {

@@ -74,6 +74,17 @@ class OpenInodesTest {
     assertThat(inodes.takeDue(10, 0)).containsExactly(INODE);
   }
 
+  /** The master would delete the file with its last name, although it is open. */
+  @Test
+  void anUnansweredRegistrationDoesNotCountForTheNextOpen() throws Outcome {
+    inodes.enter(INODE, in(1000));
+    inodes.abandon(INODE, true);
+    assertThat(inodes.enter(INODE, in(1000))).isTrue();
+    assertThat(inodes.takeDue(10, 0)).isEmpty();
+    inodes.abandon(INODE, false);
+    assertThat(inodes.takeDue(10, 0)).containsExactly(INODE);
+  }
+
   @Test
   void whoFindsAFileBeforeItsMakerHearsOfItIsCountedBeside() throws Exception {
     assertThat(inodes.enter(INODE, in(1000))).isTrue();
