@@ -195,13 +195,17 @@ public final class FileLocks implements SessionEvents {
     return held.mayHold(new Whose(inode, flock, owner));
   }
 
-  /** Ends a wait. The operation is answered INTERRUPTED, or OK if the lock was granted before. */
+  /**
+   * Ends a wait. The operation is answered INTERRUPTED, or OK if the lock was granted before, or
+   * IO_ERROR if lockd does not say which within the time of an operation.
+   */
   public void interrupt(LockOperation operation) {
     agent.deliver(
         () -> {
           if (operation.id == 0) {
             operation.interrupted = true;
           } else if (operation.isLock() && !operation.isDone()) {
+            operation.deadlineNs = Math.min(operation.deadlineNs, nowNs() + times.operationNs());
             requests.cancel(operation);
           }
         });
@@ -249,11 +253,7 @@ public final class FileLocks implements SessionEvents {
     LockdPosition at = seen(body.getLockdTerm(), body.getPosition());
     boolean former = body.getLockdTerm() != 0 && body.getLockdTerm() < reclaim.term();
     if (LockRequests.isTemporary(code) || former) {
-      if (nowNs() - operation.deadlineNs >= 0) {
-        giveUp(operation);
-      } else {
-        requests.again(operation, RETRY_NS);
-      }
+      requests.again(operation, RETRY_NS);
     } else if (code.isOk() && body.getWaiting()) {
       operation.state = State.WAITING;
       held.onQueued(operation, at);
@@ -408,6 +408,12 @@ public final class FileLocks implements SessionEvents {
   private void tick() {
     if (!ended && !isValid()) {
       loseAll();
+    }
+    // Not with an answer: while the requests are paused, none comes.
+    for (LockOperation operation : requests.all()) {
+      if (nowNs() >= operation.deadlineNs) {
+        giveUp(operation);
+      }
     }
     agent.schedule(TICK_NS, this::tick);
   }

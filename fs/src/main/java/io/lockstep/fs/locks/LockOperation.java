@@ -34,8 +34,8 @@ public final class LockOperation {
   final boolean blocking;
   final long handle;
 
-  /** The mount gives up after this. Long.MAX_VALUE = it may wait for ever. */
-  final long deadlineNs;
+  /** The mount gives up after this. Long.MAX_VALUE = it may wait until it is interrupted. */
+  long deadlineNs;
 
   private final Consumer<ErrorCode> onDone;
   State state = State.NEW;
