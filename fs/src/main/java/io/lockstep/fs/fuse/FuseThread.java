@@ -111,6 +111,10 @@ final class FuseThread extends Thread {
     slot.begin(kind, inode, memory.pid(), nowNs);
   }
 
+  void onFailed(long nowNs) {
+    slot.onFailed(nowNs);
+  }
+
   void end(boolean ok, long nowNs) {
     slot.end(ok, nowNs);
   }

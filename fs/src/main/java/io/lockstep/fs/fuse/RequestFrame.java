@@ -88,6 +88,7 @@ final class RequestFrame {
       }
     }
     if (errno != 0 && !thread.hasReplied()) {
+      thread.onFailed(vfs.clock().nowNs());
       refusal.send(thread, errno);
     }
     thread.end(errno == 0, vfs.clock().nowNs());

@@ -69,6 +69,9 @@ public final class OperationLog {
     private volatile long startNs;
     private volatile String phase = "";
 
+    /** It has used up its time in the kernel already. Only its own thread reads this. */
+    private boolean late;
+
     private Slot(Thread thread) {
       this.thread = thread;
     }
@@ -78,7 +81,13 @@ public final class OperationLog {
       inode = ofInode;
       startNs = nowNs;
       phase = "vfs";
+      late = queues.isLate(begun, ofInode, nowNs);
       kind = begun;
+    }
+
+    /** The operation has failed, and the kernel does not know that yet. */
+    public void onFailed(long nowNs) {
+      queues.onFailed(inode, late, startNs, nowNs);
     }
 
     public void end(boolean ok, long nowNs) {
@@ -91,6 +100,8 @@ public final class OperationLog {
   private static final ThreadLocal<Slot> CURRENT = new ThreadLocal<>();
 
   private final List<Slot> slots = new CopyOnWriteArrayList<>();
+
+  private final KernelQueues queues = new KernelQueues();
 
   /** Filled once, then only read. */
   private final Map<Kind, Tally> tallies = new EnumMap<>(Kind.class);
@@ -123,10 +134,13 @@ public final class OperationLog {
     }
   }
 
-  /** How long the operation of the calling thread has lasted; 0 if it has none. */
-  static long ageNs(long nowNs) {
+  /** How much of this time the operation of the calling thread has left; all if there is none. */
+  static long leftNs(long operationNs, long nowNs) {
     Slot slot = CURRENT.get();
-    return slot == null || slot.kind == null ? 0 : nowNs - slot.startNs;
+    if (slot == null || slot.kind == null) {
+      return operationNs;
+    }
+    return slot.late ? 0 : operationNs - (nowNs - slot.startNs);
   }
 
   public List<InFlight> inFlight() {

@@ -22,7 +22,7 @@ record OperationWaits(Waits waits, Clock clock) implements Waits {
 
   @Override
   public long leftNs(long operationNs) {
-    long ageNs = OperationLog.ageNs(clock.nowNs());
-    return Math.max(Math.min(LEFT_MIN_NS, operationNs), operationNs - ageNs);
+    long leftNs = OperationLog.leftNs(operationNs, clock.nowNs());
+    return Math.max(Math.min(LEFT_MIN_NS, operationNs), leftNs);
   }
 }

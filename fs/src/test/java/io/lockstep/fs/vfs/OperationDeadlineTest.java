@@ -197,6 +197,35 @@ class OperationDeadlineTest {
     endsInTime(Kind.FSYNC, (name, inode, handle) -> vfs.files().fsync(handle, true));
   }
 
+  /** Returns for how many seconds the operation waited in vain. */
+  private long waitInVain(Kind kind, long inode) {
+    slot.begin(kind, inode, 1, time.nowNs());
+    long leftNs = threads.waits().leftNs(Times.DEFAULT.operationNs());
+    time.pass(leftNs);
+    slot.onFailed(time.nowNs());
+    slot.end(false, time.nowNs());
+    return TimeUnit.NANOSECONDS.toSeconds(leftNs);
+  }
+
+  /** The kernel sends each change of a directory when the one before it has ended. */
+  @Test
+  void changesThatWaitedInTheKernelFailSoonAfterTheFirst() {
+    assertThat(waitInVain(Kind.MKDIR, root)).isEqualTo(30);
+    for (int i = 0; i < 30; i++) {
+      assertThat(waitInVain(Kind.CREATE, root)).isEqualTo(1);
+    }
+    assertThat(waitInVain(Kind.CREATE, root)).as("for a program that retries").isEqualTo(30);
+  }
+
+  @Test
+  void otherOperationsKeepTheirTimeAfterOneHasFailed() {
+    assertThat(waitInVain(Kind.MKDIR, root)).isEqualTo(30);
+    assertThat(waitInVain(Kind.READ, root + 1)).as("another inode").isEqualTo(30);
+    assertThat(waitInVain(Kind.WRITE, root + 1)).as("a write").isEqualTo(30);
+    time.pass(TimeUnit.SECONDS.toNanos(1));
+    assertThat(waitInVain(Kind.READ, root + 1)).as("after a pause").isEqualTo(30);
+  }
+
   /** Clean-up after the deadline still reaches the master. */
   @Test
   void lateOperationHasASecondLeft() {

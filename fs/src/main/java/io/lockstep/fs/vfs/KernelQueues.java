@@ -1,0 +1,72 @@
+package io.lockstep.fs.vfs;
+
+import io.lockstep.fs.vfs.OperationLog.Kind;
+import java.util.EnumSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Guesses which requests have waited in the kernel before the mount saw them (I10).
+ *
+ * <p>The kernel passes on one change of a directory at a time, and asks again for a page whose read
+ * has failed. If each of these requests had the whole time of an operation, the fifth program in a
+ * directory would wait for 150 s, deaf to signals. So a request counts as late from its start if it
+ * follows one of the same inode that has just failed after a long wait. That ends after 30 s: the
+ * requests may also come from a program that retries, and it needs the whole time again.
+ *
+ * <p>Writes never count as late, because their bytes could be lost. Any thread may call this class.
+ */
+final class KernelQueues {
+  private static final Set<Kind> QUEUED =
+      EnumSet.of(
+          Kind.LOOKUP,
+          Kind.READDIR,
+          Kind.CREATE,
+          Kind.MKNOD,
+          Kind.MKDIR,
+          Kind.SYMLINK,
+          Kind.LINK,
+          Kind.RENAME,
+          Kind.UNLINK,
+          Kind.RMDIR,
+          Kind.READ);
+
+  private static final long LONG_WAIT_NS = TimeUnit.SECONDS.toNanos(20);
+  private static final long GAP_MAX_NS = TimeUnit.MILLISECONDS.toNanos(500);
+  private static final long QUEUE_MAX_NS = TimeUnit.SECONDS.toNanos(30);
+
+  /** When the first and the latest request of a queue failed. */
+  private record Failures(long firstNs, long lastNs) {
+    boolean goOnAt(long nowNs) {
+      return nowNs - lastNs < GAP_MAX_NS && nowNs - firstNs < QUEUE_MAX_NS;
+    }
+  }
+
+  private final Map<Long, Failures> byInode = new ConcurrentHashMap<>();
+
+  /** Whether a request that arrives now counts as late. */
+  boolean isLate(Kind kind, long inode, long nowNs) {
+    if (byInode.isEmpty() || !QUEUED.contains(kind)) {
+      return false;
+    }
+    Failures failures = byInode.get(inode);
+    return failures != null && failures.goOnAt(nowNs);
+  }
+
+  /**
+   * Call this before the kernel has the answer, and sends the next request.
+   *
+   * @param late what {@link #isLate} said of this request
+   */
+  void onFailed(long inode, boolean late, long startNs, long nowNs) {
+    long waitedNs = nowNs - startNs;
+    if (waitedNs >= LONG_WAIT_NS) {
+      byInode.values().removeIf(failures -> nowNs - failures.firstNs() >= QUEUE_MAX_NS);
+      byInode.put(inode, new Failures(nowNs, nowNs));
+    } else if (late && waitedNs >= GAP_MAX_NS) {
+      byInode.computeIfPresent(inode, (key, failures) -> new Failures(failures.firstNs(), nowNs));
+    }
+  }
+}
