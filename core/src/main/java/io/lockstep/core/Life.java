@@ -34,6 +34,11 @@ public class Life {
     CLOSED
   }
 
+  /** Makes a life. Production uses the constructor; tests and reproductions make mutants. */
+  public interface Maker {
+    Life make(String what, Runnable teardown);
+  }
+
   /** One user, from {@link #tryEnter} to {@link #close}. */
   public final class Use implements AutoCloseable {
     private final String who;

@@ -2,6 +2,7 @@ package io.lockstep.fs.fuse;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Check;
+import io.lockstep.core.Life;
 import io.lockstep.core.Range;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.pages.KernelCache;
@@ -22,8 +23,10 @@ import org.slf4j.LoggerFactory;
  * One connection to the kernel and the threads that serve it.
  *
  * <p>Each operation keeps its thread until it ends. When no thread is idle, another one is started,
- * up to a limit. The threads end when the mount is unmounted. {@link #close} then frees libfuse's
- * memory, unless a thread is still busy.
+ * up to a limit. The threads end when the mount is unmounted.
+ *
+ * <p>These threads, and each background call that drops the kernel's pages, are users of one {@link
+ * Life} (I9). After {@link #close}, the last of them closes the device and frees libfuse's memory.
  *
  * <p>Guarded by its own lock.
  */
@@ -44,6 +47,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   private final Vfs vfs;
   private final MountOptions options;
   private final Journal journal;
+  private final Life life;
   private final LibC libC = LibC.load();
   private final KernelCache kernelCache = new KernelCache(new Invalidation());
   private final FuseOperations operations;
@@ -71,12 +75,14 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   private Pointer channel;
   private Pointer session;
   private RawRequests rawRequests;
+  private Life.Use serving;
 
-  FuseSession(FuseLibrary fuse, Vfs vfs, MountOptions options, Journal journal) {
+  FuseSession(FuseLibrary fuse, Vfs vfs, MountOptions options, Journal journal, Life.Maker lives) {
     this.fuse = fuse;
     this.vfs = vfs;
     this.options = options;
     this.journal = journal;
+    this.life = lives.make("the mount on " + options.mountPoint(), this::tearDown);
     this.operations =
         new FuseOperations(
             fuse, vfs, kernelCache, options.keepSeconds(), () -> hasMountsBelow(options), journal);
@@ -136,6 +142,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   }
 
   private void startThreads(int count) {
+    serving = life.tryEnter("the threads that serve the kernel").orElseThrow();
     kernelCache.start();
     for (int i = 0; i < count; i++) {
       startThread();
@@ -227,16 +234,32 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
 
   @Override
   public void onThreadEnd(FuseThread thread, boolean spare) {
+    boolean last;
     lock.lock();
     try {
       noMoreThreads |= !spare;
       threadsAlive--;
       Check.that(threadsAlive >= 0, "thread %s ended twice", thread.getName());
-      if (threadsAlive == 0) {
-        ended.countDown();
-      }
+      last = threadsAlive == 0;
     } finally {
       lock.unlock();
+    }
+    if (last) {
+      try {
+        serving.close();
+      } finally {
+        ended.countDown();
+      }
+    }
+  }
+
+  /** Runs a call that uses the device. Skips it if the session is closed. */
+  private void ifLive(Runnable call) {
+    Life.Use use = life.tryEnter(Thread.currentThread().getName()).orElse(null);
+    if (use != null) {
+      try (use) {
+        call.run();
+      }
     }
   }
 
@@ -248,13 +271,13 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
 
     @Override
     public void attributes(long node) {
-      fuse.fuse_lowlevel_notify_inval_inode(channel, node, NO_PAGES, 0);
+      ifLive(() -> fuse.fuse_lowlevel_notify_inval_inode(channel, node, NO_PAGES, 0));
     }
 
     @Override
     public void pages(long node, Range pages) {
       long length = pages.end() == Range.ALL.end() ? TO_THE_END : pages.end() - pages.offset();
-      fuse.fuse_lowlevel_notify_inval_inode(channel, node, pages.offset(), length);
+      ifLive(() -> fuse.fuse_lowlevel_notify_inval_inode(channel, node, pages.offset(), length));
     }
 
     /**
@@ -266,7 +289,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
       int bytes = StoreNotice.BYTES + 2 * StoreNotice.VECTOR_BYTES;
       Pointer memory = Runtime.getSystemRuntime().getMemoryManager().allocateDirect(bytes, true);
       StoreNotice.put(memory, node, atLeast - 1);
-      libC.writev(fuse.fuse_chan_fd(channel), memory.address() + StoreNotice.BYTES, 2);
+      ifLive(() -> libC.writev(device(), memory.address() + StoreNotice.BYTES, 2));
     }
   }
 
@@ -292,12 +315,22 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
     return ended.getCount() == 0;
   }
 
-  /** Frees what libfuse holds if all threads have ended, else nothing. */
+  /** Waits a few seconds for background calls. A user who stays longer tears the session down. */
   @Override
   public void close() {
     operations.locks().interruptAll();
-    if (!kernelCache.stop() || !hasEnded() || !operations.locks().awaitIdle(LOCKS_NS)) {
-      LOG.warn("a thread of the mount is still busy; its memory is not freed");
+    try {
+      life.close();
+    } finally {
+      if (!kernelCache.stop() || !hasEnded()) {
+        LOG.warn("the mount on {} is still used by {}", options.mountPoint(), life.users());
+      }
+    }
+  }
+
+  private void tearDown() {
+    if (!operations.locks().awaitIdle(LOCKS_NS)) {
+      LOG.warn("a request for a lock is not answered yet; the mount's memory is not freed");
       return;
     }
     fuse.fuse_session_remove_chan(channel);

@@ -2,6 +2,7 @@ package io.lockstep.fs.fuse;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Check;
+import io.lockstep.core.Life;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.pages.CacheDropper;
 import io.lockstep.replication.pages.WaitingRequests;
@@ -81,10 +82,15 @@ public final class Mount implements CacheDropper, AutoCloseable {
     return mount(options, vfs, DeathWatch.COMMAND);
   }
 
+  /** With another life of the connection, for tests and reproductions. */
+  public static Mount mount(MountOptions options, Vfs vfs, Life.Maker lives) throws MountFailed {
+    return mount(options, vfs, Journal.NONE, DeathWatch.COMMAND, lives);
+  }
+
   /** With another command for {@link DeathWatch}, for tests. */
   static Mount mount(MountOptions options, Vfs vfs, List<String> deathWatchCommand)
       throws MountFailed {
-    return mount(options, vfs, Journal.NONE, deathWatchCommand);
+    return mount(options, vfs, Journal.NONE, deathWatchCommand, Life::new);
   }
 
   /**
@@ -92,14 +98,18 @@ public final class Mount implements CacheDropper, AutoCloseable {
    * for it.
    */
   public static Mount mount(MountOptions options, Vfs vfs, Journal journal) throws MountFailed {
-    return mount(options, vfs, journal, List.of());
+    return mount(options, vfs, journal, List.of(), Life::new);
   }
 
   private static Mount mount(
-      MountOptions options, Vfs vfs, Journal journal, List<String> deathWatchCommand)
+      MountOptions options,
+      Vfs vfs,
+      Journal journal,
+      List<String> deathWatchCommand,
+      Life.Maker lives)
       throws MountFailed {
     prepare(options);
-    FuseSession session = new FuseSession(FuseSystem.library(), vfs, options, journal);
+    FuseSession session = new FuseSession(FuseSystem.library(), vfs, options, journal, lives);
     session.open();
     try {
       boolean ready = session.awaitInitialized(options.readyNs());
@@ -124,7 +134,7 @@ public final class Mount implements CacheDropper, AutoCloseable {
   public static Mount resume(
       MountOptions options, Vfs vfs, Journal journal, Journal.Connection connection)
       throws MountFailed {
-    FuseSession session = new FuseSession(FuseSystem.library(), vfs, options, journal);
+    FuseSession session = new FuseSession(FuseSystem.library(), vfs, options, journal, Life::new);
     session.resume(connection);
     return new Mount(options, vfs, session, connection.number(), null);
   }
@@ -188,7 +198,7 @@ public final class Mount implements CacheDropper, AutoCloseable {
    * connection. After an abort, applications that still use the mount get errors. Further calls do
    * nothing.
    *
-   * @param timeoutNs for all steps; an abort may take a few seconds more
+   * @param timeoutNs for all steps; the commands that unmount may take a few seconds more
    */
   public void unmount(long timeoutNs) {
     Check.that(!(Thread.currentThread() instanceof FuseThread), "a mount cannot unmount itself");
@@ -198,7 +208,9 @@ public final class Mount implements CacheDropper, AutoCloseable {
     long deadlineNs = vfs.clock().nowNs() + timeoutNs;
     try {
       if (isLive()) {
-        vfs.files().fsyncAll(deadlineNs);
+        if (!vfs.awaitWriteBack(Math.max(0, timeoutNs - IN_USE_NS - ABORT_NS))) {
+          LOG.warn("{} is unmounted before everything is written back", mountPoint());
+        }
         takeAway(deadlineNs);
       }
     } catch (InterruptedException e) {
@@ -213,7 +225,7 @@ public final class Mount implements CacheDropper, AutoCloseable {
 
   private void takeAway(long deadlineNs) throws InterruptedException {
     Path path = options.mountPoint();
-    if (!FuseSystem.unmount(path, false, COMMAND_NS) && isLive()) {
+    if (isOnMountPoint() && !FuseSystem.unmount(path, false, COMMAND_NS) && isOnMountPoint()) {
       LOG.warn("{} is in use: unmounting it lazily", path);
       FuseSystem.unmount(path, true, COMMAND_NS);
     }
@@ -222,6 +234,20 @@ public final class Mount implements CacheDropper, AutoCloseable {
       LOG.warn("{} is still in use: aborting connection {}", path, connection);
       FuseSystem.abort(connection);
       session.awaitEnded(ABORT_NS);
+    }
+  }
+
+  /** After a lazy unmount this mount may still be live, while the next one has its directory. */
+  private boolean isOnMountPoint() {
+    try {
+      return MountTable.read()
+              .on(mountPoint())
+              .filter(row -> row.device() == connection)
+              .isPresent()
+          && isLive();
+    } catch (IOException e) {
+      LOG.warn("the mount table cannot be read: {}", e.toString());
+      return isLive();
     }
   }
 

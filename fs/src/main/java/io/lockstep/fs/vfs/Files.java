@@ -515,7 +515,7 @@ public final class Files {
   }
 
   /** Writes back what every open file holds and makes it durable. Begins no file too late. */
-  public void fsyncAll(long deadlineNs) {
+  void fsyncAll(long deadlineNs) {
     for (OpenFile file : handles.all()) {
       if (master.clock().nowNs() - deadlineNs >= 0) {
         LOG.warn("gave up writing back: the time is over");

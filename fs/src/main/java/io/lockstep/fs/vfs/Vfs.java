@@ -29,6 +29,7 @@ import io.lockstep.wire.message.Walk;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * The operations on names, attributes and extended attributes of one volume. {@link #files} and
@@ -424,6 +425,22 @@ public final class Vfs implements AutoCloseable {
     PendingMutation change = names.change(false, inode);
     names.send(master, change, request);
     names.cache().onChanged(change);
+  }
+
+  /**
+   * Writes back what every open file holds and makes it durable. Returns false after the timeout.
+   * Another thread does the work, because one file alone may take the whole time of an operation.
+   */
+  public boolean awaitWriteBack(long timeoutNs) {
+    long deadlineNs = clock().nowNs() + timeoutNs;
+    CompletableFuture<Void> done = new CompletableFuture<>();
+    Runnable writeBack =
+        () -> {
+          files.fsyncAll(deadlineNs);
+          done.complete(null);
+        };
+    master.threads().starter().accept("lockstep-write-back", writeBack);
+    return master.threads().waits().await(done, timeoutNs);
   }
 
   /** Writes back and releases all open files, and tells the master. Ends within a limited time. */

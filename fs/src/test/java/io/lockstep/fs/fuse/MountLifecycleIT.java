@@ -218,6 +218,32 @@ class MountLifecycleIT {
   }
 
   /**
+   * Each mount but the first begins on the dead one before it. {@code -Dmounts.kills=} says how
+   * many.
+   */
+  @Test
+  @Timeout(1800)
+  void programsGetErrorsAtEachKillAndWriteNothingBelowTheMountPoint() throws Exception {
+    String writes = "exec 3>\"$0/open\"; while echo a >&3 && echo b >\"$0/new\"; do echo; done";
+    for (int i = 0; i < Integer.getInteger("mounts.kills", 1); i++) {
+      MountProcess process = MountProcess.start(mountPoint.toString());
+      Process writer = new ProcessBuilder("sh", "-c", writes, mountPoint.toString()).start();
+      try {
+        int rounds = 1 + i % 50;
+        assertThat(writer.getInputStream().readNBytes(rounds)).hasSize(rounds);
+        process.kill();
+        assertThat(writer.waitFor(10, TimeUnit.SECONDS)).as("the writer ends").isTrue();
+        assertThat(Liveness.of(mountPoint)).isEqualTo(Liveness.DEAD);
+      } finally {
+        writer.destroyForcibly();
+        process.kill();
+      }
+    }
+    assertThat(FuseSystem.unmount(mountPoint, true, TimeUnit.SECONDS.toNanos(5))).isTrue();
+    assertThat(mountPoint.toFile().list()).isEmpty();
+  }
+
+  /**
    * A thread that drops pages waits for one that is being read, and the read for an answer: without
    * the watching child the connection would stay open, and the reader wait for ever.
    */

@@ -172,12 +172,15 @@ public final class MountPoint {
     }
   }
 
-  /** With -i, umount(8) does not call our helper, which would call this again. */
+  /**
+   * With -i, umount(8) does not call our helper, which would call this again. With -c, it does not
+   * look at the directory first, for which the mount would need the master.
+   */
   private static List<String> umount(How how, String name) {
     return switch (how) {
-      case PLAIN -> List.of("umount", "-i", name);
-      case LAZY -> List.of("umount", "-i", "-l", name);
-      case FORCE -> List.of("umount", "-i", "-f", "-l", name);
+      case PLAIN -> List.of("umount", "-i", "-c", name);
+      case LAZY -> List.of("umount", "-i", "-c", "-l", name);
+      case FORCE -> List.of("umount", "-i", "-c", "-f", "-l", name);
     };
   }
 
