@@ -67,6 +67,7 @@ public final class Main implements Callable<Integer> {
     COMMANDS.put("simulate", SourceTreeCommand.Simulate.class);
     COMMANDS.put("repro-master", ReproCommand.Master.class);
     COMMANDS.put("repro-mount", ReproCommand.Mount.class);
+    COMMANDS.put("repro-mounts", StormReproduction.Mounts.class);
     COMMANDS.put("repro-snapshot-master", SnapshotReproduction.Master.class);
     COMMANDS.put("repro-storage", ReplicaReproductions.Storage.class);
     COMMANDS.put("repro-writer", ReplicaReproductions.Writer.class);

@@ -30,7 +30,8 @@ import picocli.CommandLine.Option;
       ReproCommand.EagerLockReproduction.class,
       ReplicaReproductions.CreateVerify.class,
       ReplicaReproductions.CrashLoop.class,
-      SnapshotReproduction.class
+      SnapshotReproduction.class,
+      StormReproduction.class
     },
     footer = {"", "Example: lockstep repro eager-lock --variant afr-before --seconds 10"})
 final class ReproCommand extends CommandGroup {

@@ -8,7 +8,9 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,6 +31,11 @@ public final class Lifetime {
   @GuardedBy("lock")
   private final Deque<AutoCloseable> opened = new ArrayDeque<>();
 
+  /** Null if this is the lifetime of the whole process. */
+  private final @Nullable Runnable onPartEnded;
+
+  private final AtomicBoolean ending = new AtomicBoolean();
+
   /** Set before the shutdown begins. */
   private volatile int exitCode;
 
@@ -38,8 +45,18 @@ public final class Lifetime {
     void run(Lifetime lifetime) throws IOException, UserError, Outcome, InterruptedException;
   }
 
-  private Lifetime() {
-    Runtime.getRuntime().addShutdownHook(new Thread(this::onShutdown, "stop"));
+  private Lifetime(@Nullable Runnable onPartEnded) {
+    this.onPartEnded = onPartEnded;
+  }
+
+  /**
+   * The lifetime of one of several daemons in this process, for reproductions and tests. {@link
+   * #end} closes what the daemon has opened, and the process goes on.
+   *
+   * @param onEnded runs when everything is closed
+   */
+  public static Lifetime ofPart(Runnable onEnded) {
+    return new Lifetime(onEnded);
   }
 
   /**
@@ -50,7 +67,8 @@ public final class Lifetime {
    */
   public static void run(boolean stopWithStdin, Start start)
       throws IOException, UserError, Outcome, InterruptedException {
-    Lifetime lifetime = new Lifetime();
+    Lifetime lifetime = new Lifetime(null);
+    Runtime.getRuntime().addShutdownHook(new Thread(lifetime::onShutdown, "stop"));
     if (stopWithStdin) {
       Thread watcher = new Thread(Lifetime::awaitStdin, "stdin");
       watcher.setDaemon(true);
@@ -87,7 +105,14 @@ public final class Lifetime {
   public void end(int code) {
     exitCode = code;
     // Not on the caller's thread: exit waits for the hook, which may wait for the caller's agent.
-    new Thread(() -> System.exit(code), "end").start();
+    new Thread(onPartEnded == null ? () -> System.exit(code) : this::endPart, "end").start();
+  }
+
+  private void endPart() {
+    if (ending.compareAndSet(false, true)) {
+      closeAll();
+      onPartEnded.run();
+    }
   }
 
   private static void awaitStdin() {

@@ -28,6 +28,7 @@ import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.ProcessIdentity;
 import io.lockstep.tools.records.ReadyFile;
 import io.lockstep.wire.Payload;
+import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.SessionEvents;
 import io.lockstep.wire.identity.Role;
@@ -132,7 +133,7 @@ public final class MountProcess {
     AgentThread agent =
         lifetime.closes(
             new AgentThread("mount", SystemClock.INSTANCE, INBOX_MAX, Fatal.INSTANCE).start());
-    NettyPeers peers =
+    NettyPeers transport =
         lifetime.closes(
             new NettyPeers(
                 new ClientOptions(
@@ -141,6 +142,7 @@ public final class MountProcess {
                     this::session,
                     (address, push) -> onPush(push),
                     Fatal.INSTANCE)));
+    PeerDirectory peers = parts.peers(transport, agent);
     MasterSession session = new MasterSession(settings.masters(), peers, agent);
     master = session;
     handover = handover(session);
@@ -165,7 +167,7 @@ public final class MountProcess {
     files.attributesListener(names::touched);
     Vfs vfs = lifetime.closes(new Vfs(session, contents, locks, options, Threads.REAL, names));
     serve(session, vfs, new SessionUsers(names, files, locks, handover));
-    CertificateRenewal.start(agent, session, settings.secretFile(), secret, peers::renew);
+    CertificateRenewal.start(agent, session, settings.secretFile(), secret, transport::renew);
     session.report(vfs.operations());
     MetricsPort.open(flags.metrics(), lifetime)
         .watch(new MountSampler(settings.source().volume(), vfs, files, agent));
@@ -275,7 +277,7 @@ public final class MountProcess {
     MountOptions options = flags.mount().withSource(settings.source().device());
     try {
       if (handover == null) {
-        mount = lifetime.closes(Mount.mount(options, vfs));
+        mount = lifetime.closes(parts.mount(options, vfs));
       } else {
         mount =
             lifetime.closes(
