@@ -162,6 +162,8 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   /** Builds the parts of the mount from the bottom to the top, as the real process does. */
   private void mount() {
     SessionReply opened = openSession(master);
+    Threads threads =
+        Threads.of(host, fibers::await, (name, loop) -> fibers.start(host, name, loop));
     files =
         new ReplicationClient(
             this,
@@ -170,7 +172,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
             variants.mountTimes,
             ReplicationOptions.DEFAULT,
             opened,
-            fibers::await,
+            threads.waits(),
             variants.leases.watch(this));
     locks = new FileLocks(this, agent, variants.mountTimes);
     names = variants.names.make(host, variants.mountTimes, this::tell);
@@ -181,7 +183,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
             Contents.over(files),
             locks,
             VfsOptions.of(opened.getVolume(), opened.getRoot()),
-            new Threads(host, fibers::await, (name, loop) -> fibers.start(host, name, loop)),
+            threads,
             names);
   }
 
