@@ -1,9 +1,6 @@
 package io.lockstep.fs.vfs;
 
-import io.lockstep.fs.vfs.OperationLog.Kind;
-import java.util.EnumSet;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
@@ -16,23 +13,9 @@ import java.util.concurrent.TimeUnit;
  * follows one of the same inode that has just failed after a long wait. That ends after 30 s: the
  * requests may also come from a program that retries, and it needs the whole time again.
  *
- * <p>Writes never count as late, because their bytes could be lost. Any thread may call this class.
+ * <p>Any thread may call this class.
  */
 final class KernelQueues {
-  private static final Set<Kind> QUEUED =
-      EnumSet.of(
-          Kind.LOOKUP,
-          Kind.READDIR,
-          Kind.CREATE,
-          Kind.MKNOD,
-          Kind.MKDIR,
-          Kind.SYMLINK,
-          Kind.LINK,
-          Kind.RENAME,
-          Kind.UNLINK,
-          Kind.RMDIR,
-          Kind.READ);
-
   private static final long LONG_WAIT_NS = TimeUnit.SECONDS.toNanos(20);
   private static final long GAP_MAX_NS = TimeUnit.MILLISECONDS.toNanos(500);
   private static final long QUEUE_MAX_NS = TimeUnit.SECONDS.toNanos(30);
@@ -47,10 +30,7 @@ final class KernelQueues {
   private final Map<Long, Failures> byInode = new ConcurrentHashMap<>();
 
   /** Whether a request that arrives now counts as late. */
-  boolean isLate(Kind kind, long inode, long nowNs) {
-    if (byInode.isEmpty() || !QUEUED.contains(kind)) {
-      return false;
-    }
+  boolean isLate(long inode, long nowNs) {
     Failures failures = byInode.get(inode);
     return failures != null && failures.goOnAt(nowNs);
   }

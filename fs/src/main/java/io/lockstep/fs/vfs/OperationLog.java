@@ -4,8 +4,10 @@ import io.lockstep.core.Tally;
 import io.lockstep.core.Totals;
 import java.util.ArrayList;
 import java.util.EnumMap;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
@@ -81,7 +83,7 @@ public final class OperationLog {
       inode = ofInode;
       startNs = nowNs;
       phase = "vfs";
-      late = queues.isLate(begun, ofInode, nowNs);
+      late = QUEUED.contains(begun) && queues.isLate(ofInode, nowNs);
       kind = begun;
     }
 
@@ -96,6 +98,21 @@ public final class OperationLog {
       tally.onEnded(nowNs - startNs, ok);
     }
   }
+
+  /** These may count as late ({@link KernelQueues}). Writes do not: their bytes could be lost. */
+  private static final Set<Kind> QUEUED =
+      EnumSet.of(
+          Kind.LOOKUP,
+          Kind.READDIR,
+          Kind.CREATE,
+          Kind.MKNOD,
+          Kind.MKDIR,
+          Kind.SYMLINK,
+          Kind.LINK,
+          Kind.RENAME,
+          Kind.UNLINK,
+          Kind.RMDIR,
+          Kind.READ);
 
   private static final ThreadLocal<Slot> CURRENT = new ThreadLocal<>();
 
