@@ -129,6 +129,7 @@ public final class StormRepro {
       throws IOException, InterruptedException {
     // The first mount loads libraries and starts threads that the process keeps.
     volumes.get(0).mount();
+    volumes.get(0).warmUp();
     volumes.get(0).unmount(StormOrder.STOP);
     host.ask(ALL, StormOrder.BEGIN);
     for (StormVolume volume : volumes) {

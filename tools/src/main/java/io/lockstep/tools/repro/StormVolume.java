@@ -50,6 +50,13 @@ final class StormVolume {
     watch.time(watch.unmounts(), what, () -> host.ask(name, how));
   }
 
+  /** Has all processes load the classes that a file needs. No call is timed. */
+  void warmUp() throws IOException {
+    Path file = point.resolve("first");
+    write(file, 0);
+    Files.readAllBytes(Files.move(file, point.resolve("second"), StandardCopyOption.ATOMIC_MOVE));
+  }
+
   /** Checks the file of this thread, and replaces it. Does nothing if the volume stays busy. */
   void maybeWork(int thread) throws IOException, InterruptedException {
     Path file = point.resolve("file-" + thread);
