@@ -175,8 +175,13 @@ public final class Files {
       return new Created(attributes, handles.add(enter(attributes.getInode(), mode)));
     }
     withdraw(proposal);
-    OpenFile file = enterExisting(caller, attributes, mode);
-    return new Created(contents.overlay(attributes), handles.add(file));
+    try {
+      OpenFile file = enterExisting(caller, attributes, mode);
+      return new Created(contents.overlay(attributes), handles.add(file));
+    } catch (Outcome e) {
+      openInodes.disown(attributes.getInode());
+      throw e;
+    }
   }
 
   /** Null as {@link #tryCreate}. */
@@ -514,8 +519,8 @@ public final class Files {
         : content.setAttributes(change, descriptor);
   }
 
-  /** Writes back what every open file holds and makes it durable, until the deadline. */
-  public void fsyncAll(long deadlineNs) {
+  /** Writes back what every open file holds and makes it durable. Begins no file too late. */
+  void fsyncAll(long deadlineNs) {
     for (OpenFile file : handles.all()) {
       if (master.clock().nowNs() - deadlineNs >= 0) {
         LOG.warn("gave up writing back: the time is over");

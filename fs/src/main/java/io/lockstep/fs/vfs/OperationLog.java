@@ -4,8 +4,10 @@ import io.lockstep.core.Tally;
 import io.lockstep.core.Totals;
 import java.util.ArrayList;
 import java.util.EnumMap;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
@@ -69,6 +71,9 @@ public final class OperationLog {
     private volatile long startNs;
     private volatile String phase = "";
 
+    /** It has used up its time in the kernel already. Only its own thread reads this. */
+    private boolean late;
+
     private Slot(Thread thread) {
       this.thread = thread;
     }
@@ -78,7 +83,13 @@ public final class OperationLog {
       inode = ofInode;
       startNs = nowNs;
       phase = "vfs";
+      late = QUEUED.contains(begun) && queues.isLate(ofInode, nowNs);
       kind = begun;
+    }
+
+    /** The operation has failed, and the kernel does not know that yet. */
+    public void onFailed(long nowNs) {
+      queues.onFailed(inode, late, startNs, nowNs);
     }
 
     public void end(boolean ok, long nowNs) {
@@ -88,9 +99,26 @@ public final class OperationLog {
     }
   }
 
+  /** These may count as late ({@link KernelQueues}). Writes do not: their bytes could be lost. */
+  private static final Set<Kind> QUEUED =
+      EnumSet.of(
+          Kind.LOOKUP,
+          Kind.READDIR,
+          Kind.CREATE,
+          Kind.MKNOD,
+          Kind.MKDIR,
+          Kind.SYMLINK,
+          Kind.LINK,
+          Kind.RENAME,
+          Kind.UNLINK,
+          Kind.RMDIR,
+          Kind.READ);
+
   private static final ThreadLocal<Slot> CURRENT = new ThreadLocal<>();
 
   private final List<Slot> slots = new CopyOnWriteArrayList<>();
+
+  private final KernelQueues queues = new KernelQueues();
 
   /** Filled once, then only read. */
   private final Map<Kind, Tally> tallies = new EnumMap<>(Kind.class);
@@ -123,10 +151,13 @@ public final class OperationLog {
     }
   }
 
-  /** How long the operation of the calling thread has lasted; 0 if it has none. */
-  static long ageNs(long nowNs) {
+  /** How much of this time the operation of the calling thread has left; all if there is none. */
+  static long leftNs(long operationNs, long nowNs) {
     Slot slot = CURRENT.get();
-    return slot == null || slot.kind == null ? 0 : nowNs - slot.startNs;
+    if (slot == null || slot.kind == null) {
+      return operationNs;
+    }
+    return slot.late ? 0 : operationNs - (nowNs - slot.startNs);
   }
 
   public List<InFlight> inFlight() {
