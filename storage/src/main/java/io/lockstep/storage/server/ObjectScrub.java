@@ -1,5 +1,6 @@
 package io.lockstep.storage.server;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.MemberMode;
 import io.lockstep.storage.store.ObjectKey;
@@ -98,6 +99,9 @@ final class ObjectScrub {
         (found, code) -> {
           if (found == null) {
             failed = true;
+            if (code == ErrorCode.IO_ERROR || code == ErrorCode.CORRUPT) {
+              replica.scrub.onRepaired(key, offset / Limits.BLOCK_BYTES, false);
+            }
             replica.scrub.onProblem("object " + key + " cannot be read: " + code);
             then.accept(!failed);
           } else if (found.damaged()) {

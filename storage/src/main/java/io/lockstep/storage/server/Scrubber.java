@@ -89,6 +89,7 @@ final class Scrubber {
       return;
     }
     repairing = true;
+    boolean wasDamaged = replica.scrub.isDamaged();
     new ObjectScrub(
             context,
             replica,
@@ -100,6 +101,8 @@ final class Scrubber {
               if (!repaired) {
                 unrepaired.put(wrong, context.nowNs());
                 maybeStoreDamage(replica);
+              } else if (wasDamaged && !replica.scrub.isDamaged() && !replica.scrub.row().getRebuilt()) {
+                store(replica, replica.scrub.finishedMs());
               }
               repairNext();
             })

@@ -45,10 +45,10 @@ final class SyncedSequence implements Closeable {
     if (recovered < synced) {
       throw new IOException(
           String.format(
-              "%s is damaged: it has %d changes, but %d were durable. Start the daemon with an"
-                  + " empty directory, and rebuild it as lockstep heal status says. If it has the"
-                  + " only replica of a volume, delete %s to go on without the lost changes",
-              directory, recovered, synced, path));
+              "%s is damaged: it has %d changes, but %d were durable. Move all of %s aside, start"
+                  + " the daemon, and rebuild it as lockstep heal status says. If it has the only"
+                  + " replica of a volume, delete %s to go on without the lost changes",
+              directory, recovered, synced, directory.getParent(), path));
     }
     return new SyncedSequence(
         FileChannel.open(path, StandardOpenOption.CREATE, StandardOpenOption.WRITE));
@@ -67,9 +67,13 @@ final class SyncedSequence implements Closeable {
   }
 
   /** The change with this number is durable, and so are all before it. */
-  void onSynced(long sequence) throws IOException {
+  void onSynced(long sequence) {
     byte[] content = ByteBuffer.allocate(Long.BYTES).putLong(sequence).array();
-    file.write(ByteBuffer.wrap(Checksummed.file(KIND, VERSION, content)), 0);
+    try {
+      file.write(ByteBuffer.wrap(Checksummed.file(KIND, VERSION, content)), 0);
+    } catch (IOException e) {
+      // The change is durable, and the file may be behind: a full disk must not stop the database.
+    }
   }
 
   @Override
