@@ -233,7 +233,7 @@ final class Volumes {
           ErrorCode code = Replies.code(reply);
           boolean again = code.advice() == ErrorCode.Advice.RETRY && ports.nowNs() - deadlineNs < 0;
           if (again && started == run) {
-            ports.after(RETRY_NS, () -> ensure(volume, set, member, deadlineNs, then));
+            ports.after(RETRY_NS, () -> ensureAgain(volume, set, member, deadlineNs, then));
           } else if (code.isOk()) {
             then.accept(reply);
           } else {
@@ -248,6 +248,18 @@ final class Volumes {
                         reply.getMessage())));
           }
         });
+  }
+
+  /** A replica that is made after its volume was deleted would stay for ever. */
+  private void ensureAgain(
+      VolumeRecord volume, SetConfig set, Member member, long deadlineNs, Consumer<Reply> then) {
+    VolumeRecord now = ports.catalogue(catalogue -> catalogue.volume(volume.getVolume()));
+    if (now == null || now.getState() == VolumeRecord.State.DELETING) {
+      then.accept(
+          Replies.failure(ErrorCode.NOT_FOUND, "volume '" + volume.getName() + "' was deleted"));
+    } else {
+      ensure(volume, set, member, deadlineNs, then);
+    }
   }
 
   private String name(UUID id) {

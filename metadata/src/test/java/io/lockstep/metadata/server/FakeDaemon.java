@@ -49,6 +49,9 @@ final class FakeDaemon implements Peer {
   private boolean deaf;
   private long slowNs;
 
+  /** Answers to a clone's copies wait for this. */
+  volatile CompletableFuture<Void> clonesMayEnd = CompletableFuture.completedFuture(null);
+
   FakeDaemon(int number, long freeBytes) {
     this(new UUID(7, number), "127.0.0.1:" + (9000 + number), freeBytes);
   }
@@ -178,6 +181,10 @@ final class FakeDaemon implements Peer {
       requests.add(request);
       reply = away || deaf ? Replies.failure(ErrorCode.DISCONNECTED, "away") : serve(request);
       afterNs = slowNs;
+    }
+    if (request.hasCloneObject()) {
+      clonesMayEnd.thenRun(() -> onReply.onReply(reply, Payload.EMPTY));
+      return;
     }
     if (afterNs == 0) {
       onReply.onReply(reply, Payload.EMPTY);

@@ -382,6 +382,25 @@ class ObjectKeeperTest {
         .until(() -> damaged.isHealing(clone.getNewSet()));
   }
 
+  /** The restart changes the epoch of the source, so the copy does not count though it succeeds. */
+  @Test
+  void daemonThatRestartsDuringACopyEndsTheClone() throws Exception {
+    start(SIZE);
+    long epoch = master.set("demo").getEpoch();
+    FakeDaemon restarted = master.daemons.get(1);
+    restarted.clonesMayEnd = new CompletableFuture<>();
+    beginClone();
+    Awaitility.await()
+        .atMost(90, TimeUnit.SECONDS)
+        .until(() -> !restarted.requests(BodyCase.CLONE_OBJECT).isEmpty());
+    restarted.restart();
+    Awaitility.await()
+        .atMost(90, TimeUnit.SECONDS)
+        .until(() -> master.set("demo").getEpoch() > epoch);
+    restarted.clonesMayEnd.complete(null);
+    assertThat(awaitClone().getFailure()).contains("has restarted");
+  }
+
   @Test
   void fullDiskEndsACloneAndItsReplicasAreDeleted() throws Exception {
     start(SIZE);

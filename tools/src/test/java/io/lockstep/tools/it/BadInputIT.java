@@ -498,5 +498,7 @@ class BadInputIT extends ClusterCase {
     Said said =
         TestCluster.runProgram(Map.of(), List.of("cp", "-a", from.toString(), to.toString()));
     assertThat(said.exitCode()).as(said.err()).isZero();
+    // The daemon runs, so this file may be ahead of the log that was copied before it.
+    Files.deleteIfExists(to.resolve("db").resolve("SYNCED"));
   }
 }
