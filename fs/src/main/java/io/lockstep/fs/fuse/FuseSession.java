@@ -311,6 +311,16 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
     return ended.await(timeoutNs, TimeUnit.NANOSECONDS);
   }
 
+  /** False once the kernel has ended the connection. Threads may still be busy then. */
+  boolean isConnected() {
+    lock.lock();
+    try {
+      return !noMoreThreads;
+    } finally {
+      lock.unlock();
+    }
+  }
+
   boolean hasEnded() {
     return ended.getCount() == 0;
   }

@@ -230,24 +230,27 @@ public final class Mount implements CacheDropper, AutoCloseable {
       FuseSystem.unmount(path, true, COMMAND_NS);
     }
     long leftNs = Math.max(0, deadlineNs - vfs.clock().nowNs());
-    if (!session.awaitEnded(Math.min(leftNs, IN_USE_NS))) {
+    if (!session.awaitEnded(Math.min(leftNs, IN_USE_NS)) && session.isConnected()) {
       LOG.warn("{} is still in use: aborting connection {}", path, connection);
       FuseSystem.abort(connection);
       session.awaitEnded(ABORT_NS);
     }
   }
 
-  /** After a lazy unmount this mount may still be live, while the next one has its directory. */
+  /**
+   * After a lazy unmount this mount may still be live, while the next one has its directory. When
+   * the connection has ended, the next one may have its number, too.
+   */
   private boolean isOnMountPoint() {
     try {
       return MountTable.read()
               .on(mountPoint())
               .filter(row -> row.device() == connection)
               .isPresent()
-          && isLive();
+          && session.isConnected();
     } catch (IOException e) {
       LOG.warn("the mount table cannot be read: {}", e.toString());
-      return isLive();
+      return session.isConnected();
     }
   }
 

@@ -88,7 +88,9 @@ final class RequestFrame {
       }
     }
     if (errno != 0 && !thread.hasReplied()) {
-      thread.onFailed(vfs.clock().nowNs());
+      if (errno == EIO || errno == ErrorCode.TIMED_OUT.errno()) {
+        thread.onFailed(vfs.clock().nowNs());
+      }
       refusal.send(thread, errno);
     }
     thread.end(errno == 0, vfs.clock().nowNs());
