@@ -3,7 +3,6 @@ package io.lockstep.fs.handover;
 import io.lockstep.core.Check;
 import io.lockstep.core.Range;
 import io.lockstep.fs.fuse.Journal;
-import io.lockstep.replication.pages.KernelCache;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -12,7 +11,7 @@ import java.nio.ByteOrder;
  * Talks to the kernel through an inherited descriptor of /dev/fuse, before libfuse serves it.
  * Immutable.
  */
-record Device(int descriptor) implements KernelCache.Invalidation {
+record Device(int descriptor) implements KernelLink {
   private static final int ENOENT = 2;
   private static final int EIO = 5;
   private static final int EAGAIN = 11;
@@ -27,11 +26,13 @@ record Device(int descriptor) implements KernelCache.Invalidation {
    * interrupt with "try again", to which the kernel says ENOENT only if the request is over. If the
    * request was interrupted, the kernel sends that interrupt again.
    */
-  boolean isAwaited(KernelRequest request) {
+  @Override
+  public boolean isAwaited(KernelRequest request) {
     return request.needsAnswer() && send(-EAGAIN, request.unique() | 1) != ENOENT;
   }
 
-  void refuse(KernelRequest request) {
+  @Override
+  public void refuse(KernelRequest request) {
     send(-EIO, request.unique());
   }
 
@@ -40,7 +41,8 @@ record Device(int descriptor) implements KernelCache.Invalidation {
    *
    * @throws IOException if the directory was unmounted
    */
-  boolean tryReceive(RequestSlot into) throws IOException {
+  @Override
+  public boolean tryReceive(RequestSlot into) throws IOException {
     SystemCalls.C.fcntl(descriptor, F_SETFL, O_NONBLOCK);
     try {
       long size = SystemCalls.C.read(descriptor, into.address(), Journal.REQUEST_BYTES);
@@ -57,7 +59,8 @@ record Device(int descriptor) implements KernelCache.Invalidation {
    * Makes reads wait. All processes share this setting, and one may have died in {@link
    * #tryReceive}.
    */
-  void block() {
+  @Override
+  public void block() {
     SystemCalls.C.fcntl(descriptor, F_SETFL, 0);
   }
 

@@ -47,6 +47,11 @@ public final class Handover implements AutoCloseable {
     void run() throws Outcome;
   }
 
+  /** Learns that the mount has another {@link #keeper}. */
+  public interface KeeperListener {
+    void onReplaced() throws IOException;
+  }
+
   private final StateMemory memory;
   private final EntryLog log;
   private final Takeover.Left left;
@@ -54,25 +59,33 @@ public final class Handover implements AutoCloseable {
   /** Null in the first process. */
   private final @Nullable Device inherited;
 
+  /** The keeper that has started this process; null in the first one. */
+  private final @Nullable Keeper parent;
+
   // Set once, by restore and mount.
   private Requests requests;
   private Watch watch;
   private CompletableFuture<Void> locksReported;
-  private Keeper keeper;
+  private KeeperWatch keepers;
 
   private Handover(
-      StateMemory memory, EntryLog log, Takeover.Left left, @Nullable Device inherited) {
+      StateMemory memory,
+      EntryLog log,
+      Takeover.Left left,
+      @Nullable Device inherited,
+      @Nullable Keeper parent) {
     this.memory = memory;
     this.log = log;
     this.left = left;
     this.inherited = inherited;
+    this.parent = parent;
   }
 
   public static Handover first() throws IOException {
     StateMemory memory = StateMemory.create();
     memory.mount().set(new SecureRandom().nextLong() | 1);
     memory.server().set(ProcessHandle.current().pid());
-    return new Handover(memory, new EntryLog(memory.log()), Takeover.Left.NOTHING, null);
+    return new Handover(memory, new EntryLog(memory.log()), Takeover.Left.NOTHING, null, null);
   }
 
   /**
@@ -85,14 +98,12 @@ public final class Handover implements AutoCloseable {
     if (!Takeover.hasEnded(memory.server().get())) {
       beforeUpgrade.run();
     }
-    Takeover.awaitTurn(memory);
+    Takeover.awaitTurn(memory, HandoverRules.PRODUCTION);
     EntryLog log = new EntryLog(memory.log());
     Device device = new Device(descriptors.device);
     try {
-      Handover handover =
-          new Handover(memory, log, new Takeover(memory, log, device).run(), device);
-      handover.keeper = keeper;
-      return handover;
+      Takeover.Left left = new Takeover(memory, log, device, HandoverRules.PRODUCTION).run();
+      return new Handover(memory, log, left, device, keeper);
     } catch (Device.Unmounted e) {
       keeper.process().destroy();
       throw e;
@@ -186,19 +197,20 @@ public final class Handover implements AutoCloseable {
       List<String> program,
       Function<Descriptors, List<String>> arguments)
       throws IOException, MountFailed {
-    Mount mount;
-    if (inherited == null) {
-      mount = Mount.mount(options, vfs, requests);
+    Mount mount = inherited == null ? Mount.mount(options, vfs, requests) : resume(options, vfs);
+    Descriptors kept = new Descriptors(mount.device(), memory.descriptor());
+    KeeperWatch.Start start =
+        () -> Keeper.start(kept.device, memory, program, arguments.apply(kept));
+    if (parent != null) {
+      keepers = new KeeperWatch(parent, start);
+    } else {
       memory.connection().set(mount.connection());
-      Descriptors kept = new Descriptors(mount.device(), memory.descriptor());
       try {
-        keeper = Keeper.start(kept.device, memory, program, arguments.apply(kept));
+        keepers = new KeeperWatch(start.run(), start);
       } catch (IOException e) {
         mount.close();
         throw e;
       }
-    } else {
-      mount = resume(options, vfs);
     }
     watch.start();
     return mount;
@@ -213,7 +225,7 @@ public final class Handover implements AutoCloseable {
         new Journal.Connection(
             inherited.descriptor(), memory.connection().get(), left.init(), left.slots().size());
     Mount mount = Mount.resume(options, vfs, requests, connection);
-    keeper.onServing();
+    parent.onServing();
     for (long inode : left.undropped()) {
       LOG.warn("the kernel still keeps pages of inode {} that others may write now", inode);
       mount.drop(inode, WaitingRequests.NONE, () -> {});
@@ -222,13 +234,18 @@ public final class Handover implements AutoCloseable {
   }
 
   public Keeper keeper() {
-    return keeper;
+    return keepers.keeper();
+  }
+
+  /** From now on, a keeper that is killed is replaced. */
+  public void replaceKeepers(KeeperListener listener) {
+    keepers.start(listener);
   }
 
   /** Has the keeper end with this process, which is about to unmount. */
   @Override
   public void close() {
     watch.interrupt();
-    keeper.process().destroy();
+    keepers.close();
   }
 }

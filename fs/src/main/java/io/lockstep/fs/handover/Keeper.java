@@ -14,9 +14,10 @@ import java.util.concurrent.locks.LockSupport;
 /**
  * The shell process that holds a mount's connection and starts its successors ({@code keeper.sh}).
  * It gives up, and programs get errors, if no successor serves within 30 s, or three in a row end
- * before they have served for a minute; an upgrade begins that count anew. SIGTERM ends the whole
- * mount: the keeper kills a successor that does not serve yet, passes the signal to the process
- * that does, and ends after it.
+ * before they have served for a minute; an upgrade begins that count anew. If it is killed, the
+ * mount's process starts another one ({@link KeeperWatch}). SIGTERM ends the whole mount: the
+ * keeper kills a successor that does not serve yet, passes the signal to the process that does, and
+ * ends after it.
  *
  * <p>It reads lines from a pipe, which only its user and root can open:
  *
@@ -34,6 +35,7 @@ public record Keeper(ProcessHandle process) {
   private static final long START_NS = TimeUnit.SECONDS.toNanos(10);
   private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(2);
   private static final int F_SETFD = 2;
+  private static final int WNOHANG = 1;
 
   /**
    * Starts the keeper of this process, in a session of its own. The JDK cannot pass descriptors to
@@ -61,7 +63,7 @@ public record Keeper(ProcessHandle process) {
     }
     Keeper keeper = new Keeper(ProcessHandle.of(pid[0]).orElseThrow());
     for (long startNs = System.nanoTime(); !keeper.isReady(); LockSupport.parkNanos(POLL_NS)) {
-      if (System.nanoTime() - startNs > START_NS) {
+      if (keeper.hasEnded() || System.nanoTime() - startNs > START_NS) {
         keeper.process.destroyForcibly();
         throw new IOException("the keeper of the mount did not start: it needs bash");
       }
@@ -93,6 +95,14 @@ public record Keeper(ProcessHandle process) {
           "a keeper cannot start a program with a tab or newline in its path: " + program);
     }
     return String.join("\t", program);
+  }
+
+  /** Also removes the zombie of a keeper that this process has started. */
+  boolean hasEnded() {
+    if (process.isAlive()) {
+      SystemCalls.C.waitpid((int) process.pid(), 0, WNOHANG);
+    }
+    return !process.isAlive() || Takeover.hasEnded(process.pid());
   }
 
   private boolean isReady() throws IOException {

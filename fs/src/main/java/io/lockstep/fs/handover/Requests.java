@@ -148,7 +148,7 @@ final class Requests implements Journal {
 
     Turn(RequestSlot slot, boolean inherited) {
       this.slot = slot;
-      this.once = new Once(slot);
+      this.once = new Once(slot, HandoverRules.PRODUCTION);
       this.inherited = inherited;
     }
 

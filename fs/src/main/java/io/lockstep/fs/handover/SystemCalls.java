@@ -24,6 +24,8 @@ public interface SystemCalls {
 
   long write(int fd, byte[] bytes, long sizeBytes);
 
+  int waitpid(int pid, long status, int options);
+
   int posix_spawnp(
       int[] pid, String file, long actions, long attributes, String[] words, String[] environment);
 }

@@ -45,7 +45,8 @@ final class Takeover {
 
   private final StateMemory memory;
   private final EntryLog log;
-  private final Device device;
+  private final KernelLink device;
+  private final HandoverRules rules;
   private final List<RequestSlot> full = new ArrayList<>();
   private final Deque<RequestSlot> empty = new ArrayDeque<>();
 
@@ -62,21 +63,24 @@ final class Takeover {
     static final Left NOTHING = new Left(List.of(), List.of(), ByteString.EMPTY, Set.of());
   }
 
-  Takeover(StateMemory memory, EntryLog log, Device device) {
+  Takeover(StateMemory memory, EntryLog log, KernelLink device, HandoverRules rules) {
     this.memory = memory;
     this.log = log;
     this.device = device;
+    this.rules = rules;
   }
 
   /**
    * Asks the predecessor to end, if it lives, and waits until it cannot touch the state memory any
    * more.
    */
-  static void awaitTurn(StateMemory memory) throws IOException {
+  static void awaitTurn(StateMemory memory, HandoverRules rules) throws IOException {
     long pid = ProcessHandle.current().pid();
     long server = memory.server().get();
     memory.successor().set(pid);
-    for (long startNs = System.nanoTime(); !hasEnded(server); LockSupport.parkNanos(POLL_NS)) {
+    for (long startNs = System.nanoTime();
+        rules.waitsForPredecessor() && !hasEnded(server);
+        LockSupport.parkNanos(POLL_NS)) {
       if (memory.successor().get() != pid || System.nanoTime() - startNs > END_NS) {
         throw new IOException(
             "process "
@@ -84,7 +88,10 @@ final class Takeover {
                 + " goes on serving the mount: lockstep doctor shows what it waits for");
       }
     }
-    memory.server().set(pid);
+    // The successor of a keeper that was killed may meet that of the next keeper here.
+    if (!memory.server().trySet(server, pid)) {
+      throw new IOException("process " + memory.server().get() + " has taken over the mount");
+    }
     memory.successor().set(0);
     memory.predecessors().set(memory.predecessors().get() + 1);
   }
@@ -115,14 +122,14 @@ final class Takeover {
       KernelRequest request = KernelRequest.of(entry.getRequest());
       if (request.opcode() == KernelRequest.INIT) {
         init = entry.getRequest();
-      } else if (device.isAwaited(request)) {
+      } else if (rules.servesAgain(device.isAwaited(request))) {
         deferred.put(request.unique(), entry.getRequest());
       } else {
         log.remove(entry);
       }
     }
     findRequests(deferred.keySet());
-    Set<Long> undropped = dropPages();
+    Set<Long> undropped = rules.dropsPages() ? dropPages() : Set.of();
     // Asking once more brings back the interrupts that were received meanwhile.
     deferred.values().forEach(request -> device.isAwaited(KernelRequest.of(request)));
     full.forEach(slot -> device.isAwaited(slot.request));
@@ -139,7 +146,7 @@ final class Takeover {
       RequestSlot slot = memory.slot(index);
       if (slot.isEmpty()
           || deferred.contains(slot.request.unique())
-          || !device.isAwaited(slot.request)) {
+          || !rules.servesAgain(device.isAwaited(slot.request))) {
         vacate(slot);
         continue;
       }
@@ -221,6 +228,7 @@ final class Takeover {
 
   private List<Range> ranges(long node, int opcode) {
     return full.stream()
+        .filter(slot -> rules.sparesWaitingPages())
         .map(slot -> slot.request)
         .filter(
             request -> request.node() == node && request.opcode() == opcode && request.usesPages())

@@ -17,6 +17,10 @@ record Word(ByteBuffer memory, int index) {
     return (long) LONGS.getVolatile(memory, index * Long.BYTES);
   }
 
+  boolean trySet(long expected, long value) {
+    return LONGS.compareAndSet(memory, index * Long.BYTES, expected, value);
+  }
+
   void set(long value) {
     LONGS.setVolatile(memory, index * Long.BYTES, value);
   }

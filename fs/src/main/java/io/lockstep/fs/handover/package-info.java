@@ -13,6 +13,7 @@
  * store of one word on, and that store comes before the effect that the note speaks of.
  *
  * <p>Threads: each {@code fuse-N} writes its own slot. {@code fuse-handover} notes which writes
- * have been sent, and gives way to an upgrade. A successor takes over on its main thread.
+ * have been sent, and gives way to an upgrade. {@code fuse-keeper-watch} replaces a keeper that was
+ * killed. A successor takes over on its main thread.
  */
 package io.lockstep.fs.handover;

@@ -23,10 +23,13 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Each new {@link Once} on the one slot stands for another process. */
 class OnceTest {
   private final RequestSlot slot = new RequestSlot(0, ByteBuffer.allocateDirect(RequestSlot.BYTES));
+  private HandoverRules rules = HandoverRules.PRODUCTION;
 
   private static ByteBuffer bytes(String text) {
     return StandardCharsets.UTF_8.encode(text);
@@ -47,10 +50,10 @@ class OnceTest {
               .handle();
       OpenFile file = vfs.files().get(handle);
       slot.clear();
-      assertThat(new Once(slot).wasAppended(file, bytes("mine"))).isFalse();
+      assertThat(new Once(slot, rules).wasAppended(file, bytes("mine"))).isFalse();
       file.descriptor().appendsAt(2);
       vfs.files().write(handle, 0, bytes(content), false);
-      return new Once(slot).wasAppended(file, bytes("mine"));
+      return new Once(slot, rules).wasAppended(file, bytes("mine"));
     }
   }
 
@@ -80,7 +83,7 @@ class OnceTest {
   }
 
   private Request send(MasterClient master, Request change) throws Outcome {
-    Once once = new Once(slot);
+    Once once = new Once(slot, rules);
     once.inherit(master);
     return once.number(master, change);
   }
@@ -92,6 +95,33 @@ class OnceTest {
     assertThat(repeated.getSequence()).isEqualTo(5);
     assertThat(repeated.getLowWater()).isEqualTo(5);
     assertThat(send(session(7, 9), change(2, 200)).getSequence()).isEqualTo(10);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void mutantThatDoesNotCompareTheBytesOfAnAppendIsCaught(boolean always) {
+    rules =
+        new HandoverRules() {
+          @Override
+          boolean hasAppended(boolean bytesMatch) {
+            return always;
+          }
+        };
+    assertThatThrownBy(this::appendIsRepeatedOnlyIfNoneOfItArrived)
+        .isInstanceOf(AssertionError.class);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void mutantThatDoesNotCompareChangesIsCaught(boolean always) {
+    rules =
+        new HandoverRules() {
+          @Override
+          boolean keepsSequence(boolean sameChange) {
+            return always;
+          }
+        };
+    assertThatThrownBy(this::onlyTheSameChangeGetsTheSameNumber).isInstanceOf(AssertionError.class);
   }
 
   @Test

@@ -50,6 +50,16 @@ class FileLockRules {
     return true;
   }
 
+  /** P17: whether the locks of a replaced session stay until its successor has reported. */
+  boolean keepsLocksForSuccessor() {
+    return true;
+  }
+
+  /** P17: whether those that the successor has not reported are freed then. */
+  boolean freesUnreportedLocks() {
+    return true;
+  }
+
   /** P5: whether new locks wait until all sessions have reported theirs. */
   boolean waitsForGrace() {
     return true;

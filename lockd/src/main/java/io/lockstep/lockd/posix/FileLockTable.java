@@ -291,7 +291,9 @@ public final class FileLockTable {
     }
     if (last) {
       untold.remove(session);
-      predecessors.take(session).forEach(former -> takeAway(former, false));
+      predecessors.take(session).stream()
+          .filter(former -> rules.freesUnreportedLocks())
+          .forEach(former -> takeAway(former, false));
     }
     return refused;
   }
@@ -312,6 +314,9 @@ public final class FileLockTable {
       untold.add(successor);
     }
     forgetRequests(session);
+    if (!rules.keepsLocksForSuccessor()) {
+      takeAway(session, false);
+    }
     boolean holdsLocks = places.values().stream().anyMatch(there -> there.isHeldBy(session));
     predecessors.onReplaced(session, successor, holdsLocks);
     return finish(nowNs);

@@ -1,6 +1,7 @@
 package io.lockstep.lockd.posix;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.LockedRanges;
@@ -17,7 +18,7 @@ class FileLockTableTest {
   private static final long A = 11;
   private static final long B = 12;
 
-  private final FileLockTable table = new FileLockTable(LIMITS);
+  private FileLockTable table = new FileLockTable(LIMITS);
   private long lastOperation;
   private long nowNs = 77;
 
@@ -317,6 +318,29 @@ class FileLockTableTest {
     table.onTick(nowNs);
     assertThat(code(request(B, Kind.WRITE, false, 0, 10))).isEqualTo(ErrorCode.WOULD_BLOCK);
     assertThat(code(request(B, Kind.WRITE, false, 10, 20))).isEqualTo(ErrorCode.OK);
+  }
+
+  @Test
+  void mutantsOfTheHandoverAreCaught() {
+    List<FileLockRules> mutants =
+        List.of(
+            new FileLockRules() {
+              @Override
+              boolean keepsLocksForSuccessor() {
+                return false;
+              }
+            },
+            new FileLockRules() {
+              @Override
+              boolean freesUnreportedLocks() {
+                return false;
+              }
+            });
+    for (FileLockRules mutant : mutants) {
+      table = new FileLockTable(LIMITS, mutant);
+      assertThatThrownBy(this::locksOfAReplacedSessionWaitForItsSuccessorWhichKeepsWhatItReports)
+          .isInstanceOf(AssertionError.class);
+    }
   }
 
   @Test

@@ -49,12 +49,14 @@ public final class MasterState {
   private final SnapshotOperations snapshots;
   private final RevertOperations reverts;
   private final IdentityOperations identities;
+  private final SuccessorRules successors;
 
   public MasterState(Namespace namespace) {
-    this(namespace, IdentityRules.PRODUCTION);
+    this(namespace, IdentityRules.PRODUCTION, SuccessorRules.PRODUCTION);
   }
 
-  MasterState(Namespace namespace, IdentityRules rules) {
+  MasterState(Namespace namespace, IdentityRules rules, SuccessorRules successors) {
+    this.successors = successors;
     this.namespace = namespace;
     this.identities = new IdentityOperations(rules);
     this.volumes = new VolumeOperations(namespace);
@@ -232,13 +234,18 @@ public final class MasterState {
   }
 
   /** Ends the former session of a mount, if there is one. The next one gets its answers (P17). */
-  private static SessionRecord replace(
+  private SessionRecord replace(
       KvTransaction state, @Nullable SessionRecord former, SessionRecord next) {
     if (former == null) {
       return next.toBuilder().setOrigin(next.getSession()).build();
     }
     long lastSequence = Answers.copy(state, former.getSession(), next.getSession());
-    endSession(state, former.getSession());
+    if (!successors.getsAnswers()) {
+      Answers.forget(state, next.getSession());
+    }
+    if (successors.endsPredecessor()) {
+      endSession(state, former.getSession());
+    }
     return next.toBuilder()
         .setReplaced(former.getSession())
         .setOrigin(former.getOrigin())

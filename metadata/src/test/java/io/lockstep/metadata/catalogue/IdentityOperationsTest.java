@@ -47,7 +47,7 @@ class IdentityOperationsTest {
     long index;
 
     Cluster(IdentityRules rules) {
-      state = new MasterState(new Namespace(), rules);
+      state = new MasterState(new Namespace(), rules, SuccessorRules.PRODUCTION);
       ok(LogOperation.newBuilder().setSetAuthority(authority("a")));
     }
 

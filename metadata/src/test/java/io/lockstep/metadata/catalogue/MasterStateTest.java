@@ -1,6 +1,7 @@
 package io.lockstep.metadata.catalogue;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
@@ -40,7 +41,7 @@ import org.junit.jupiter.api.Test;
 
 class MasterStateTest {
   private final MemoryKvStore store = new MemoryKvStore();
-  private final MasterState state = new MasterState(new Namespace());
+  private MasterState state = new MasterState(new Namespace());
   private long index;
 
   private List<Reply> apply(LogOperation.Builder... operations) {
@@ -380,6 +381,34 @@ class MasterStateTest {
                     .setVolume(volume)
                     .setMount(77)
                     .setPredecessors(predecessors)));
+  }
+
+  private void assertCaught(SuccessorRules mutant) {
+    state = new MasterState(new Namespace(), IdentityRules.PRODUCTION, mutant);
+    assertThatThrownBy(this::successorEndsTheSessionOfItsMountAndGetsItsAnswers)
+        .isInstanceOf(AssertionError.class);
+  }
+
+  @Test
+  void mutantThatLeavesTheFormerSessionOpenIsCaught() {
+    assertCaught(
+        new SuccessorRules() {
+          @Override
+          boolean endsPredecessor() {
+            return false;
+          }
+        });
+  }
+
+  @Test
+  void mutantThatDropsTheAnswersOfTheFormerSessionIsCaught() {
+    assertCaught(
+        new SuccessorRules() {
+          @Override
+          boolean getsAnswers() {
+            return false;
+          }
+        });
   }
 
   @Test

@@ -174,9 +174,25 @@ public final class MountProcess {
     String address = settings.directory().toString();
     MountAdmin admin = lifetime.closes(MountAdmin.start(files, locks, vfs, this::session, secret));
     ReadyFile.Mounted mounted =
-        new ReadyFile.Mounted(admin.address(), opened.getCluster(), settings.source().volume());
-    Ready.write("mount", address, mounted, keeper(), MountRecord.own(state)).write(readyFile());
+        new ReadyFile.Mounted(
+            admin.address(), opened.getCluster(), settings.source().volume(), arguments());
+    ReadyFile ready = Ready.write("mount", address, mounted, keeper(), MountRecord.own(state));
+    ready.write(readyFile(inherited == null));
+    if (handover != null) {
+      handover.replaceKeepers(
+          () -> {
+            ReadyFile kept = ready.keptBy(keeper());
+            kept.write(MountRecord.own(state));
+            kept.write(readyFile(false));
+          });
+    }
     endWithMount(lifetime);
+  }
+
+  private String arguments() {
+    String options =
+        settings.options().isEmpty() ? "" : " -o " + String.join(",", settings.options());
+    return settings.source().text() + " " + settings.directory() + options;
   }
 
   private @Nullable Handover handover(MasterSession session) throws IOException, Outcome {
@@ -212,10 +228,10 @@ public final class MountProcess {
         : ProcessIdentity.of(handover.keeper().process().pid()).orElse(null);
   }
 
-  /** A successor does not bring back a ready file that its reader has deleted. */
-  private @Nullable Path readyFile() {
+  /** Only the first write makes the ready file: its reader may have deleted it since. */
+  private @Nullable Path readyFile(boolean first) {
     Path file = settings.readyFile();
-    return inherited != null && file != null && !Files.exists(file) ? null : file;
+    return !first && file != null && !Files.exists(file) ? null : file;
   }
 
   private OpenSession request() {

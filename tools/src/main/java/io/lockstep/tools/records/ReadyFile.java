@@ -33,14 +33,22 @@ public record ReadyFile(
    * What is mounted.
    *
    * @param admin host:port at which the mount answers the command line
+   * @param arguments those of {@code lockstep mount} that mount the same again; null in the files
+   *     of earlier versions
    */
-  public record Mounted(String admin, long cluster, String volume) {}
+  @JsonIgnoreProperties(ignoreUnknown = true)
+  public record Mounted(String admin, long cluster, String volume, String arguments) {}
 
   private static final ObjectMapper JSON = new ObjectMapper();
 
   /** The keeper of a mount that outlives its process, if it lives. */
   public Optional<ProcessIdentity> liveKeeper() {
     return Optional.ofNullable(keeper).filter(ProcessIdentity::isAlive);
+  }
+
+  /** The same process with another keeper. */
+  public ReadyFile keptBy(ProcessIdentity next) {
+    return new ReadyFile(role, process, address, startMs, mount, next);
   }
 
   /** Writes the file, unless {@code file} is null. */

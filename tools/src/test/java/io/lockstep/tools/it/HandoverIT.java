@@ -56,6 +56,13 @@ class HandoverIT extends ClusterCase {
     cluster.directory().records().started(keeper(role), cluster.ready(role).keeper());
   }
 
+  /** Kills the keeper of the first mount, and waits until the mount has started another one. */
+  private static void replaceKeeper() throws Exception {
+    cluster.kill(keeper(HERE));
+    cluster.eventually("another keeper", 20, () -> cluster.ready(HERE).liveKeeper().isPresent());
+    recordKeeper(HERE);
+  }
+
   private static String keeper(String role) {
     return role + "-keeper";
   }
@@ -84,6 +91,7 @@ class HandoverIT extends ClusterCase {
   @Test
   @Order(1)
   void openFilesAndLocksSurviveAndUnsentWritesAreReportedOnce() throws Exception {
+    replaceKeeper();
     Files.writeString(there.resolve("cached"), "old");
     assertThat(cluster.ask("snapshot", "create", VOLUME, "before").exitCode()).isZero();
     int inSnapshot = Posix.open(here + "/.snapshots/before/cached", Posix.O_RDONLY);
@@ -159,6 +167,10 @@ class HandoverIT extends ClusterCase {
         // Without upgrades between them, the keeper would take the kills for a crash loop.
         if (kills % 2 == 0) {
           upgrade(load);
+        }
+        if (kills == 1) {
+          // This time it is the parent of the mount's process.
+          replaceKeeper();
         }
         long hits = takeoversWithRequests();
         long errors = load.errors();

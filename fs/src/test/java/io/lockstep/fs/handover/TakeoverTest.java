@@ -1,0 +1,191 @@
+package io.lockstep.fs.handover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.lockstep.core.Range;
+import io.lockstep.wire.message.KeptEntry;
+import io.lockstep.wire.message.KeptHandle;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Tests steps 1 to 3 of P17 on real state memory, with a model of the kernel. */
+class TakeoverTest {
+  private static final long INODE = 12;
+  private static final int PAGE = 4096;
+
+  private final StateMemory memory = StateMemory.create();
+  private final EntryLog log = new EntryLog(memory.log());
+  private final ModelKernel kernel = new ModelKernel();
+  private HandoverRules rules = HandoverRules.PRODUCTION;
+
+  TakeoverTest() throws IOException {}
+
+  /** Waits for the requests that a test names, and notes what it is told. */
+  private static final class ModelKernel implements KernelLink {
+    final Set<Long> awaited = new HashSet<>();
+    final List<Long> refused = new ArrayList<>();
+    final List<Range> dropped = new CopyOnWriteArrayList<>();
+
+    boolean hasDropped(long offset) {
+      return dropped.stream().anyMatch(pages -> pages.offset() <= offset && offset < pages.end());
+    }
+
+    @Override
+    public boolean isAwaited(KernelRequest request) {
+      return awaited.contains(request.unique());
+    }
+
+    @Override
+    public void refuse(KernelRequest request) {
+      refused.add(request.unique());
+    }
+
+    @Override
+    public boolean tryReceive(RequestSlot into) {
+      return false;
+    }
+
+    @Override
+    public void block() {}
+
+    @Override
+    public void attributes(long node) {}
+
+    @Override
+    public void pages(long node, Range pages) {
+      dropped.add(pages);
+    }
+
+    @Override
+    public void size(long node, long atLeast) {}
+  }
+
+  /** The predecessor has received a read of the second page. */
+  private RequestSlot read(int slotIndex, long unique) {
+    RequestSlot slot = memory.slot(slotIndex);
+    slot.request.bytes().putInt(4, KernelRequest.READ).putLong(8, unique).putLong(16, INODE);
+    slot.request.bytes().putLong(48, PAGE).putInt(56, PAGE);
+    return slot;
+  }
+
+  private Takeover.Left takeOver() throws IOException {
+    return new Takeover(memory, log, kernel, rules).run();
+  }
+
+  private void assertCaught(HandoverRules mutant, Scenario scenario) {
+    rules = mutant;
+    assertThatThrownBy(scenario::run).isInstanceOf(AssertionError.class);
+  }
+
+  private interface Scenario {
+    void run() throws Exception;
+  }
+
+  @Test
+  void turnComesWhenThePredecessorHasEnded() throws Exception {
+    Process predecessor = new ProcessBuilder("cat").start();
+    try {
+      memory.server().set(predecessor.pid());
+      FutureTask<Void> turn =
+          new FutureTask<>(
+              () -> {
+                Takeover.awaitTurn(memory, rules);
+                return null;
+              });
+      new Thread(turn).start();
+      Awaitility.await().until(() -> turn.isDone() || memory.successor().get() != 0);
+      // The predecessor refuses, as one does whose requests do not end.
+      memory.successor().set(0);
+      assertThatThrownBy(() -> turn.get(30, TimeUnit.SECONDS))
+          .hasMessageContaining("goes on serving");
+      assertThat(memory.server().get()).isEqualTo(predecessor.pid());
+    } finally {
+      predecessor.destroyForcibly().waitFor();
+    }
+    Takeover.awaitTurn(memory, rules);
+    assertThat(memory.server().get()).isEqualTo(ProcessHandle.current().pid());
+  }
+
+  @Test
+  void onlyAwaitedRequestsAreServedAgain() throws IOException {
+    read(0, 100);
+    read(1, 102);
+    read(2, 104).tries.set(3);
+    kernel.awaited.addAll(List.of(102L, 104L));
+    assertThat(takeOver().slots()).extracting(slot -> slot.request.unique()).containsExactly(102L);
+    assertThat(kernel.refused).as("three processes have died over it").containsExactly(104L);
+  }
+
+  @Test
+  void pagesOfOpenFilesAreDroppedExceptThoseOfWaitingRequests() throws IOException {
+    log.put(
+        KeptEntry.newBuilder()
+            .setHandle(KeptHandle.newBuilder().setHandle(1).setInode(INODE))
+            .build());
+    read(0, 100);
+    kernel.awaited.add(100L);
+    assertThat(takeOver().undropped()).isEmpty();
+    assertThat(List.of(kernel.hasDropped(0), kernel.hasDropped(PAGE), kernel.hasDropped(2 * PAGE)))
+        .containsExactly(true, false, true);
+  }
+
+  @Test
+  void mutantThatDoesNotWaitForItsPredecessorIsCaught() {
+    assertCaught(
+        new HandoverRules() {
+          @Override
+          boolean waitsForPredecessor() {
+            return false;
+          }
+        },
+        this::turnComesWhenThePredecessorHasEnded);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void mutantThatDoesNotAskTheKernelIsCaught(boolean always) {
+    assertCaught(
+        new HandoverRules() {
+          @Override
+          boolean servesAgain(boolean awaited) {
+            return always;
+          }
+        },
+        this::onlyAwaitedRequestsAreServedAgain);
+  }
+
+  @Test
+  void mutantThatKeepsPagesIsCaught() {
+    assertCaught(
+        new HandoverRules() {
+          @Override
+          boolean dropsPages() {
+            return false;
+          }
+        },
+        this::pagesOfOpenFilesAreDroppedExceptThoseOfWaitingRequests);
+  }
+
+  @Test
+  void mutantThatDropsLockedPagesIsCaught() {
+    assertCaught(
+        new HandoverRules() {
+          @Override
+          boolean sparesWaitingPages() {
+            return false;
+          }
+        },
+        this::pagesOfOpenFilesAreDroppedExceptThoseOfWaitingRequests);
+  }
+}
