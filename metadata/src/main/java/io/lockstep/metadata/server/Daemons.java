@@ -42,6 +42,8 @@ final class Daemons {
     private long failingSinceNs;
     private String unreachable = "";
     private long clockAheadMs;
+    private String diskError = "";
+    private long diskErrorNs;
 
     private Daemon(UUID id, DaemonRecord record) {
       this.id = id;
@@ -180,6 +182,7 @@ final class Daemons {
       // It was called before it was registered.
       daemon.failedCalls = 0;
       daemon.unreachable = "";
+      daemon.diskError = "";
       hear(daemon, said.getReplicasList(), nowNs);
       daemon.capacityBytes = said.getCapacityBytes();
       daemon.freeBytes = said.getFreeBytes();
@@ -200,6 +203,10 @@ final class Daemons {
     daemon.capacityBytes = said.getCapacityBytes();
     daemon.freeBytes = said.getFreeBytes();
     daemon.usedBytes = said.getUsedBytes();
+    if (!said.getDiskError().isEmpty()) {
+      daemon.diskError = said.getDiskError();
+      daemon.diskErrorNs = nowNs;
+    }
   }
 
   /** Compares the clock of a daemon with that of this master. */
@@ -349,6 +356,9 @@ final class Daemons {
                     .setFreeBytes(each.freeBytes)
                     .setUnreachable(each.unreachable)
                     .setClockAheadMs(each.clockAheadMs)
+                    .setDiskError(each.diskError)
+                    .setDiskErrorMsAgo(
+                        each.diskError.isEmpty() ? 0 : (nowNs - each.diskErrorNs) / 1_000_000)
                     .addAllReplicas(each.replicas)
                     .build())
         .toList();

@@ -375,7 +375,8 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
   public void onRequest(Request request, Payload payload, Responder responder) {
     BodyCase kind = request.getBodyCase();
     if (MasterGroup.KINDS.contains(kind)) {
-      raft.masters().onRequest(request, payload, responder);
+      raft.masters()
+          .onRequest(request, payload, new VersionedResponder(responder, options.version()));
       return;
     }
     payload.release();

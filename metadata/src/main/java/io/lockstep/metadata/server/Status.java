@@ -94,6 +94,7 @@ final class Status {
         .setPid(session.getPid())
         .setMountPoint(session.getMountPoint())
         .setRenewedMsAgo((nowNs - sessions.renewedNs(id, nowNs)) / 1_000_000)
+        .setVersion(session.getVersion())
         .setOpenInodes(openTable.openCount(id))
         .build();
   }

@@ -218,6 +218,7 @@ final class Registration {
                     .setCapacityBytes(context.space().capacityBytes())
                     .setFreeBytes(context.space().availableBytes(context.nowNs()))
                     .setUsedBytes(context.space().usedBytes())
+                    .setDiskError(context.counters().objects.takeDiskError())
                     .setClockMs(context.control().clock().wallTimeNs() / 1_000_000)
                     .addAllReplicas(rows.get()))
             .build(),

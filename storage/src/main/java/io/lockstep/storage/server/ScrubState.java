@@ -32,7 +32,8 @@ final class ScrubState {
   }
 
   ScrubRow row() {
-    return row.setLostBlocks(lost.size()).build();
+    long inode = lost.isEmpty() ? 0 : lost.iterator().next().object().inode();
+    return row.setLostBlocks(lost.size()).setLostInode(inode).build();
   }
 
   /** When the last complete scrub has ended, in ms since 1970; 0 = none since it was built. */

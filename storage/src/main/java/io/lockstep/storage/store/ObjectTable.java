@@ -1,17 +1,21 @@
 package io.lockstep.storage.store;
 
 import io.lockstep.core.DurableFiles;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.IoReason;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.marks.ObjectMarks;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.ObjLongConsumer;
 
@@ -33,12 +37,18 @@ public final class ObjectTable {
   /** Limit of checksum groups in memory, about 1.2 KiB each. */
   private static final int SUM_GROUPS_MAX = 16_384;
 
-  /** The counters of all tables of a daemon. Guarded by its adders. */
+  /** The counters of all tables of a daemon. Guarded by its atomics. */
   public static final class Counters {
     public final LongAdder corruptBlocks = new LongAdder();
     public final LongAdder stoppedObjects = new LongAdder();
     public final LongAdder openFiles = new LongAdder();
     public final LongAdder takenRanges = new LongAdder();
+    private final AtomicReference<String> diskError = new AtomicReference<>("");
+
+    /** The last error of the disk since the call before; empty if there was none. */
+    public String takeDiskError() {
+      return diskError.getAndSet("");
+    }
   }
 
   private final ReplicaDb db;
@@ -197,6 +207,14 @@ public final class ObjectTable {
   void onClosed(StoredObject object) {
     open.remove(object);
     counters.openFiles.decrement();
+  }
+
+  /** A full disk, a missing file and a lost layer have other causes than a bad disk. */
+  void onFailed(IOException e) {
+    boolean missing = e instanceof NoSuchFileException || e instanceof LostLayer;
+    if (!missing && StoreFailure.code(e) != ErrorCode.NO_SPACE) {
+      counters.diskError.set(IoReason.of(e));
+    }
   }
 
   void onStopped() {

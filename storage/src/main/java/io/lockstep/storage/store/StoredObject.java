@@ -409,7 +409,7 @@ public final class StoredObject {
       }
       return exists ? Holes.next(table.path(key), size, offset, hole) : hole ? offset : Holes.NONE;
     } catch (IOException e) {
-      throw new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
+      throw failed(e);
     }
   }
 
@@ -459,7 +459,7 @@ public final class StoredObject {
     } catch (LostLayer e) {
       throw onLost(e);
     } catch (IOException e) {
-      throw new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
+      throw failed(e);
     } finally {
       if (!given) {
         table.buffers().give(buffer);
@@ -500,7 +500,7 @@ public final class StoredObject {
       }
       throw new Outcome(ErrorCode.CORRUPT, "object " + key + ": " + e.getMessage());
     } catch (IOException e) {
-      throw new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
+      throw failed(e);
     }
   }
 
@@ -545,7 +545,7 @@ public final class StoredObject {
       DurableFiles.move(other, table.path(key));
       removeMap();
     } catch (IOException e) {
-      throw new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
+      throw failed(e);
     }
     refresh();
   }
@@ -589,7 +589,7 @@ public final class StoredObject {
         refreshMap();
       }
     } catch (IOException e) {
-      throw new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
+      throw failed(e);
     }
   }
 
@@ -621,7 +621,7 @@ public final class StoredObject {
     } catch (NoSuchFileException e) {
       return new byte[0];
     } catch (IOException e) {
-      throw new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
+      throw failed(e);
     }
   }
 
@@ -637,7 +637,7 @@ public final class StoredObject {
       // The next heal begins the object anew.
       throw stop(e);
     } catch (IOException e) {
-      throw new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
+      throw failed(e);
     }
   }
 
@@ -794,7 +794,13 @@ public final class StoredObject {
     }
   }
 
+  private Outcome failed(IOException e) {
+    table.onFailed(e);
+    return new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
+  }
+
   Outcome stop(IOException e) {
+    table.onFailed(e);
     failure = IoReason.of(e);
     repair.onStopped();
     table.onStopped();

@@ -97,9 +97,6 @@ final class ClusterCommand extends CommandGroup {
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep cluster status --output json"})
   static final class Status implements Callable<Integer> {
-    /** A daemon with less room refuses most writes. */
-    private static final long ROOM_BYTES_MIN = 1 << 20;
-
     @Mixin private ClusterOptions cluster;
     @Mixin private OutputOptions output;
 
@@ -119,7 +116,9 @@ final class ClusterCommand extends CommandGroup {
             volumes(status.getVolumesList()),
             mounts(view.mounts()));
         StorageAdmin.explain(connection, status, output.err());
-        DaemonWarnings.of(status).forEach(output.err()::println);
+        DaemonWarnings.of(status)
+            .forEach(
+                each -> output.err().printf("%s: %s; %s%n", each.what(), each.why(), each.next()));
         return output.explain(ill(view));
       }
     }
@@ -170,12 +169,12 @@ final class ClusterCommand extends CommandGroup {
       for (DaemonView daemon : view.daemons()) {
         if (daemon.state() != ProcessState.RUNNING) {
           ill.add(Finding.of(daemon.name(), daemon.state(), NextStep.forStorage(view.leader())));
-        } else if (daemon.freeBytes() < ROOM_BYTES_MIN) {
+        } else if (daemon.freeBytes() < DaemonWarnings.ROOM_BYTES_MIN) {
           ill.add(
               new Finding(
-                  "the disk of " + daemon.name(),
+                  DaemonWarnings.disk(daemon.name()),
                   "is full",
-                  "64 MiB of it are kept free, so that deleting still works",
+                  "only the 64 MiB are left that deleting needs, so its replicas take no more writes",
                   NextStep.FULL));
         }
       }

@@ -81,14 +81,16 @@ final class ClusterOptions {
         new ClusterAddress.Hints(named, directory, secretFile), System.getenv());
   }
 
-  /** The quickstart on this machine that these masters belong to, if there is one. */
-  Optional<ClusterDirectory> quickstart(ClusterAddress address) throws UserError {
-    return local(address).filter(found -> !found.isMachine());
-  }
-
   /** The directory of this machine's processes that belong to these masters, if there is one. */
   Optional<ClusterDirectory> local(ClusterAddress address) throws UserError {
     return NextStep.local(String.join(",", address.masters()), directory);
+  }
+
+  /** The options that were given, for a command that is advised. Each begins with a space. */
+  String words() {
+    return (master == null ? "" : " --master " + master)
+        + (directory == null ? "" : " --dir " + directory)
+        + (secretFile == null ? "" : " --secret-file " + secretFile);
   }
 
   /** Falls back to stderr, because options nested in options have no command line. */

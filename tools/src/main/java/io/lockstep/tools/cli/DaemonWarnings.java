@@ -6,35 +6,84 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What {@code cluster status} says about storage daemons besides their state: clocks that differ,
- * and addresses at which the master cannot call them. Immutable.
+ * What is wrong with storage daemons that run: addresses at which the master cannot call them,
+ * clocks that differ, and disks that fail or fill up. Immutable.
  */
 final class DaemonWarnings {
+  /** A daemon with less room refuses most writes. */
+  static final long ROOM_BYTES_MIN = 1 << 20;
+
+  /** An error counts for so long. Heal tries a bad disk again at least once a minute. */
+  static final long RECENT_MS = 120_000;
+
   /** A message may be on its way for a second or two. */
   private static final long CLOCKS_MS_MAX = 5_000;
 
+  /** Space is low below this share of the disk, but never above {@link #LOW_BYTES_MAX}. */
+  private static final int LOW_PERCENT = 5;
+
+  private static final long LOW_BYTES_MAX = 100L << 30;
+
   private DaemonWarnings() {}
 
-  /** One line for each warning. */
-  static List<String> of(ClusterStatusReply status) {
-    List<String> lines = new ArrayList<>();
+  /** What findings about the disk of a daemon are about. */
+  static String disk(String daemon) {
+    return "the disk of " + daemon;
+  }
+
+  static List<Finding> of(ClusterStatusReply status) {
+    List<Finding> found = new ArrayList<>();
     for (DaemonRow row : status.getDaemonsList()) {
       String name = Words.name(row.getName(), row.getDaemon());
-      long ms = row.getClockAheadMs();
-      if (row.getAlive() && Math.abs(ms) > CLOCKS_MS_MAX) {
-        lines.add(
-            String.format(
-                "the clock of %s is %d s %s that of the master: files get wrong times; set the"
-                    + " clocks, for example with chrony",
-                name, Math.abs(ms) / 1_000, ms > 0 ? "ahead of" : "behind"));
-      }
       if (!row.getUnreachable().isEmpty()) {
-        lines.add(
-            String.format(
-                "%s is heard, but the master cannot call it at %s: %s",
-                name, row.getAddress(), row.getUnreachable()));
+        found.add(
+            new Finding(
+                name,
+                "is heard, but the master cannot call it at " + row.getAddress(),
+                row.getUnreachable(),
+                "open that port for the other machines, or start the daemon with an address that they reach"));
+      }
+      if (!row.getAlive()) {
+        continue;
+      }
+      if (Math.abs(row.getClockAheadMs()) > CLOCKS_MS_MAX) {
+        found.add(clock(name, row.getClockAheadMs()));
+      }
+      long lowBytes = Math.min(LOW_BYTES_MAX, row.getCapacityBytes() / 100 * LOW_PERCENT);
+      if (!row.getDiskError().isEmpty() && row.getDiskErrorMsAgo() < RECENT_MS) {
+        found.add(failing(name, row));
+      } else if (row.getFreeBytes() >= ROOM_BYTES_MIN && row.getFreeBytes() < lowBytes) {
+        found.add(
+            new Finding(
+                "the space of " + name,
+                "is low",
+                Words.bytes(row.getFreeBytes())
+                    + " of "
+                    + Words.bytes(row.getCapacityBytes())
+                    + " are left on its disk",
+                NextStep.FULL));
       }
     }
-    return lines;
+    return found;
+  }
+
+  private static Finding clock(String name, long aheadMs) {
+    return new Finding(
+        "the clock of " + name,
+        String.format(
+            "is %d s %s that of the master",
+            Math.round(Math.abs(aheadMs) / 1e3), aheadMs > 0 ? "ahead of" : "behind"),
+        "one of the two machines has a wrong time, so files get wrong times",
+        "set the clocks, for example with chrony");
+  }
+
+  private static Finding failing(String name, DaemonRow row) {
+    return new Finding(
+        disk(name),
+        "fails",
+        "it answered " + Age.text(row.getDiskErrorMsAgo()) + " ago with: " + row.getDiskError(),
+        "look at dmesg on its machine; if the disk is bad, and the other replicas are well, stop "
+            + name
+            + ", start it with an empty directory on a good disk, and repeat this command");
   }
 }

@@ -1,22 +1,27 @@
 package io.lockstep.tools.cli;
 
+import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.SlowOperations;
 import io.lockstep.tools.cli.HealCommand.MemberView;
 import io.lockstep.tools.cluster.LostStorage;
 import io.lockstep.wire.message.ClusterStatusReply;
+import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.FileLockRow;
 import io.lockstep.wire.message.LeaseRow;
 import io.lockstep.wire.message.ListLeasesReply;
-import io.lockstep.wire.message.MemberMessage;
+import io.lockstep.wire.message.MoveRow;
 import io.lockstep.wire.message.OperationRow;
+import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRow;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongFunction;
@@ -29,19 +34,21 @@ final class Diagnosis {
   /** Who waits for longer is worth a line. */
   private static final long LONG_MS = TimeUnit.NANOSECONDS.toMillis(SlowOperations.SLOW_NS);
 
-  /** What {@link #cluster} says of the process or the volume instead. */
+  /** States that are explained by a finding about the process, the volume or a file. */
   private static final Set<String> SAID_ELSEWHERE =
-      Set.of("clean", HealCommand.AWAY, HealCommand.CLOSED);
+      Set.of("clean", HealCommand.AWAY, HealCommand.CLOSED, HealCommand.DAMAGED);
 
   private Diagnosis() {}
 
   /**
-   * Lost directories, processes that are not well, closed volumes, and replicas that are not
-   * complete. Of what is found about one process, only the first is kept: it explains the others.
+   * What is wrong with processes, disks, volumes and replicas, causes before their effects. Of what
+   * is found about one thing, only the first is kept: it explains the others.
    *
-   * @param processes those that are not well
+   * @param processes those that are not well, and full disks
+   * @param cluster the options that name the cluster in a command
    */
-  static Collection<Finding> cluster(ClusterStatusReply status, List<Finding> processes) {
+  static Collection<Finding> cluster(
+      ClusterStatusReply status, List<Finding> processes, String cluster) {
     List<Finding> found = new ArrayList<>();
     for (LostStorage each : LostStorage.of(status)) {
       found.add(
@@ -51,63 +58,197 @@ final class Diagnosis {
               "its disk or directory was lost, and the master takes it for a new daemon",
               each.next(status.getLeader())));
     }
+    found.addAll(DaemonWarnings.of(status));
     found.addAll(processes);
+    found.addAll(foreign(status));
+    List<MemberView> members = HealCommand.view(status, null).members();
     for (VolumeRow volume : status.getVolumesList()) {
       for (SetConfigMessage set : volume.getSetsList()) {
-        if (!set.getOpen()) {
-          found.add(closed(volume, set));
-        }
+        unusable(volume, set, members).ifPresent(found::add);
       }
     }
-    found.addAll(outOfStep(status));
     Map<String, Finding> first = new LinkedHashMap<>();
     found.forEach(each -> first.putIfAbsent(each.about(), each));
+    for (List<MemberView> alike : outOfStep(members)) {
+      Finding finding = outOfStep(alike, cluster);
+      // A bad or full disk is the cause, and waiting would not help.
+      if (!first.containsKey(DaemonWarnings.disk(finding.about()))) {
+        first.putIfAbsent(finding.about(), finding);
+      }
+    }
     return first.values();
   }
 
-  private static Finding closed(VolumeRow volume, SetConfigMessage set) {
-    String members =
-        set.getMembersList().stream().map(MemberMessage::getName).collect(Collectors.joining(", "));
-    return new Finding(
-        "volume " + volume.getName(),
-        "is closed: its files can be neither read nor written",
-        "no replica in step was left; it opens when "
-            + set.getMinReplicas()
-            + " of these are back and have compared what they have: "
-            + members,
-        "start those that do not run (lockstep heal status names them)");
+  private static List<Finding> foreign(ClusterStatusReply status) {
+    return status.getForeignDaemonsList().stream()
+        .filter(row -> row.getRefusedMsAgo() < DaemonWarnings.RECENT_MS)
+        .map(
+            row ->
+                new Finding(
+                    "storage daemon " + Words.shortId(row.getDaemon()),
+                    "was refused " + Age.text(row.getRefusedMsAgo()) + " ago",
+                    String.format(
+                        "its directory belongs to cluster %016x, not to this one",
+                        row.getCluster()),
+                    "start it with the masters of that cluster, or with an empty directory"))
+        .toList();
   }
 
-  /** One finding for each daemon and state. */
-  private static List<Finding> outOfStep(ClusterStatusReply status) {
+  /** A set that is closed, or has too few replicas in step for a write. */
+  private static Optional<Finding> unusable(
+      VolumeRow volume, SetConfigMessage set, List<MemberView> all) {
+    List<MemberView> members = all.stream().filter(each -> each.set() == set.getSet()).toList();
+    List<String> away =
+        members.stream().filter(Diagnosis::isAway).map(MemberView::name).sorted().toList();
+    long inStep =
+        members.stream().filter(each -> !isAway(each) && each.mode().equals("RW")).count();
+    String about = "volume " + volume.getName();
+    String next =
+        away.isEmpty()
+            ? "mend what is named above, if anything; the rest happens by itself"
+            : "bring back " + String.join(", ", away) + ", as said above";
+    if (!set.getOpen()) {
+      return Optional.of(
+          new Finding(
+              about,
+              "is closed: its files can be neither read nor written",
+              "no replica in step was left; it opens when "
+                  + set.getMinReplicas()
+                  + " of these are back and have compared what they have: "
+                  + members.stream().map(MemberView::name).sorted().collect(joined()),
+              next));
+    }
+    if (inStep >= set.getMinReplicas()) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        new Finding(
+            about,
+            inStep == 0 ? "can be neither read nor written" : "takes no writes",
+            "a write needs " + set.getMinReplicas() + " replicas in step, and it has " + inStep,
+            next));
+  }
+
+  private static boolean isAway(MemberView member) {
+    return member.state().equals(HealCommand.AWAY);
+  }
+
+  /** The members of each daemon and state. */
+  private static Collection<List<MemberView>> outOfStep(List<MemberView> members) {
     Map<String, List<MemberView>> ill = new LinkedHashMap<>();
-    for (MemberView member : HealCommand.view(status, null).members()) {
+    for (MemberView member : members) {
       if (!SAID_ELSEWHERE.contains(member.state())) {
         String state = member.name() + " " + member.state();
         ill.computeIfAbsent(state, key -> new ArrayList<>()).add(member);
       }
     }
-    return ill.values().stream().map(Diagnosis::outOfStep).toList();
+    return ill.values();
   }
 
-  private static Finding outOfStep(List<MemberView> members) {
+  private static Finding outOfStep(List<MemberView> members, String cluster) {
     MemberView first = members.get(0);
-    String volumes = members.stream().map(MemberView::volume).distinct().collect(joined());
+    String volumes =
+        ", for volume " + members.stream().map(MemberView::volume).distinct().collect(joined());
     String note = first.note().isEmpty() ? "" : ": " + first.note();
-    if (first.state().equals(HealCommand.DAMAGED)) {
+    String watch = "; to see how far it is: lockstep heal status" + cluster;
+    if (first.state().equals("verifying")) {
       return new Finding(
           first.name(),
-          "is damaged, for volume " + volumes,
-          "it has wrong blocks that no other replica could replace" + note,
-          "lockstep scrub " + first.volume());
+          "is verifying" + volumes,
+          "its replica was rebuilt, and is read back from its disk",
+          "wait: it is in step already" + watch);
     }
     return new Finding(
         first.name(),
-        (first.state().equals("waiting") ? "waits to be healed" : "is " + first.state())
-            + ", for volume "
-            + volumes,
-        "it was away or its disk failed, so it has missed writes" + note,
-        "wait: it heals by itself, and lockstep heal status shows how far it is");
+        (first.state().equals("waiting") ? "waits to be healed" : "is " + first.state()) + volumes,
+        "it has missed writes, because it was away, too slow, or is new" + note,
+        "wait: it heals by itself" + watch);
+  }
+
+  /** The replicas with blocks that no other replica could replace. */
+  static Stream<ReplicaRow> damaged(ClusterStatusReply status) {
+    return status.getDaemonsList().stream()
+        .filter(DaemonRow::getAlive)
+        .flatMap(daemon -> daemon.getReplicasList().stream())
+        .filter(replica -> replica.getScrub().getLostBlocks() > 0);
+  }
+
+  /** One finding for each volume with {@link #damaged} replicas. It names one of the files. */
+  static List<Finding> damage(
+      ClusterStatusReply status, LongFunction<String> file, String cluster) {
+    List<Finding> found = new ArrayList<>();
+    for (VolumeRow volume : status.getVolumesList()) {
+      List<Long> sets = volume.getSetsList().stream().map(SetConfigMessage::getSet).toList();
+      damaged(status)
+          .filter(replica -> sets.contains(replica.getSet()))
+          .map(replica -> replica.getScrub().getLostInode())
+          .findFirst()
+          .map(inode -> damage(file.apply(inode), volume.getName() + cluster))
+          .ifPresent(found::add);
+    }
+    return found;
+  }
+
+  private static Finding damage(String file, String arguments) {
+    return new Finding(
+        file,
+        "is damaged, and a part of it cannot be read",
+        "a disk has changed its bytes, and no replica in step had the right ones",
+        "with all replicas in step: lockstep scrub "
+            + arguments
+            + "; if that does not help, delete the file or write it anew, and scrub again");
+  }
+
+  /** Replicas that are missing, or have to leave their daemon, and cannot be rebuilt. */
+  static List<Finding> moves(List<MoveRow> moves) {
+    return moves.stream()
+        .filter(move -> move.getSuccessor().isEmpty() && !move.getWaitsFor().isEmpty())
+        .map(
+            move ->
+                new Finding(
+                    "volume " + move.getVolume(),
+                    move.getName().isEmpty()
+                        ? "has a replica too few"
+                        : "cannot leave " + move.getName(),
+                    move.getWaitsFor(),
+                    "start another storage daemon with room for it (lockstep help storage)"))
+        .toList();
+  }
+
+  /**
+   * Why a master that answers does not say how the cluster is.
+   *
+   * @param silent the addresses of the masters that do not answer
+   */
+  static Finding refusal(Outcome refused, Path secretFile, List<String> silent) {
+    return switch (refused.code()) {
+      case UNAUTHENTICATED, ACCESS_DENIED, NOT_PERMITTED, WRONG_CLUSTER ->
+          new Finding(
+              "the secret in " + secretFile,
+              "is not accepted",
+              refused.getMessage(),
+              "put the file back with which the masters were started, or name it with --secret-file");
+      case WRONG_VERSION ->
+          new Finding(
+              "the version of this command",
+              "does not fit that of the masters",
+              refused.getMessage(),
+              "install the same version of Lockstep here and on the machines of the masters");
+      default ->
+          silent.isEmpty()
+              ? new Finding(
+                  "no master",
+                  "leads",
+                  "the masters that were asked run, but do not reach a majority, or are still electing: "
+                      + refused.getMessage(),
+                  "repeat this command; if it stays so, look at the other masters and the network")
+              : new Finding(
+                  "no master",
+                  "leads",
+                  "more than half of the masters have to run, and these do not answer: "
+                      + String.join(", ", silent),
+                  "bring those back");
+    };
   }
 
   private static Collector<CharSequence, ?, String> joined() {
@@ -118,8 +259,9 @@ final class Diagnosis {
    * Locks of applications that others have waited for long. One finding for each file.
    *
    * @param file names an inode
+   * @param cluster the options that name the cluster in a command
    */
-  static List<Finding> locks(ListLeasesReply lockd, LongFunction<String> file) {
+  static List<Finding> locks(ListLeasesReply lockd, LongFunction<String> file, String cluster) {
     Map<Long, List<FileLockRow>> waiting =
         lockd.getLocksList().stream()
             .filter(row -> row.getWaiting() && row.getAgeMs() > LONG_MS)
@@ -127,11 +269,11 @@ final class Diagnosis {
             .collect(
                 Collectors.groupingBy(
                     FileLockRow::getInode, LinkedHashMap::new, Collectors.toList()));
-    return waiting.values().stream().map(rows -> lock(rows, lockd, file)).toList();
+    return waiting.values().stream().map(rows -> lock(rows, lockd, file, cluster)).toList();
   }
 
   private static Finding lock(
-      List<FileLockRow> waiting, ListLeasesReply lockd, LongFunction<String> file) {
+      List<FileLockRow> waiting, ListLeasesReply lockd, LongFunction<String> file, String cluster) {
     FileLockRow first = waiting.get(0);
     List<FileLockRow> holders =
         lockd.getLocksList().stream().filter(row -> isInTheWay(row, first)).toList();
@@ -152,7 +294,9 @@ final class Diagnosis {
         who,
         state,
         "process " + holder.getPid() + " of " + holder.getHolder() + " holds it",
-        "end that process; if it is gone: lockstep lock clear --client " + holder.getSession());
+        "end that process; if you cannot, this takes all locks from its mount: lockstep lock clear --client "
+            + holder.getSession()
+            + cluster);
   }
 
   private static boolean isInTheWay(FileLockRow held, FileLockRow wanted) {

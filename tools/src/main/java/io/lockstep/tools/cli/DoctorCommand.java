@@ -9,8 +9,7 @@ import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.FileNames;
 import io.lockstep.tools.cluster.Probe;
-import io.lockstep.tools.quickstart.LocalCluster;
-import io.lockstep.tools.quickstart.LocalProcesses;
+import io.lockstep.tools.cluster.Rebuild;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.ProcessState;
 import io.lockstep.tools.records.ReadyFile;
@@ -26,8 +25,6 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
 import java.io.PrintWriter;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -45,7 +42,8 @@ import picocli.CommandLine.Mixin;
     name = "doctor",
     description = {
       "Finds what is wrong, and says what to do.",
-      "Looks at this machine, all processes of the cluster, disks, replicas, and at programs that"
+      "Looks at this machine, all processes of the cluster, disks, replicas, clocks, versions,"
+          + " and at programs that"
           + " have waited for more than 10 s. Of mounts, it asks those of this user on this"
           + " machine. Works without a master, too.",
       "Exit code 0 if nothing is wrong, 1 otherwise."
@@ -99,27 +97,36 @@ final class DoctorCommand implements Callable<Integer> {
   private void examine(ClusterAddress address) throws UserError, Outcome, IOException {
     try (AdminConnection connection = AdminConnection.open(address)) {
       ProcessState masters = Probe.masters(connection, address.masters(), ClusterOptions.ASK_NS);
-      boolean answers = masters == ProcessState.RUNNING;
-      Optional<ClusterDirectory> quickstart = cluster.quickstart(address);
-      if (quickstart.isPresent()) {
-        examineProcesses(quickstart.get(), answers);
+      List<Finding> refusal = new ArrayList<>();
+      ClusterStatusReply status = null;
+      try {
+        status = masters == ProcessState.RUNNING ? connection.status(ClusterOptions.ASK_NS) : null;
+      } catch (Outcome e) {
+        refusal.add(Diagnosis.refusal(e, address.secretFile(), silent(connection, address)));
       }
-      if (answers) {
-        examineCluster(connection);
-      } else {
+      Optional<ClusterDirectory> local = cluster.local(address);
+      if (local.isPresent()) {
+        found.addAll(LocalDiagnosis.processes(local.get(), status == null));
+      }
+      if (status != null) {
+        examineCluster(connection, status);
+        return;
+      }
+      found.addAll(refusal);
+      if (refusal.isEmpty()
+          && found.stream().noneMatch(each -> each.about().startsWith("master"))) {
         String all = String.join(",", address.masters());
-        add(Finding.of("master", masters, NextStep.forMaster(masters, all, null)));
-        operations(connection, MountRecord.live(ClusterDirectory.state()))
-            .forEach(
-                (mount, rows) ->
-                    found.addAll(
-                        Diagnosis.operations(
-                            mount,
-                            rows,
-                            ListLeasesReply.getDefaultInstance(),
-                            inode -> "inode " + inode)));
+        add(Finding.of("master " + all, masters, NextStep.forMaster(masters, all, null)));
       }
+      examineWaits(connection);
     }
+  }
+
+  private static List<String> silent(AdminConnection connection, ClusterAddress address) {
+    Map<String, Probe> probes = new LinkedHashMap<>();
+    address.masters().forEach(master -> probes.put(master, Probe.master(connection, master)));
+    probes.values().removeIf(probe -> probe.await() == ProcessState.RUNNING);
+    return List.copyOf(probes.keySet());
   }
 
   /** Adds it unless something is known about the same process, from a closer look. */
@@ -129,47 +136,31 @@ final class DoctorCommand implements Callable<Integer> {
     }
   }
 
-  /**
-   * Looks at the processes of a quickstart itself, which shows more than their silence.
-   *
-   * @param answers whether a master answers, who knows the mounts better
-   */
-  private void examineProcesses(ClusterDirectory quickstart, boolean answers)
-      throws UserError, IOException {
-    LocalCluster local = new LocalCluster(quickstart, LocalCluster.launcher(), false, Map.of());
-    for (LocalProcesses.Row row : new LocalProcesses(local, step -> {}).status()) {
-      if (!row.isWell() && !(answers && row.role().equals(ClusterDirectory.MOUNT))) {
-        add(explain(row, quickstart));
-      }
-    }
+  /** Without a master, nobody knows paths and leases. */
+  private void examineWaits(AdminConnection connection) throws IOException {
+    ListLeasesReply unknown = ListLeasesReply.getDefaultInstance();
+    operations(connection, MountRecord.live(ClusterDirectory.state()))
+        .forEach(
+            (mount, rows) ->
+                found.addAll(
+                    Diagnosis.operations(mount, rows, unknown, inode -> "inode " + inode)));
   }
 
-  /** A mount is explained here only while no master answers. */
-  private static Finding explain(LocalProcesses.Row row, ClusterDirectory quickstart) {
-    Finding finding = Finding.of(row.role(), row.state(), row.next());
-    if (row.role().equals(ClusterDirectory.MOUNT)) {
-      boolean waits =
-          row.state() == ProcessState.NOT_ANSWERING
-              && !row.next().equals("kill -CONT " + row.pid());
-      return waits ? finding.because("it waits for a master") : finding;
-    }
-    Path data = quickstart.data(row.role());
-    return row.state() == ProcessState.DEAD && Files.notExists(data)
-        ? finding.because("its directory " + data + " is gone")
-        : finding;
-  }
-
-  private void examineCluster(AdminConnection connection) throws UserError, Outcome, IOException {
-    ClusterStatusReply status = connection.status(ClusterOptions.ASK_NS);
-    List<Finding> ill = ClusterCommand.Status.ill(ClusterCommand.Status.view(connection, status));
-    Diagnosis.cluster(status, ill).forEach(this::add);
+  private void examineCluster(AdminConnection connection, ClusterStatusReply status)
+      throws UserError, Outcome, IOException {
+    ClusterCommand.StatusView view = ClusterCommand.Status.view(connection, status);
+    Diagnosis.cluster(status, ClusterCommand.Status.ill(view), cluster.words()).forEach(this::add);
+    Stream<Long> damaged = Diagnosis.damaged(status).map(row -> row.getScrub().getLostInode());
+    found.addAll(Diagnosis.damage(status, files(connection, damaged), cluster.words()));
+    Diagnosis.moves(Rebuild.moves(connection)).forEach(this::add);
+    List<ReadyFile> mounts = MountRecord.ofCluster(ClusterDirectory.state(), status.getCluster());
+    LocalDiagnosis.keepers(mounts).forEach(this::add);
+    VersionGaps.of(status, view.masters()).forEach(this::add);
     Request list = Request.newBuilder().setListLeases(ListLeases.getDefaultInstance()).build();
     ListLeasesReply lockd = connection.ask(list, ClusterOptions.ASK_NS).getListLeases();
     Stream<Long> locked = lockd.getLocksList().stream().map(FileLockRow::getInode);
-    found.addAll(Diagnosis.locks(lockd, files(connection, locked)));
-    Map<String, List<OperationRow>> operations =
-        operations(
-            connection, MountRecord.ofCluster(ClusterDirectory.state(), status.getCluster()));
+    found.addAll(Diagnosis.locks(lockd, files(connection, locked), cluster.words()));
+    Map<String, List<OperationRow>> operations = operations(connection, mounts);
     Stream<Long> used =
         operations.values().stream().flatMap(List::stream).map(OperationRow::getInode);
     LongFunction<String> files = files(connection, used);

@@ -30,6 +30,11 @@ record Finding(String about, String state, String why, String next) {
     return new Finding(about, "is " + state, why, next);
   }
 
+  /** The same, with something to do before the next step. */
+  Finding after(String step) {
+    return new Finding(about, state, why, step + ": " + plain().next);
+  }
+
   /** The same, with a cause that a closer look has shown. */
   Finding because(String cause) {
     return new Finding(about, state, cause, next);

@@ -23,24 +23,31 @@ final class MasterViews {
    *
    * @param role what it does in the group, as the others know it
    * @param copies how far it is if it copies all names from another one; else empty
+   * @param version empty if it does not say
    */
-  record MasterView(String master, String address, String role, ProcessState state, String copies) {
+  record MasterView(
+      String master,
+      String address,
+      String role,
+      ProcessState state,
+      String copies,
+      String version) {
     static MasterView of(MasterRow row, MasterState now) {
       String role = row.getLeads() ? "leads" : row.getVotes() ? "follows" : "follows, no vote";
       String copies =
           now.self().hasInstall()
               ? install(now.self().getInstall(), System.currentTimeMillis())
               : "";
-      return new MasterView(row.getMaster(), row.getAddress(), role, now.state(), copies);
+      return new MasterView(
+          row.getMaster(), row.getAddress(), role, now.state(), copies, now.self().getVersion());
     }
 
     boolean leads() {
       return role.equals("leads") && isWell(state);
     }
 
-    /** Its name, such that it reads as a master. */
     String named() {
-      return master.startsWith("master") ? master : "master " + master;
+      return MasterViews.named(master);
     }
 
     String stateInWords() {
@@ -63,6 +70,11 @@ final class MasterViews {
   }
 
   private MasterViews() {}
+
+  /** The name of a master, such that it reads as one. */
+  static String named(String master) {
+    return master.startsWith("master") ? master : "master " + master;
+  }
 
   private static boolean isWell(ProcessState state) {
     return state == ProcessState.RUNNING;

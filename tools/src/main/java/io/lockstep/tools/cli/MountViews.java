@@ -105,7 +105,9 @@ final class MountViews {
   private static CompletableFuture<ProcessState> state(ReadyFile record) throws IOException {
     ProcessIdentity process = record.process();
     if (!process.isAlive()) {
-      return CompletableFuture.completedFuture(ProcessState.DEAD);
+      // A keeper starts the next process.
+      return CompletableFuture.completedFuture(
+          record.liveKeeper().isPresent() ? ProcessState.STARTING : ProcessState.DEAD);
     }
     return process.isSuspended()
         ? CompletableFuture.completedFuture(ProcessState.NOT_ANSWERING)

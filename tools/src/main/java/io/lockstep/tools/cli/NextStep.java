@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 
 /**
@@ -70,9 +71,10 @@ final class NextStep {
     boolean own =
         quickstart.isPresent()
             && quickstart.get().mountPoint().equals(Optional.of(Path.of(mount.address())));
-    return of(
-        own ? " quickstart" : " mount " + mount.mount().volume() + " " + mount.address(),
-        quickstart);
+    String arguments =
+        Objects.requireNonNullElse(
+            mount.mount().arguments(), mount.mount().volume() + " " + mount.address());
+    return of(own ? " quickstart" : " mount " + arguments, quickstart);
   }
 
   /**

@@ -117,11 +117,17 @@ public final class LocalProcesses {
           live.isPresent() && live.get().isSuspended()
               ? "kill -CONT " + live.get().pid()
               : blamed(role, before).map(Row::next).orElse("tail " + directory.logFile(role));
-      case STOPPED, DEAD, NOT_MOUNTED ->
-          isMasterLost()
-              ? LocalCluster.launcher() + " " + DirectoryOwners.restoreCommand(directory)
-              : LocalCluster.launcher() + " quickstart --dir " + directory.top();
+      case STOPPED, DEAD, NOT_MOUNTED -> LocalCluster.launcher() + " " + startCommand();
     };
+  }
+
+  private String startCommand() {
+    if (directory.isMachine()) {
+      return "cluster start --dir " + directory.top();
+    }
+    return isMasterLost()
+        ? DirectoryOwners.restoreCommand(directory)
+        : "quickstart --dir " + directory.top();
   }
 
   /** The master for which this process waits, if no master of a quickstart is well. */

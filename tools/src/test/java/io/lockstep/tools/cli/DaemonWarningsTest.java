@@ -12,6 +12,20 @@ class DaemonWarningsTest {
   }
 
   @Test
+  void spaceIsLowBeforeTheDiskIsFull() {
+    ClusterStatusReply status =
+        ClusterStatusReply.newBuilder()
+            .addDaemons(row("a").setCapacityBytes(100L << 30).setFreeBytes(6L << 30))
+            .addDaemons(row("b").setCapacityBytes(100L << 30).setFreeBytes(4L << 30))
+            .addDaemons(row("full").setCapacityBytes(100L << 30))
+            .addDaemons(row("huge").setCapacityBytes(100L << 40).setFreeBytes(1L << 40))
+            .build();
+    assertThat(DaemonWarnings.of(status))
+        .map(Finding::what)
+        .containsExactly("the space of b is low");
+  }
+
+  @Test
   void clocksThatDifferAndPortsThatAreShutAreNamed() {
     ClusterStatusReply status =
         ClusterStatusReply.newBuilder()
@@ -21,6 +35,7 @@ class DaemonWarningsTest {
             .addDaemons(row("d").setAlive(false).setUnreachable("connection timed out"))
             .build();
     assertThat(DaemonWarnings.of(status))
+        .map(each -> each.what() + ": " + each.why())
         .hasSize(3)
         .anySatisfy(line -> assertThat(line).startsWith("the clock of b is 61 s ahead of"))
         .anySatisfy(line -> assertThat(line).startsWith("the clock of c is 3600 s behind"))

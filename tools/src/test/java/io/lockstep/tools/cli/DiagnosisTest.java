@@ -4,19 +4,25 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
+import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.records.ProcessState;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.FileLockRow;
+import io.lockstep.wire.message.ForeignDaemonRow;
 import io.lockstep.wire.message.LeaseRow;
 import io.lockstep.wire.message.ListLeasesReply;
 import io.lockstep.wire.message.MemberMessage;
+import io.lockstep.wire.message.MoveRow;
 import io.lockstep.wire.message.OperationRow;
 import io.lockstep.wire.message.ReplicaRow;
+import io.lockstep.wire.message.SessionRow;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRow;
+import java.nio.file.Path;
 import java.util.Collection;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -28,6 +34,8 @@ class DiagnosisTest {
   private static final long SET = 7;
   private static final long INODE = 12;
   private static final ByteString ONE = ByteString.copyFromUtf8("0123456789abcdef");
+  private static final ByteString TWO = ByteString.copyFromUtf8("2222222222222222");
+  private static final ByteString THREE = ByteString.copyFromUtf8("3333333333333333");
   private static final ByteString NEW = ByteString.copyFromUtf8("fedcba9876543210");
 
   private static DaemonRow daemon(ByteString id, String name, boolean alive) {
@@ -54,16 +62,30 @@ class DiagnosisTest {
             .setOpen(open)
             .setMinReplicas(2)
             .addMembers(member)
+            .addMembers(
+                member.toBuilder()
+                    .setId(2)
+                    .setDaemon(TWO)
+                    .setName("storage-2")
+                    .setMode(MemberMode.RW.number()))
+            .addMembers(
+                member.toBuilder()
+                    .setId(3)
+                    .setDaemon(THREE)
+                    .setName("storage-3")
+                    .setMode(MemberMode.RW.number()))
             .build();
     return ClusterStatusReply.newBuilder()
         .addVolumes(VolumeRow.newBuilder().setName("demo").addSets(set))
         .addAllDaemons(List.of(daemons))
+        .addDaemons(daemon(TWO, "storage-2", true))
+        .addDaemons(daemon(THREE, "storage-3", true))
         .build();
   }
 
   private static List<Finding> replicas(boolean open, MemberMode mode) {
     ClusterStatusReply status = status(open, mode, daemon(ONE, "storage-1", true));
-    return List.copyOf(Diagnosis.cluster(status, List.of()));
+    return List.copyOf(Diagnosis.cluster(status, List.of(), " --dir D"));
   }
 
   private static String file(long inode) {
@@ -81,7 +103,7 @@ class DiagnosisTest {
     assertThat(found).hasSize(1);
     assertThat(found.get(0).what()).startsWith("volume demo is closed");
     assertThat(found.get(0).why()).contains("2 of these", "storage-1");
-    assertThat(found.get(0).next()).contains("lockstep heal status");
+    assertThat(found.get(0).next()).contains("by itself");
   }
 
   @Test
@@ -91,6 +113,113 @@ class DiagnosisTest {
     assertThat(found.get(0).what()).isEqualTo("storage-1 is out of step, for volume demo");
     assertThat(found.get(0).why()).endsWith(": a note");
     assertThat(found.get(0).next()).contains("heals by itself");
+  }
+
+  private static Collection<Finding> found(ClusterStatusReply status) {
+    return Diagnosis.cluster(status, List.of(), " --dir D");
+  }
+
+  @Test
+  void tooFewReplicasForAWrite() {
+    ClusterStatusReply.Builder status =
+        status(true, MemberMode.ERR, daemon(ONE, "storage-1", false)).toBuilder();
+    assertThat(found(status.build())).isEmpty();
+    status.getDaemonsBuilder(1).setAlive(false);
+    assertThat(found(status.build()))
+        .extracting(Finding::what, Finding::next)
+        .containsExactly(
+            tuple("volume demo takes no writes", "bring back storage-1, storage-2, as said above"));
+  }
+
+  private static ClusterStatusReply withSet(MemberMode mode, DaemonRow.Builder first) {
+    return status(true, mode, first.build());
+  }
+
+  @Test
+  void failingDiskExplainsWhyAMemberIsOutOfStep() {
+    DaemonRow.Builder row = daemon(ONE, "storage-1", true).toBuilder().setDiskError("I/O error");
+    assertThat(found(withSet(MemberMode.ERR, row)))
+        .extracting(Finding::what)
+        .containsExactly("the disk of storage-1 fails");
+    assertThat(found(withSet(MemberMode.RW, row.setDiskErrorMsAgo(600_000)))).isEmpty();
+  }
+
+  @Test
+  void blocksThatNoReplicaHas() {
+    DaemonRow.Builder row = daemon(ONE, "storage-1", true).toBuilder();
+    row.getReplicasBuilder(0).getScrubBuilder().setLostBlocks(1).setLostInode(INODE);
+    ClusterStatusReply status = withSet(MemberMode.RW, row);
+    assertThat(found(status)).isEmpty();
+    List<Finding> found = Diagnosis.damage(status, DiagnosisTest::file, " --dir D");
+    assertThat(found).extracting(Finding::about).containsExactly("/file12");
+    assertThat(found.get(0).next()).contains("lockstep scrub demo --dir D;");
+  }
+
+  @Test
+  void daemonOfAnotherClusterCountsForAWhile() {
+    ForeignDaemonRow.Builder row = ForeignDaemonRow.newBuilder().setDaemon(NEW).setCluster(255);
+    ClusterStatusReply status =
+        ClusterStatusReply.newBuilder()
+            .addForeignDaemons(row)
+            .addForeignDaemons(row.setDaemon(ONE).setRefusedMsAgo(600_000))
+            .build();
+    assertThat(found(status))
+        .extracting(Finding::why)
+        .containsExactly("its directory belongs to cluster 00000000000000ff, not to this one");
+  }
+
+  @Test
+  void onlyRebuildsThatWaitAreNamed() {
+    MoveRow move = MoveRow.newBuilder().setVolume("demo").build();
+    List<MoveRow> moves =
+        List.of(
+            move.toBuilder().setSuccessor("storage-4").build(),
+            move.toBuilder().setWaitsFor("no room").build());
+    assertThat(Diagnosis.moves(moves))
+        .extracting(Finding::what, Finding::why)
+        .containsExactly(tuple("volume demo has a replica too few", "no room"));
+  }
+
+  private static Finding refusal(ErrorCode code, String... silent) {
+    return Diagnosis.refusal(new Outcome(code, "no"), Path.of("/secret"), List.of(silent));
+  }
+
+  @Test
+  void refusalsOfTheMasters() {
+    assertThat(refusal(ErrorCode.UNAUTHENTICATED).what())
+        .isEqualTo("the secret in /secret is not accepted");
+    assertThat(refusal(ErrorCode.WRONG_VERSION).next()).contains("install the same version");
+    assertThat(refusal(ErrorCode.TIMED_OUT, "b:1", "c:1").why())
+        .endsWith("do not answer: b:1, c:1");
+    assertThat(refusal(ErrorCode.TIMED_OUT).next()).contains("network");
+  }
+
+  @Test
+  void processesOfOlderVersionsAreNamed() {
+    ClusterStatusReply status =
+        ClusterStatusReply.newBuilder()
+            .addDaemons(daemon(ONE, "storage-1", true).toBuilder().setVersion("0.10.0"))
+            .addDaemons(daemon(TWO, "storage-2", false).toBuilder().setVersion("0.1.0"))
+            .addSessions(SessionRow.newBuilder().setMountPoint("/m").setVersion("0.9.0"))
+            .addSessions(SessionRow.newBuilder().setMountPoint("/unknown"))
+            .build();
+    MasterViews.MasterView master =
+        new MasterViews.MasterView("m1", "", "leads", ProcessState.RUNNING, "", "0.9.1");
+    assertThat(VersionGaps.of(status, List.of(master)))
+        .allMatch(each -> each.why().endsWith("storage-1 runs 0.10.0"))
+        .extracting(Finding::what)
+        .containsExactly("master m1 runs version 0.9.1", "the mount on /m runs version 0.9.0");
+  }
+
+  @Test
+  void lastLinesSayWhyAProcessEnded() {
+    Finding dead = Finding.of("storage-1", ProcessState.DEAD, "start");
+    List<String> stopped = List.of("INFO Lifetime stopped");
+    assertThat(LocalDiagnosis.ended(dead, List.of("lockstep: no port", "noise"), stopped))
+        .extracting(Finding::why, Finding::next)
+        .containsExactly("it ended by itself, saying: no port", "mend that, then: start");
+    assertThat(LocalDiagnosis.ended(dead, List.of("noise"), stopped).why()).contains("SIGTERM");
+    assertThat(LocalDiagnosis.ended(dead, List.of(), List.of()).why()).contains("kill -9");
   }
 
   /** The master still lists the lost daemon, which no longer answers under its old id. */
@@ -103,7 +232,8 @@ class DiagnosisTest {
                 MemberMode.ERR,
                 daemon(ONE, "storage-1", false),
                 daemon(NEW, "storage-1b", true)),
-            List.of(Finding.of("storage-1", ProcessState.NOT_ANSWERING, "look at it")));
+            List.of(Finding.of("storage-1", ProcessState.NOT_ANSWERING, "look at it")),
+            "");
     assertThat(found)
         .extracting(Finding::what, Finding::next)
         .containsExactly(
@@ -125,7 +255,7 @@ class DiagnosisTest {
             0,
             List.of(
                 new MasterViews.MasterView(
-                    "m1", "no.such.host:1", "leads", ProcessState.RUNNING, "")),
+                    "m1", "no.such.host:1", "leads", ProcessState.RUNNING, "", "")),
             List.of(
                 ClusterCommand.DaemonView.of(daemon(ONE, "storage-1", true), ProcessState.RUNNING)),
             List.of(),
@@ -160,12 +290,12 @@ class DiagnosisTest {
             .addLocks(lock(5, 4, true, 25_000))
             .addLocks(lock(6, 4, true, 1_000))
             .build();
-    List<Finding> found = Diagnosis.locks(lockd, DiagnosisTest::file);
+    List<Finding> found = Diagnosis.locks(lockd, DiagnosisTest::file, " --dir D");
     assertThat(found).hasSize(1);
     assertThat(found.get(0).what())
         .isEqualTo("process 5 of host4 has waited 25.0 s for a lock on /file12 (1 more wait, too)");
     assertThat(found.get(0).why()).isEqualTo("process 1 of host3 holds it");
-    assertThat(found.get(0).next()).contains("end that process", "lock clear --client 3");
+    assertThat(found.get(0).next()).contains("end that process", "lock clear --client 3 --dir D");
   }
 
   @Test

@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Tests that {@code lockstep doctor} names faults of real processes, and the command that helps.
+ * {@link DoctorCuresIT} has more faults, and follows the advice.
  */
 class DoctorIT extends ClusterCase {
   /** Java needs these devices, and a mount needs /dev/fuse. */

@@ -133,7 +133,7 @@ final class TestCluster implements AutoCloseable {
   }
 
   /** Mounts an ext4 of {@link #SMALL_DISK} in place of the daemon's directory. */
-  private void makeSmallDisk(int number) throws Exception {
+  void makeSmallDisk(int number) throws Exception {
     Path disk = directory.data(storage(number));
     Path image = top.resolve(storage(number) + ".img");
     Files.createDirectories(disk);

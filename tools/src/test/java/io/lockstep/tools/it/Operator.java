@@ -1,0 +1,95 @@
+package io.lockstep.tools.it;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.tools.it.TestCluster.Said;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.awaitility.Awaitility;
+import org.awaitility.core.ThrowingRunnable;
+
+/**
+ * Reads what {@code doctor} prints, and types the commands in it into a shell. Immutable.
+ *
+ * @param home that of the user, whose only quickstart is the cluster
+ */
+record Operator(Path home) {
+  private static final Pattern FINDING = Pattern.compile("(.*)\n  why:  (.*)\n  next: (.*)\n");
+
+  Map<String, String> environment() {
+    return Map.of(
+        "HOME",
+        home.toString(),
+        "PATH",
+        TestCluster.launcher().getParent() + ":" + System.getenv("PATH"));
+  }
+
+  Said tries(String line) throws Exception {
+    return TestCluster.runProgram(environment(), List.of("bash", "-c", line));
+  }
+
+  /** Returns the output of a command that has to succeed. */
+  Said types(String line) throws Exception {
+    Said said = tries(line);
+    assertThat(said.exitCode()).as("%s: %s%s", line, said.out(), said.err()).isZero();
+    return said;
+  }
+
+  /** Waits for a finding with these words in its three lines, and returns its next step. */
+  String finds(String what, String why, String next) {
+    List<String> steps = new ArrayList<>();
+    await(
+        () -> {
+          Said said = tries("lockstep doctor");
+          for (Matcher found = FINDING.matcher(said.out()); found.find(); ) {
+            if (found.group(1).contains(what)
+                && found.group(2).contains(why)
+                && found.group(3).contains(next)) {
+              steps.add(found.group(3));
+            }
+          }
+          assertThat(steps)
+              .as("%s, %s, %s in:%n%s%s", what, why, next, said.out(), said.err())
+              .isNotEmpty();
+          assertThat(said.exitCode()).isEqualTo(1);
+          System.out.print("$ lockstep doctor\n" + said.out());
+        });
+    return steps.get(0);
+  }
+
+  /** The command in a next step. It ends a clause, and begins it or follows a colon. */
+  static String command(String next, String words) {
+    return Stream.of(next.split("[;:] "))
+        .filter(part -> part.contains(words))
+        .findFirst()
+        .orElseThrow();
+  }
+
+  /** Finds a fault, types the advised command that has {@code words}, and sees all well again. */
+  void cures(String what, String why, String words) throws Exception {
+    types(command(finds(what, why, words), words));
+    findsNothing();
+  }
+
+  void findsNothing() {
+    await(
+        () -> {
+          Said said = tries("lockstep doctor");
+          assertThat(said.out()).as(said.err()).isEqualTo("nothing is wrong\n");
+        });
+  }
+
+  private static void await(ThrowingRunnable assertion) {
+    Awaitility.await()
+        .atMost(60, TimeUnit.SECONDS)
+        .pollDelay(0, TimeUnit.SECONDS)
+        .pollInterval(1, TimeUnit.SECONDS)
+        .untilAsserted(assertion);
+  }
+}
