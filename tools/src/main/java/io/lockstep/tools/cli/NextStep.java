@@ -73,7 +73,7 @@ final class NextStep {
             && quickstart.get().mountPoint().equals(Optional.of(Path.of(mount.address())));
     String arguments =
         Objects.requireNonNullElse(
-            mount.mount().arguments(), mount.mount().volume() + " " + mount.address());
+            mount.arguments(), mount.mount().volume() + " " + mount.address());
     return of(own ? " quickstart" : " mount " + arguments, quickstart);
   }
 

@@ -174,9 +174,9 @@ public final class MountProcess {
     String address = settings.directory().toString();
     MountAdmin admin = lifetime.closes(MountAdmin.start(files, locks, vfs, this::session, secret));
     ReadyFile.Mounted mounted =
-        new ReadyFile.Mounted(
-            admin.address(), opened.getCluster(), settings.source().volume(), arguments());
-    ReadyFile ready = Ready.write("mount", address, mounted, keeper(), MountRecord.own(state));
+        new ReadyFile.Mounted(admin.address(), opened.getCluster(), settings.source().volume());
+    ReadyFile ready =
+        Ready.write("mount", address, mounted, keeper(), arguments(), MountRecord.own(state));
     ready.write(readyFile(inherited == null));
     if (handover != null) {
       handover.replaceKeepers(

@@ -17,15 +17,20 @@ final class Ready {
   private Ready() {}
 
   static ReadyFile write(String role, String address, Path file) throws IOException {
-    return write(role, address, null, null, file);
+    return write(role, address, null, null, null, file);
   }
 
   static ReadyFile write(
-      String role, String address, ReadyFile.Mounted mount, ProcessIdentity keeper, Path file)
+      String role,
+      String address,
+      ReadyFile.Mounted mount,
+      ProcessIdentity keeper,
+      String arguments,
+      Path file)
       throws IOException {
     long startMs = ManagementFactory.getRuntimeMXBean().getUptime();
     ReadyFile ready =
-        new ReadyFile(role, ProcessIdentity.current(), address, startMs, mount, keeper);
+        new ReadyFile(role, ProcessIdentity.current(), address, startMs, mount, keeper, arguments);
     LOG.info("{} {} is ready at {} after {} ms", role, Version.TEXT, address, startMs);
     ready.write(file);
     String socket = System.getenv("NOTIFY_SOCKET");

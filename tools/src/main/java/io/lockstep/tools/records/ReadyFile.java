@@ -20,6 +20,8 @@ import java.util.Optional;
  * @param startMs time from the start of the JVM until ready
  * @param mount what a mount adds; null for others
  * @param keeper starts the next process of a mount; null without {@code -o handover}
+ * @param arguments those of {@code lockstep mount} that mount the same again, or null. They are not
+ *     in {@link Mounted}, because earlier versions delete a file that has an unknown field there
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record ReadyFile(
@@ -28,16 +30,14 @@ public record ReadyFile(
     String address,
     long startMs,
     Mounted mount,
-    ProcessIdentity keeper) {
+    ProcessIdentity keeper,
+    String arguments) {
   /**
    * What is mounted.
    *
    * @param admin host:port at which the mount answers the command line
-   * @param arguments those of {@code lockstep mount} that mount the same again; null in the files
-   *     of earlier versions
    */
-  @JsonIgnoreProperties(ignoreUnknown = true)
-  public record Mounted(String admin, long cluster, String volume, String arguments) {}
+  public record Mounted(String admin, long cluster, String volume) {}
 
   private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -48,7 +48,7 @@ public record ReadyFile(
 
   /** The same process with another keeper. */
   public ReadyFile keptBy(ProcessIdentity next) {
-    return new ReadyFile(role, process, address, startMs, mount, next);
+    return new ReadyFile(role, process, address, startMs, mount, next, arguments);
   }
 
   /** Writes the file, unless {@code file} is null. */

@@ -15,13 +15,14 @@ class MountRecordTest {
     Path records = Files.createDirectories(MountRecord.directory(state));
     Path point = state.resolve("mnt");
     ProcessIdentity old = ProcessIdentity.current();
-    new ReadyFile("mount", old, point.toString(), 0, null, old).write(records.resolve("1.ready"));
+    new ReadyFile("mount", old, point.toString(), 0, null, old, null)
+        .write(records.resolve("1.ready"));
     assertThat(MountRecord.keptOn(state, point)).isPresent();
 
     Process process = new ProcessBuilder("cat").start();
     try {
       ProcessIdentity plain = ProcessIdentity.of(process.pid()).orElseThrow();
-      new ReadyFile("mount", plain, point.toString(), 0, null, null)
+      new ReadyFile("mount", plain, point.toString(), 0, null, null, null)
           .write(records.resolve("2.ready"));
       assertThat(MountRecord.keptOn(state, point)).isEmpty();
       assertThat(MountRecord.find(state, point)).contains(plain);

@@ -72,10 +72,10 @@ class ProcessIdentityTest {
     Path file = directory.resolve("run").resolve("master.ready");
     assertThat(ReadyFile.readLive(file)).isEmpty();
     ReadyFile ready =
-        new ReadyFile("master", ProcessIdentity.current(), "127.0.0.1:20000", 12, null, null);
+        new ReadyFile("master", ProcessIdentity.current(), "127.0.0.1:20000", 12, null, null, null);
     ready.write(file);
     assertThat(ReadyFile.readLive(file)).contains(ready);
-    new ReadyFile("master", new ProcessIdentity(1, 2, "b"), "127.0.0.1:20000", 12, null, null)
+    new ReadyFile("master", new ProcessIdentity(1, 2, "b"), "127.0.0.1:20000", 12, null, null, null)
         .write(file);
     assertThat(ReadyFile.readLive(file)).isEmpty();
     Files.writeString(file, "{\"role\":");
