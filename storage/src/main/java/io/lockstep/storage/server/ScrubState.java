@@ -35,7 +35,8 @@ final class ScrubState {
   }
 
   ScrubRow row() {
-    return row.setLostBlocks(Math.max(lostBefore, lost.size())).build();
+    long inode = lost.isEmpty() ? 0 : lost.iterator().next().object().inode();
+    return row.setLostBlocks(Math.max(lostBefore, lost.size())).setLostInode(inode).build();
   }
 
   boolean isDamaged() {

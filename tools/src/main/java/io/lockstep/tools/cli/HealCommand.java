@@ -155,7 +155,7 @@ final class HealCommand extends CommandGroup {
       return CLOSED;
     }
     if (daemon.getCapacityBytes() > 0
-        && daemon.getFreeBytes() < ClusterCommand.Status.ROOM_BYTES_MIN) {
+        && daemon.getFreeBytes() < DaemonWarnings.ROOM_BYTES_MIN) {
       return FULL;
     }
     return switch (mode) {

@@ -20,6 +20,8 @@ import java.util.Optional;
  * @param startMs time from the start of the JVM until ready
  * @param mount what a mount adds; null for others
  * @param keeper starts the next process of a mount; null without {@code -o handover}
+ * @param arguments those of {@code lockstep mount} that mount the same again, or null. They are not
+ *     in {@link Mounted}, because earlier versions delete a file that has an unknown field there
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record ReadyFile(
@@ -28,7 +30,8 @@ public record ReadyFile(
     String address,
     long startMs,
     Mounted mount,
-    ProcessIdentity keeper) {
+    ProcessIdentity keeper,
+    String arguments) {
   /**
    * What is mounted.
    *
@@ -41,6 +44,11 @@ public record ReadyFile(
   /** The keeper of a mount that outlives its process, if it lives. */
   public Optional<ProcessIdentity> liveKeeper() {
     return Optional.ofNullable(keeper).filter(ProcessIdentity::isAlive);
+  }
+
+  /** The same process with another keeper. */
+  public ReadyFile keptBy(ProcessIdentity next) {
+    return new ReadyFile(role, process, address, startMs, mount, next, arguments);
   }
 
   /** Writes the file, unless {@code file} is null. */
