@@ -9,6 +9,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 
 /**
  * Looks at the blocks of one object for scrub, heal and {@code volume check}: finds the wrong ones,
@@ -18,14 +19,16 @@ import java.util.List;
 public final class ObjectAudit {
   private static final int BLOCK = Limits.BLOCK_BYTES;
 
-  private final StoredObject object;
+  private final ObjectKey key;
   private final ObjectBacking backing;
   private final BlockChecks checks;
+  private final BooleanSupplier damaged;
 
-  ObjectAudit(StoredObject object, ObjectBacking backing, BlockChecks checks) {
-    this.object = object;
+  ObjectAudit(ObjectKey key, ObjectBacking backing, BlockChecks checks, BooleanSupplier damaged) {
+    this.key = key;
     this.backing = backing;
     this.checks = checks;
+    this.damaged = damaged;
   }
 
   /**
@@ -42,10 +45,10 @@ public final class ObjectAudit {
       return checks.wrong(backing.bytes(), offset, length);
     } catch (LostLayer e) {
       backing.noteLost(e);
-      if (object.isDamaged()) {
+      if (damaged.getAsBoolean()) {
         return List.of();
       }
-      throw new Outcome(ErrorCode.CORRUPT, "object " + object.key() + ": " + e.getMessage());
+      throw new Outcome(ErrorCode.CORRUPT, "object " + key + ": " + e.getMessage());
     } catch (IOException e) {
       throw backing.failed(e);
     }
@@ -76,7 +79,7 @@ public final class ObjectAudit {
       open.write(whole.clear().limit((int) Math.min(BLOCK, backing.size() - at)), at);
       return true;
     } catch (IOException e) {
-      throw object.onChangeFailed(e, open, at, at);
+      throw backing.onChangeFailed(e, open);
     }
   }
 

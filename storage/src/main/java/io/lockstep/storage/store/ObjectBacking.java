@@ -11,7 +11,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,10 +25,27 @@ import org.jspecify.annotations.Nullable;
 final class ObjectBacking {
   private static final int BLOCK = Limits.BLOCK_BYTES;
 
-  private final ObjectTable table;
+  /** The object whose bytes these are. */
+  interface Owner {
+    /** Whether the object has a tombstone now. */
+    boolean isDeleted();
+
+    /** The file was opened. The owner may close other files now. */
+    void onOpened();
+
+    void onUsed();
+
+    void onClosed();
+
+    void onLayerLost();
+
+    void onStopped();
+  }
+
   private final ObjectKey key;
-  private final BooleanSupplier deleted;
-  private final Runnable onStopped;
+  private final Path path;
+  private final Layers layers;
+  private final Owner owner;
 
   private @Nullable ObjectFile file;
   private @Nullable BlockMap map;
@@ -47,26 +63,20 @@ final class ObjectBacking {
 
   /**
    * @param map null for a plain object
-   * @param deleted whether the object has a tombstone now
    */
-  ObjectBacking(
-      ObjectTable table,
-      ObjectKey key,
-      @Nullable BlockMap map,
-      BooleanSupplier deleted,
-      Runnable onStopped)
+  ObjectBacking(ObjectKey key, Path path, Layers layers, @Nullable BlockMap map, Owner owner)
       throws IOException {
-    this.table = table;
     this.key = key;
+    this.path = path;
+    this.layers = layers;
     this.map = map;
-    this.deleted = deleted;
-    this.onStopped = onStopped;
-    this.exists = Files.exists(path());
-    this.size = exists ? Files.size(path()) : 0;
+    this.owner = owner;
+    this.exists = Files.exists(path);
+    this.size = exists ? Files.size(path) : 0;
   }
 
   Path path() {
-    return table.path(key);
+    return path;
   }
 
   boolean exists() {
@@ -102,7 +112,7 @@ final class ObjectBacking {
 
   long modifiedNs() {
     try {
-      return exists ? Files.getLastModifiedTime(path()).to(TimeUnit.NANOSECONDS) : 0;
+      return exists ? Files.getLastModifiedTime(path).to(TimeUnit.NANOSECONDS) : 0;
     } catch (IOException e) {
       // Times are informative. A failure of the disk is found when the bytes are used.
       return 0;
@@ -124,15 +134,15 @@ final class ObjectBacking {
         throw stop(e);
       }
     }
-    Holes.punch(path(), Convert.wholeBlocks(from), end);
+    Holes.punch(path, Convert.wholeBlocks(from), end);
   }
 
   long allocatedBytes() {
     try {
       if (map != null) {
-        return new LayeredHoles(map, table.layers(), path(), size).dataBytes();
+        return new LayeredHoles(map, layers, path, size).dataBytes();
       }
-      return exists ? Holes.dataBytes(path(), size) : 0;
+      return exists ? Holes.dataBytes(path, size) : 0;
     } catch (IOException e) {
       return Convert.wholeBlocks(size);
     }
@@ -141,9 +151,9 @@ final class ObjectBacking {
   long seek(long offset, boolean hole) throws Outcome {
     try {
       if (map != null) {
-        return new LayeredHoles(map, table.layers(), path(), size).next(offset, hole);
+        return new LayeredHoles(map, layers, path, size).next(offset, hole);
       }
-      return exists ? Holes.next(path(), size, offset, hole) : hole ? offset : Holes.NONE;
+      return exists ? Holes.next(path, size, offset, hole) : hole ? offset : Holes.NONE;
     } catch (IOException e) {
       throw failed(e);
     }
@@ -171,13 +181,13 @@ final class ObjectBacking {
     if (!isUnsynced() && !(times && durableTimes < changes)) {
       return null;
     }
-    Path directory = path().getParent();
+    Path directory = path.getParent();
     if (!exists) {
       return new ObjectSync(null, null, directory, times, true, changes);
     }
     try {
       if (map != null && isUnsynced()) {
-        new LayeredFile(file(), map, table.layers()).fit();
+        new LayeredFile(file(), map, layers).fit();
       }
       BlockMap changed = map != null && map.seal() ? map : null;
       return new ObjectSync(file().hold(), changed, directory, times, entryUnsynced, changes);
@@ -191,8 +201,8 @@ final class ObjectBacking {
       return false;
     }
     // Not through the batch: a later operation of the same batch may remove the map.
-    table.layers().store(map);
-    if (table.layers().rules().syncsMap()) {
+    layers.store(map);
+    if (layers.rules().syncsMap()) {
       batch.requireSync();
     }
     return true;
@@ -219,7 +229,7 @@ final class ObjectBacking {
   }
 
   ObjectBytes withLayers(ObjectFile head) {
-    return map == null ? head : new LayeredFile(head, map, table.layers());
+    return map == null ? head : new LayeredFile(head, map, layers);
   }
 
   private ObjectFile file() throws IOException, Outcome {
@@ -228,15 +238,15 @@ final class ObjectBacking {
       if (!exists) {
         removeMap();
       }
-      file = ObjectFile.open(path());
+      file = ObjectFile.open(path);
       if (!exists) {
         exists = true;
         entryUnsynced = true;
         changes++;
       }
-      table.onOpened(this);
+      owner.onOpened();
     } else {
-      table.onUsed(this);
+      owner.onUsed();
     }
     return file;
   }
@@ -245,14 +255,14 @@ final class ObjectBacking {
     if (file != null) {
       file.letGo();
       file = null;
-      table.onClosed(this);
+      owner.onClosed();
     }
   }
 
   void deleteFile() throws Outcome {
     closeFile();
     try {
-      Files.deleteIfExists(path());
+      Files.deleteIfExists(path);
       removeMap();
     } catch (IOException e) {
       throw stop(e);
@@ -266,8 +276,8 @@ final class ObjectBacking {
   void replaceFile(Path other) throws Outcome {
     closeFile();
     try {
-      Files.createDirectories(path().getParent());
-      DurableFiles.move(other, path());
+      Files.createDirectories(path.getParent());
+      DurableFiles.move(other, path);
       removeMap();
     } catch (IOException e) {
       throw failed(e);
@@ -277,7 +287,7 @@ final class ObjectBacking {
   /** Makes the object plain, after its head was deleted or replaced by a whole file. */
   private void removeMap() throws IOException {
     if (map != null) {
-      table.layers().remove(key, map, deleted.getAsBoolean());
+      layers.remove(key, map, owner.isDeleted());
       map = null;
       lostLayer = null;
     }
@@ -285,7 +295,6 @@ final class ObjectBacking {
 
   /** Reads size and map from the disk again. No change may be under way. */
   void refresh() throws Outcome {
-    Path path = path();
     try {
       boolean there = Files.exists(path);
       long found = there ? Files.size(path) : 0;
@@ -303,7 +312,7 @@ final class ObjectBacking {
   }
 
   private void refreshMap() throws IOException {
-    BlockMap stored = BlockMap.load(table.db(), key);
+    BlockMap stored = BlockMap.load(layers.db(), key);
     if (stored == null || !stored.header().equals(map.header())) {
       closeFile();
       map = stored;
@@ -333,8 +342,21 @@ final class ObjectBacking {
   /** Stops the object: the content of the disk is unknown. */
   Outcome stop(IOException e) {
     failure = IoReason.of(e);
-    onStopped.run();
+    owner.onStopped();
     return new Outcome(ErrorCode.IO_ERROR, "object " + key + " stopped: " + failure);
+  }
+
+  /** A full disk may have taken a part of the change. Any other failure stops the object. */
+  Outcome onChangeFailed(IOException e, @Nullable ObjectBytes open) {
+    if (open == null || StoreFailure.code(e) != ErrorCode.NO_SPACE) {
+      return stop(e);
+    }
+    try {
+      size = open.size();
+    } catch (IOException again) {
+      return stop(again);
+    }
+    return failed(e);
   }
 
   /** Lets a stopped object be used again, after its bytes were deleted. */
@@ -354,7 +376,7 @@ final class ObjectBacking {
   /** Notes a lost layer, and reports the object for repair. */
   Outcome onLost(LostLayer layer) {
     lostLayer = layer;
-    table.onCorrupt(key, 0);
+    owner.onLayerLost();
     return new Outcome(ErrorCode.CORRUPT, "object " + key + ": " + layer.getMessage());
   }
 }

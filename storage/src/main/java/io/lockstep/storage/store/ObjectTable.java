@@ -150,7 +150,7 @@ public final class ObjectTable {
       StoredObject object = oldest.next();
       if (isIdle(object)) {
         object.backing().closeFile();
-        object.trimSums();
+        object.sums().trim();
         oldest.remove();
         over--;
       } else {
@@ -205,7 +205,7 @@ public final class ObjectTable {
     sumGroups += more;
     if (sumGroups > SUM_GROUPS_MAX) {
       // Drops all at once, but seldom. Groups are read again when needed.
-      objects.values().forEach(StoredObject::trimSums);
+      objects.values().forEach(object -> object.sums().trim());
     }
   }
 

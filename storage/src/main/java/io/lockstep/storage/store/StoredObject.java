@@ -2,7 +2,6 @@ package io.lockstep.storage.store;
 
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.IoReason;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
@@ -52,16 +51,45 @@ public final class StoredObject {
             key, sums, table.buffers(), table.blockBuffer(), block -> table.onCorrupt(key, block));
     this.repair = new RepairState(table::countTaken);
     BlockMap map = marks.equals(ObjectMarks.NONE) ? null : table.layers().load(key);
-    this.backing = new ObjectBacking(table, key, map, () -> marks().tombstone(), this::onStopped);
+    this.backing = new ObjectBacking(key, table.path(key), table.layers(), map, new Events());
     // A tombstone is durable before its file is deleted, so the file may still exist.
     if ((residue && backing.exists()) || marks.tombstone()) {
       backing.assumeUnsynced();
     }
   }
 
-  private void onStopped() {
-    repair.onStopped();
-    table.onStopped();
+  /** Connects the backing with the marks, the repair and the table. */
+  private final class Events implements ObjectBacking.Owner {
+    @Override
+    public boolean isDeleted() {
+      return marks.tombstone();
+    }
+
+    @Override
+    public void onOpened() {
+      table.onOpened(backing);
+    }
+
+    @Override
+    public void onUsed() {
+      table.onUsed(backing);
+    }
+
+    @Override
+    public void onClosed() {
+      table.onClosed(backing);
+    }
+
+    @Override
+    public void onLayerLost() {
+      table.onCorrupt(key, 0);
+    }
+
+    @Override
+    public void onStopped() {
+      repair.onStopped();
+      table.onStopped();
+    }
   }
 
   public ObjectKey key() {
@@ -133,11 +161,6 @@ public final class StoredObject {
     backing.drop();
     repair.forgetTaken();
     sums.distrust();
-  }
-
-  /** Drops checksums that can be read again. */
-  void trimSums() {
-    sums.trim();
   }
 
   // ---- repair
@@ -222,21 +245,21 @@ public final class StoredObject {
     }
   }
 
-  /** A full disk may have taken a part of the change. Any other failure stops the object. */
-  Outcome onChangeFailed(IOException e, @Nullable ObjectBytes open, long from, long to)
+  /** If the object goes on, the blocks of [from, to) may have changed in part. */
+  private Outcome onChangeFailed(IOException e, @Nullable ObjectBytes open, long from, long to)
       throws Outcome {
-    if (open == null || StoreFailure.code(e) != ErrorCode.NO_SPACE) {
-      return backing.stop(e);
+    Outcome outcome = backing.onChangeFailed(e, open);
+    if (outcome.code() != ErrorCode.NO_SPACE) {
+      return outcome;
     }
     try {
-      backing.setSize(open.size());
       for (long block = from / BLOCK; block * BLOCK < to; block++) {
         sums.forget(block);
       }
     } catch (IOException again) {
       return backing.stop(again);
     }
-    return new Outcome(ErrorCode.NO_SPACE, "object " + key + ": " + IoReason.of(e));
+    return outcome;
   }
 
   /** Truncates or extends the object. */
@@ -381,7 +404,7 @@ public final class StoredObject {
   // ---- damage
 
   public ObjectAudit audit() {
-    return new ObjectAudit(this, backing, checks);
+    return new ObjectAudit(key, backing, checks, this::isDamaged);
   }
 
   /**
