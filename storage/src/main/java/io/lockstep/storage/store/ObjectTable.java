@@ -160,7 +160,7 @@ public final class ObjectTable {
       StoredObject object = oldest.next();
       if (isIdle(object)) {
         object.backing().closeFile();
-        object.trimSums();
+        object.sums().trim();
         oldest.remove();
         over--;
       } else {
@@ -223,7 +223,7 @@ public final class ObjectTable {
     sumGroups += more;
     if (sumGroups > SUM_GROUPS_MAX) {
       // Drops all at once, but seldom. Groups are read again when needed.
-      objects.values().forEach(StoredObject::trimSums);
+      objects.values().forEach(object -> object.sums().trim());
     }
   }
 
