@@ -101,7 +101,9 @@ final class Scrubber {
               if (!repaired) {
                 unrepaired.put(wrong, context.nowNs());
                 maybeStoreDamage(replica);
-              } else if (wasDamaged && !replica.scrub.isDamaged() && !replica.scrub.row().getRebuilt()) {
+              } else if (wasDamaged
+                  && !replica.scrub.isDamaged()
+                  && !replica.scrub.row().getRebuilt()) {
                 store(replica, replica.scrub.finishedMs());
               }
               repairNext();

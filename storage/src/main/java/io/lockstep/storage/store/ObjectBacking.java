@@ -39,6 +39,8 @@ final class ObjectBacking {
 
     void onLayerLost();
 
+    void onFailed(IOException failure);
+
     void onStopped();
   }
 
@@ -342,6 +344,7 @@ final class ObjectBacking {
   /** Stops the object: the content of the disk is unknown. */
   Outcome stop(IOException e) {
     failure = IoReason.of(e);
+    owner.onFailed(e);
     owner.onStopped();
     return new Outcome(ErrorCode.IO_ERROR, "object " + key + " stopped: " + failure);
   }
@@ -366,6 +369,7 @@ final class ObjectBacking {
 
   /** The outcome of a failure that has changed nothing, and so does not stop the object. */
   Outcome failed(IOException e) {
+    owner.onFailed(e);
     return new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
   }
 

@@ -8,6 +8,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.storage.marks.ObjectMarks;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -207,10 +208,12 @@ public final class ObjectTable {
     counters.openFiles.decrement();
   }
 
-  /** A full disk, a missing file and a lost layer have other causes than a bad disk. */
+  /** A full disk, a missing or forbidden file and a lack of descriptors are no bad disk. */
   void onFailed(IOException e) {
     boolean missing = e instanceof NoSuchFileException || e instanceof LostLayer;
-    if (!missing && StoreFailure.code(e) != ErrorCode.NO_SPACE) {
+    boolean refused =
+        e instanceof AccessDeniedException || IoReason.of(e).contains("many open files");
+    if (!missing && !refused && StoreFailure.code(e) != ErrorCode.NO_SPACE) {
       counters.diskError.set(IoReason.of(e));
     }
   }

@@ -86,6 +86,11 @@ public final class StoredObject {
     }
 
     @Override
+    public void onFailed(IOException failure) {
+      table.onFailed(failure);
+    }
+
+    @Override
     public void onStopped() {
       repair.onStopped();
       table.onStopped();

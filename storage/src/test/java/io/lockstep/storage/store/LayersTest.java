@@ -142,7 +142,7 @@ class LayersTest {
     Path layer = frozen().get(0);
     write(0, 2, MIB / 2);
     sweep();
-    assertThat(used(layer) + used(clone.path())).isEqualTo(MIB);
+    assertThat(used(layer) + used(clone.backing().path())).isEqualTo(MIB);
     assertFilled(clone, 0, 1, MIB);
     directories.delete(SET + 1);
     sweep();

@@ -203,7 +203,8 @@ final class Diagnosis {
         "a disk has changed its bytes, and no replica in step had the right ones",
         "with all replicas in step: lockstep scrub "
             + arguments
-            + "; if that does not help, delete the file or write it anew, and scrub again");
+            + "; if that does not help, copy what can be read, delete the file or write it anew,"
+            + " delete the snapshots that keep it, and scrub again");
   }
 
   /** Replicas that are missing, or have to leave their daemon, and cannot be rebuilt. */

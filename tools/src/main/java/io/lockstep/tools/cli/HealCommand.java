@@ -154,8 +154,7 @@ final class HealCommand extends CommandGroup {
     if (!set.getOpen()) {
       return CLOSED;
     }
-    if (daemon.getCapacityBytes() > 0
-        && daemon.getFreeBytes() < DaemonWarnings.ROOM_BYTES_MIN) {
+    if (daemon.getCapacityBytes() > 0 && daemon.getFreeBytes() < DaemonWarnings.ROOM_BYTES_MIN) {
       return FULL;
     }
     return switch (mode) {

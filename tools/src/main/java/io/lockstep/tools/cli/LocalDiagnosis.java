@@ -57,10 +57,15 @@ final class LocalDiagnosis {
       return finding;
     }
     Path data = directory.data(role);
-    return Files.notExists(data)
+    if (Files.notExists(data)) {
+      return finding
+          .because("its directory " + data + " is gone")
+          .after("put it back; if it is lost for good");
+    }
+    return Files.notExists(directory.errorFile(role))
         ? finding
-            .because("its directory " + data + " is gone")
-            .after("put it back; if it is lost for good")
+            .because("a service manager ran it, whose journal has its last words")
+            .after("start its unit again with systemctl; without systemd")
         : ended(finding, tail(directory.errorFile(role)), tail(directory.logFile(role)));
   }
 

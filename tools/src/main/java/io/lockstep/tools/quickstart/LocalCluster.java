@@ -169,6 +169,8 @@ public final class LocalCluster {
           role, other.get().pid(), directory.top());
     }
     List<String> options = prepare(role);
+    // The output of this process goes to whoever has started it. An older one would mislead doctor.
+    Files.deleteIfExists(directory.errorFile(role));
     directory.records().started(role, ProcessIdentity.current());
     return options;
   }

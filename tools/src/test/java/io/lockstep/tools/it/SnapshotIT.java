@@ -230,9 +230,12 @@ class SnapshotIT extends ClusterCase {
     unmount();
     succeeds("volume", "delete", "origin", "--force");
     cluster.eventually(
-        "the origin is gone", 60, () -> {
- String volumes = cluster.ask("volume", "list").out();
- return volumes.contains("twin") && !volumes.contains("origin"); });
+        "the origin is gone",
+        60,
+        () -> {
+          String volumes = cluster.ask("volume", "list").out();
+          return volumes.contains("twin") && !volumes.contains("origin");
+        });
     assertThat(change(twin, "dd if=b iflag=nocache count=0 status=none")).isEqualTo(own);
     unmount("mount-d");
     succeeds("volume", "check", "twin");
