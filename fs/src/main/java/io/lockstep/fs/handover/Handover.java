@@ -47,11 +47,6 @@ public final class Handover implements AutoCloseable {
     void run() throws Outcome;
   }
 
-  /** Learns that the mount has another {@link #keeper}. */
-  public interface KeeperListener {
-    void onReplaced() throws IOException;
-  }
-
   private final StateMemory memory;
   private final EntryLog log;
   private final Takeover.Left left;

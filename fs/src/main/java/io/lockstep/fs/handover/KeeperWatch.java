@@ -36,13 +36,13 @@ final class KeeperWatch implements AutoCloseable {
     return keeper;
   }
 
-  void start(Handover.KeeperListener listener) {
+  void start(KeeperListener listener) {
     Thread thread = new Thread(() -> watch(listener), "fuse-keeper-watch");
     thread.setDaemon(true);
     thread.start();
   }
 
-  private void watch(Handover.KeeperListener listener) {
+  private void watch(KeeperListener listener) {
     try {
       long pauseS = LOOK_S;
       while (!closed.await(pauseS, TimeUnit.SECONDS)) {
@@ -55,7 +55,7 @@ final class KeeperWatch implements AutoCloseable {
     }
   }
 
-  private boolean tryReplace(Handover.KeeperListener listener) {
+  private boolean tryReplace(KeeperListener listener) {
     long former = keeper.process().pid();
     try {
       keeper = start.run();
