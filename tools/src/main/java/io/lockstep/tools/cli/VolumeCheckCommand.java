@@ -25,7 +25,7 @@ import picocli.CommandLine.Option;
       "Compares every object on the disks of all members, and with the namespace.",
       "The volume may be in use. With --repair, wrong blocks are first replaced by right ones, as "
           + "lockstep scrub does.",
-      "Exit code 1 on any difference, and if anything could " + "not be compared."
+      "Exit code 1 on any difference, and if anything could not be compared or repaired."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep volume check demo --output json"})
@@ -36,9 +36,7 @@ final class VolumeCheckCommand extends VolumeReport {
   @Override
   boolean report(AdminConnection connection, VolumeRow row, OutputOptions output)
       throws UserError, Outcome {
-    if (repair) {
-      new ScrubRun(connection, Terminal.progress(output.err())).volume(row);
-    }
+    boolean sound = !repair || scrub(connection, row, output.err());
     try (LeaseSession leases = new LeaseSession(connection, row.getName());
         Progress progress = new Progress()) {
       List<SetVerdict> verdicts = new VolumeCheck(connection, leases, progress).run(row);
@@ -47,8 +45,19 @@ final class VolumeCheckCommand extends VolumeReport {
         verdicts.forEach(verdict -> details(out, verdict));
       }
       output.print(verdicts, table(verdicts));
-      return verdicts.stream().allMatch(v -> v.verdict() == SetVerdict.Verdict.EQUAL);
+      return sound && verdicts.stream().allMatch(v -> v.verdict() == SetVerdict.Verdict.EQUAL);
     }
+  }
+
+  /** False if damage is left. The same damage on all members makes no difference between them. */
+  private static boolean scrub(AdminConnection connection, VolumeRow row, PrintWriter err)
+      throws UserError, Outcome {
+    List<ScrubRun.Result> failed =
+        new ScrubRun(connection, Terminal.progress(err))
+            .volume(row).stream().filter(each -> !each.problem().isEmpty()).toList();
+    failed.forEach(each -> err.println("lockstep: " + each.storage() + ": " + each.problem()));
+    err.flush();
+    return failed.isEmpty();
   }
 
   private static void details(PrintWriter out, SetVerdict verdict) {

@@ -73,6 +73,16 @@ class VolumeCheckIT extends ClusterCase {
     Files.delete(other);
     named(member, "file2", -1);
     repairedFromTheOthers(big);
+    sameDamageEverywhereFailsTheRepair();
+  }
+
+  private void sameDamageEverywhereFailsTheRepair() throws Exception {
+    for (int storage = 1; storage <= 3; storage++) {
+      flip(object(storage, SIZES[1]), 7_000_000);
+    }
+    Said check = cluster.ask("volume", "check", VOLUME, "--repair");
+    assertThat(check.exitCode()).as(check.out() + check.err()).isEqualTo(1);
+    assertThat(check.err()).contains("no other member in step has the right bytes");
   }
 
   /** One file is missing, and one has a wrong bit. */
