@@ -71,6 +71,7 @@ final class FaultHistory {
 
   private String lastLocked;
   private Lease lastLease;
+  private int grants;
   private int locks;
   private int moves;
 
@@ -240,8 +241,20 @@ final class FaultHistory {
     history.names().look(client, name, number(value), true, startNs, endNs);
   }
 
-  /** Records that lockd listed this lease of a session. */
-  synchronized void leased(LeaseRow row, long atNs) {
+  /**
+   * Records that lockd listed these leases as held.
+   *
+   * <p>A shared lease that is missing has ended, even if its id comes back: if the grant was lost
+   * with its lockd, the mount asks the next one under the same id (P6). An exclusive lease then has
+   * another token.
+   */
+  synchronized void leased(List<LeaseRow> rows, long atNs) {
+    Set<Lease> listed = new HashSet<>();
+    rows.forEach(row -> listed.add(leased(row, atNs)));
+    leases.keySet().removeIf(lease -> !lease.exclusive && !listed.contains(lease));
+  }
+
+  private Lease leased(LeaseRow row, long atNs) {
     boolean exclusive = row.getMode() == LeaseMode.EXCLUSIVE;
     TokenMessage token = row.getToken();
     // Tokens belong to exclusive leases; a shared one shows the newest token.
@@ -255,9 +268,11 @@ final class FaultHistory {
       moves += before != null && before.session != row.getSession() ? 1 : 0;
       lastLease = lease;
     }
+    return lease;
   }
 
   private Hold granted(String who, Lease lease, long atNs) {
+    grants++;
     return history.locks().granted(who, "inode " + lease.inode, lease.exclusive, lease.token, atNs);
   }
 
@@ -376,7 +391,7 @@ final class FaultHistory {
         + " looks at replaced files, "
         + locks
         + " locks, "
-        + leases.size()
+        + grants
         + " leases, "
         + moves
         + " moves of exclusive ones between mounts, "

@@ -7,6 +7,7 @@ import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.wire.message.LeaseRow;
 import io.lockstep.wire.message.ListLeases;
 import io.lockstep.wire.message.Request;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -35,11 +36,12 @@ final class FaultLeases implements AutoCloseable {
     LockSupport.parkNanos(PAUSE_NS);
     long askedNs = System.nanoTime();
     try {
-      for (LeaseRow row : connection.ask(QUESTION, ASK_NS).getListLeases().getRowsList()) {
-        if (row.getSession() != 0 && HELD.contains(row.getState())) {
-          history.leased(row, askedNs);
-        }
-      }
+      List<LeaseRow> rows = connection.ask(QUESTION, ASK_NS).getListLeases().getRowsList();
+      history.leased(
+          rows.stream()
+              .filter(row -> row.getSession() != 0 && HELD.contains(row.getState()))
+              .toList(),
+          askedNs);
     } catch (Outcome e) {
       // The master may be away: that is one of the faults.
     }
