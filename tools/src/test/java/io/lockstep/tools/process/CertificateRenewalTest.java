@@ -46,17 +46,19 @@ class CertificateRenewalTest {
     return Instant.ofEpochSecond(0, agent.wallTimeNs());
   }
 
-  private CertifiedKey certificate() throws Outcome {
+  /** Each hour costs a look at the file, so the first certificate is old from the start. */
+  private CertifiedKey certificate(int ageDays) throws Outcome {
+    Instant issued = now().minus(Duration.ofDays(ageDays));
     KeyRequest key = KeyRequest.create();
     return key.with(
-        authority.sign(key.encoded(), "m1", GRANTS, Validity.startingAt(now(), GRANTS)),
+        authority.sign(key.encoded(), "m1", GRANTS, Validity.startingAt(issued, GRANTS)),
         authority.certificate());
   }
 
   @BeforeEach
   void start() throws Exception {
     file = directory.resolve("secret");
-    SecretFile.write(file, certificate());
+    SecretFile.write(file, certificate(58));
     Peer master =
         (request, payload, timeoutNs, onReply) -> onReply.onReply(answer(request), payload);
     CertificateRenewal.start(agent, master, file, SecretFile.read(file), used::add);
@@ -86,7 +88,7 @@ class CertificateRenewalTest {
 
   @Test
   void certificateIsRenewedWhenAThirdOfItsLifeIsLeft() throws Exception {
-    agent.advance(TimeUnit.DAYS.toMillis(59));
+    agent.advance(TimeUnit.DAYS.toMillis(1));
     assertThat(asked).isEmpty();
     agent.advance(TimeUnit.DAYS.toMillis(2));
     assertThat(asked).hasSize(1);
@@ -100,7 +102,7 @@ class CertificateRenewalTest {
   @Test
   void processAsksEachHourWhileNoMasterAnswers() {
     away = true;
-    agent.advance(TimeUnit.DAYS.toMillis(61));
+    agent.advance(TimeUnit.DAYS.toMillis(3));
     int before = asked.size();
     agent.advance(3 * HOUR_MS);
     assertThat(asked).hasSize(before + 3);
@@ -113,9 +115,9 @@ class CertificateRenewalTest {
 
   @Test
   void certificateThatAnotherProcessRenewedIsUsed() throws Exception {
-    agent.advance(TimeUnit.DAYS.toMillis(30));
-    SecretFile.write(file, certificate());
-    agent.advance(TimeUnit.DAYS.toMillis(40));
+    agent.advance(TimeUnit.DAYS.toMillis(1));
+    SecretFile.write(file, certificate(0));
+    agent.advance(TimeUnit.DAYS.toMillis(3));
     assertThat(used).hasSize(1);
     assertThat(asked).isEmpty();
   }
