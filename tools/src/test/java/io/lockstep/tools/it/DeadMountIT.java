@@ -94,6 +94,9 @@ class DeadMountIT extends ClusterCase {
     Path here = cluster.mount("mount-a", VOLUME);
     Path there = cluster.mount("mount-b", VOLUME);
     Files.writeString(there.resolve("file"), "text");
+    // Otherwise the reader may wait for the writer's lease, and then no page of it is dropped.
+    cluster.eventually("the write has ended everywhere", 60, cluster::hasNoMark);
+    assertThat(here.resolve("file")).hasContent("text");
     ProcessIdentity dying = cluster.process("mount-a");
     Process reader = null;
     Process writer = null;
