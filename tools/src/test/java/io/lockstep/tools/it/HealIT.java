@@ -180,16 +180,23 @@ class HealIT extends ClusterCase {
     return List.of(command.lines().findFirst().orElseThrow().trim().split(" "));
   }
 
+  private static JsonNode row(int member) throws Exception {
+    for (JsonNode row : cluster.members()) {
+      if (row.path("member").asInt() == member) {
+        return row;
+      }
+    }
+    throw new AssertionError("there is no member " + member);
+  }
+
   private void provesHealed(int member) throws Exception {
     long ms = cluster.eventually("heal ends by itself", 60, cluster::isClean);
-    JsonNode healed = null;
-    for (JsonNode row : cluster.members()) {
-      healed = row.path("member").asInt() == member ? row : healed;
-    }
+    // The member is in step at once, but the count comes with its next heartbeat.
+    cluster.eventually(
+        "the heal has moved bytes", 10, () -> row(member).path("healBytes").asLong() > 0);
+    JsonNode healed = row(member);
     System.out.println("healed " + healed + " after " + ms + " ms more");
-    assertThat(healed).isNotNull();
     assertThat(healed.path("mode").asText()).isEqualTo("RW");
-    assertThat(healed.path("healBytes").asLong()).as("bytes that the heal moved").isPositive();
     Said check = cluster.lockstep("volume", "check", VOLUME, "--output=json");
     assertThat(check.exitCode()).as(check.out() + check.err()).isZero();
     assertThat(check.json().get(0).path("files").asInt()).isPositive();
