@@ -107,7 +107,7 @@ final class LeaderLosses {
   private void repair(String leader) throws IOException {
     Path data = cluster.directory().data(leader);
     TestCluster.shell(
-        "log=$(find \"$1\" -name 'log_*' | sort | head -1);"
+        "log=$(find \"$1/raft\" -name 'log_*' | sort | head -1);"
             + " printf xxxx | dd of=\"$log\" bs=1 seek=20 conv=notrunc status=none",
         data);
     Said said = cluster.ask("master", "repair", "--data=" + data);
