@@ -66,9 +66,10 @@
     <test.jvm>-ea -Xmx${test.heap} -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED -Dfile.encoding=UTF-8 -Dio.netty.leakDetection.level=paranoid</test.jvm>
     <!--
       Without the second compiler of the JVM: most tests end before it has paid off, and it would be
-      two thirds of their work. A long run of `verify` takes both.
+      two thirds of their work. A long run of `verify` takes both. With one compiler the JVM would
+      keep only 48 MiB for compiled code, which all tests of a module share.
     -->
-    <test.compiler>-XX:TieredStopAtLevel=1</test.compiler>
+    <test.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.compiler>
     <!-- Tests with this tag are for long runs only. -DexcludedGroups=none runs them, too. -->
     <excludedGroups>soak</excludedGroups>
     <!-- Where unit tests keep their files. -->
