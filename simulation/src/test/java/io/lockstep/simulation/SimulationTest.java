@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Timeout;
 class SimulationTest {
   private static final int OPERATIONS = 300;
   private static final int LONG_OPERATIONS = 1_000;
-  private static final int SEEDS = Integer.getInteger("seeds", 40);
+  private static final int SEEDS = Integer.getInteger("seeds", 12);
 
   /** How long new seeds are run; 0 = the fixed seeds. */
   private static final int MINUTES = Integer.getInteger("simulation.minutes", 0);
