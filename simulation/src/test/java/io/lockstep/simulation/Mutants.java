@@ -83,7 +83,7 @@ final class Mutants {
               "I5",
               "fsync and the post-op believe that data is durable without asking",
               EnumSet.of(Fault.BLACKOUT),
-              1,
+              3,
               () -> Tamper.skips("mount", to -> true, r -> is(r, BodyCase.SYNC_OBJECTS))),
           new Mutant(
               "I9",
@@ -111,7 +111,7 @@ final class Mutants {
               "P1",
               "settling makes members equal without a seal",
               EnumSet.of(Fault.PAUSE, Fault.DELAY, Fault.CUT, Fault.CLOCKS),
-              1,
+              6,
               () -> Tamper.skips("master", to -> true, r -> is(r, BodyCase.SEAL_OBJECT))),
           new Mutant(
               "P2",
@@ -123,7 +123,7 @@ final class Mutants {
               "P3",
               "a new run of a member is taken for the one before it, and stays in step",
               EnumSet.of(Fault.STORAGE_POWER, Fault.MOUNT_KILL, Fault.PAUSE),
-              1,
+              2,
               () -> Variants.production().withDirectory(Mutants::withoutIncarnation)),
           new Mutant(
               "P5",
@@ -143,19 +143,19 @@ final class Mutants {
               "leader",
               "a master that no longer leads answers",
               EnumSet.of(Fault.ELECTIONS),
-              1,
+              2,
               () -> Variants.production().withLog(AlwaysSure::new)),
           new Mutant(
               "P8",
               "any report condemns a member",
               EnumSet.of(Fault.CUT, Fault.STORAGE_POWER),
-              1,
+              3,
               () -> Variants.production().with(new CondemnsAnybody())),
           new Mutant(
               "P12",
               "a recalled lease goes before what was written under it has arrived",
               EnumSet.of(Fault.DELAY),
-              1,
+              2,
               () -> Tamper.hurries("mount", r -> is(r, BodyCase.WRITE_OBJECT))),
           new Mutant(
               "P13",
