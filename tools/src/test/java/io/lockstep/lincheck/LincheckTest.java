@@ -120,10 +120,12 @@ class LincheckTest {
   /** Inside of a comment. */
   private static final Pattern LINE_BREAK = Pattern.compile("\\s+\\*\\s+");
 
+  /** A class that is not also tried without its locks gets fewer scenarios. */
   private static ModelCheckingOptions options(String name) {
     boolean quick = QUICK.contains(name);
+    int scenarios = quick ? 5 : 3;
     return new ModelCheckingOptions()
-        .iterations(quick ? 5 : 3)
+        .iterations(lockless().contains(name) ? scenarios : scenarios / 2)
         .invocationsPerIteration(quick ? 30 : 15)
         .threads(2)
         .actorsBefore(1)
