@@ -34,6 +34,9 @@ class CertificateRenewalTest {
   private static final List<Grant> GRANTS = List.of(Grant.of(Role.STORAGE));
   private static final long HOUR_MS = TimeUnit.NANOSECONDS.toMillis(CertificateRenewal.PERIOD_NS);
 
+  /** Each hour costs a look at the file, so the first certificate is due after 2.5 hours. */
+  private static final Duration FIRST_AGE = Duration.ofDays(59).plusHours(13).plusMinutes(30);
+
   @TempDir private Path directory;
   private final ManualAgent agent = new ManualAgent();
   private final Authority authority = Authority.create(now());
@@ -46,9 +49,8 @@ class CertificateRenewalTest {
     return Instant.ofEpochSecond(0, agent.wallTimeNs());
   }
 
-  /** Each hour costs a look at the file, so the first certificate is old from the start. */
-  private CertifiedKey certificate(int ageDays) throws Outcome {
-    Instant issued = now().minus(Duration.ofDays(ageDays));
+  private CertifiedKey certificate(Duration age) throws Outcome {
+    Instant issued = now().minus(age);
     KeyRequest key = KeyRequest.create();
     return key.with(
         authority.sign(key.encoded(), "m1", GRANTS, Validity.startingAt(issued, GRANTS)),
@@ -58,7 +60,7 @@ class CertificateRenewalTest {
   @BeforeEach
   void start() throws Exception {
     file = directory.resolve("secret");
-    SecretFile.write(file, certificate(58));
+    SecretFile.write(file, certificate(FIRST_AGE));
     Peer master =
         (request, payload, timeoutNs, onReply) -> onReply.onReply(answer(request), payload);
     CertificateRenewal.start(agent, master, file, SecretFile.read(file), used::add);
@@ -88,9 +90,9 @@ class CertificateRenewalTest {
 
   @Test
   void certificateIsRenewedWhenAThirdOfItsLifeIsLeft() throws Exception {
-    agent.advance(TimeUnit.DAYS.toMillis(1));
+    agent.advance(2 * HOUR_MS);
     assertThat(asked).isEmpty();
-    agent.advance(TimeUnit.DAYS.toMillis(2));
+    agent.advance(3 * HOUR_MS);
     assertThat(asked).hasSize(1);
     assertThat(used).hasSize(1);
     Credentials.Certificate stored = (Credentials.Certificate) SecretFile.read(file);
@@ -102,7 +104,7 @@ class CertificateRenewalTest {
   @Test
   void processAsksEachHourWhileNoMasterAnswers() {
     away = true;
-    agent.advance(TimeUnit.DAYS.toMillis(3));
+    agent.advance(4 * HOUR_MS);
     int before = asked.size();
     agent.advance(3 * HOUR_MS);
     assertThat(asked).hasSize(before + 3);
@@ -115,9 +117,9 @@ class CertificateRenewalTest {
 
   @Test
   void certificateThatAnotherProcessRenewedIsUsed() throws Exception {
-    agent.advance(TimeUnit.DAYS.toMillis(1));
-    SecretFile.write(file, certificate(0));
-    agent.advance(TimeUnit.DAYS.toMillis(3));
+    agent.advance(HOUR_MS);
+    SecretFile.write(file, certificate(Duration.ZERO));
+    agent.advance(4 * HOUR_MS);
     assertThat(used).hasSize(1);
     assertThat(asked).isEmpty();
   }
