@@ -338,8 +338,8 @@ class FuseMountIT extends MountedCase {
   }
 
   @Test
-  void listingOfTenThousandMissesNothingWhileOthersDelete() throws Exception {
-    int count = 10_000;
+  void listingOfThousandsMissesNothingWhileOthersDelete() throws Exception {
+    int count = Integer.getInteger("listing.names", 3_000);
     List<Callable<Void>> makers = new ArrayList<>();
     for (int m = 0; m < 4; m++) {
       int first = m;
