@@ -18,6 +18,7 @@ import java.util.regex.Pattern;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -58,12 +59,16 @@ class MountLifecycleIT {
     }
   }
 
+  /** In the gate, BadInputIT shows this with the real command. */
   @Test
+  @Tag("soak")
   void missingMountPointIsRefused() throws Exception {
     refused("missing does not exist", scratch.path() + "/missing");
   }
 
+  /** In the gate, BadInputIT shows this with the real command. */
   @Test
+  @Tag("soak")
   void fileIsRefusedAsMountPoint() throws Exception {
     Path file = Files.createFile(scratch.path().resolve("file"));
     refused("file is not a directory", file.toString());
@@ -80,7 +85,9 @@ class MountLifecycleIT {
     assertThat(Files.exists(file)).isTrue();
   }
 
+  /** In the gate, BadInputIT shows this with the real command. */
   @Test
+  @Tag("soak")
   void livingMountIsRefusedAsMountPoint() throws Exception {
     try (MountProcess first = MountProcess.start(mountPoint.toString())) {
       Files.createFile(mountPoint.resolve("file"));
@@ -90,7 +97,9 @@ class MountLifecycleIT {
     }
   }
 
+  /** In the gate, DeadMountIT shows this for a mount that waits for its master. */
   @Test
+  @Tag("soak")
   void mountThatStandsStillIsNotTakenForDead() throws Exception {
     try (MountProcess first = MountProcess.start(mountPoint.toString())) {
       Files.createFile(mountPoint.resolve("file"));
