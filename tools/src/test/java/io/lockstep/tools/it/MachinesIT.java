@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Timeout;
 class MachinesIT {
   private static final int HEAL_S = 60;
 
-  /** Whether also those faults happen which are much like another one. */
+  /** Whether also those faults happen of which {@link FaultRunIT} has a similar one. */
   private static final boolean ALL = Boolean.getBoolean("machines.all");
 
   /** Operations that must be done during each fault. */
@@ -92,7 +92,7 @@ class MachinesIT {
   }
 
   /**
-   * Two machines work while one after another loses its power, is cut off, is cut in one direction,
+   * Two machines work while one after another is cut in one direction, loses its power, is cut off,
    * and is far away. Nobody may see anything old or torn.
    */
   @Test
@@ -109,22 +109,11 @@ class MachinesIT {
     System.out.println("MachinesIT -Dseed=" + seed);
     try (LoadProcess load =
         LoadProcess.start(machines.on(4), cluster, List.of(demo(1), demo(2)), seed)) {
-      during(load, "power", () -> machines.cutPower(3));
-      machines.succeed(3, "cluster", "start");
-      machines.succeed(3, "mount", "demo", demo(3).toString());
-      awaitHealed(2);
-      if (ALL) {
-        during(load, "cut off", () -> machines.cut(1));
-        machines.mend();
-        awaitHealed(2);
-      }
       during(load, "hears nobody", () -> machines.cut(2, "in"));
       machines.mend();
       awaitHealed(1);
-      for (int delayMs : ALL ? new int[] {5, 50} : new int[] {50}) {
-        AutoCloseable[] far = new AutoCloseable[1];
-        during(load, delayMs + " ms", () -> far[0] = machines.slowDown(3, delayMs));
-        far[0].close();
+      if (ALL) {
+        otherFaults(load);
       }
       load.end();
       List<String> verdict = load.judge();
@@ -133,6 +122,21 @@ class MachinesIT {
     }
     awaitHealed(1);
     assertThat(machines.succeed(1, "volume", "check", "demo")).contains("EQUAL");
+  }
+
+  private static void otherFaults(LoadProcess load) throws Exception {
+    during(load, "power", () -> machines.cutPower(3));
+    machines.succeed(3, "cluster", "start");
+    machines.succeed(3, "mount", "demo", demo(3).toString());
+    awaitHealed(2);
+    during(load, "cut off", () -> machines.cut(1));
+    machines.mend();
+    awaitHealed(2);
+    for (int delayMs : new int[] {5, 50}) {
+      AutoCloseable[] far = new AutoCloseable[1];
+      during(load, delayMs + " ms", () -> far[0] = machines.slowDown(3, delayMs));
+      far[0].close();
+    }
   }
 
   private interface Event {
