@@ -18,6 +18,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
@@ -173,7 +174,9 @@ class MachinesIT {
     assertThat(stranger.err()).contains("certificate");
   }
 
+  /** In the gate, HealIT replaces a storage daemon, and MasterGroupTest removes a master. */
   @Test
+  @Tag("soak")
   @Order(5)
   void aMachineLeavesAndAnotherTakesItsPlace() throws Exception {
     Said refused = machines.lockstep(3, "cluster", "leave");
