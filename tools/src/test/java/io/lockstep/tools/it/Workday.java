@@ -27,7 +27,7 @@ final class Workday implements AutoCloseable {
   private final Process process;
   private final Path out;
 
-  Workday(Path mountPoint) throws IOException {
+  Workday(Path mountPoint, Path repository) throws IOException {
     Path script = TestCluster.launcher().resolveSibling("tools").resolve("scripts/workday");
     out = Files.createTempFile("workday", ".out");
     ProcessBuilder builder =
@@ -37,6 +37,8 @@ final class Workday implements AutoCloseable {
                     mountPoint.toString(),
                     "--seconds",
                     Integer.toString(SECONDS_MAX),
+                    "--repository",
+                    repository.toString(),
                     "--until",
                     enough().toString()))
             .redirectErrorStream(true)

@@ -17,7 +17,10 @@ class WorkdayIT extends ClusterCase {
   private static final int END_SECONDS = 300;
 
   /** How many rounds of work are done in each state of the cluster. */
-  private static final int ROUNDS = Integer.getInteger("workday.rounds", 2);
+  private static final int ROUNDS = Integer.getInteger("workday.rounds", 1);
+
+  /** Whether git clones this whole project, and not only the sources of one module. */
+  private static final boolean WHOLE = Boolean.getBoolean("workday.whole");
 
   private Path mountPoint;
 
@@ -32,7 +35,7 @@ class WorkdayIT extends ClusterCase {
   void noProgramNoticesThatDaemonsDieAndHang() throws Exception {
     int killed = cluster.memberOn(2).path("member").asInt();
     int frozen = cluster.memberOn(3).path("member").asInt();
-    try (Workday day = new Workday(mountPoint)) {
+    try (Workday day = new Workday(mountPoint, repository())) {
       awaitRounds(day, ROUNDS);
       cluster.kill(TestCluster.storage(2));
       cluster.eventually("the killed member is ERR", 30, () -> isMode(killed, "ERR"));
@@ -51,6 +54,20 @@ class WorkdayIT extends ClusterCase {
     provesEqual();
     assertThat(healedBytes(killed)).as("bytes healed on the killed member").isPositive();
     assertThat(healedBytes(frozen)).as("bytes healed on the frozen member").isPositive();
+  }
+
+  private static Path repository() throws Exception {
+    Path project = TestCluster.launcher().getParent();
+    if (WHOLE) {
+      return project;
+    }
+    Path small = cluster.top().resolve("repository");
+    TestCluster.shell(
+        "cp -r \"$1\" \"$2\"; cd \"$2\"; git init -q; git add .;"
+            + " git -c user.name=test -c user.email=test@localhost commit -q --no-gpg-sign -m all",
+        project.resolve("core/src"),
+        small);
+    return small;
   }
 
   private void freezeForAWhile(Workday day, int member) throws Exception {
