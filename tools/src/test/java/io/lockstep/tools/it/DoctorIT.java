@@ -18,12 +18,17 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 
 /**
  * Tests that {@code lockstep doctor} names faults of real processes, and the command that helps.
  * {@link DoctorCuresIT} has more faults, and follows the advice.
  */
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class DoctorIT extends ClusterCase {
   /** Java needs these devices, and a mount needs /dev/fuse. */
   private static final String WITHOUT_FUSE =
@@ -92,6 +97,13 @@ class DoctorIT extends ClusterCase {
       held.release();
       locked.get();
     }
+  }
+
+  /** In the gate, {@link QuickstartIT} has these faults, as the status commands name them. */
+  @Test
+  @Tag("soak")
+  @Order(Integer.MAX_VALUE) // Another test begins with a cluster in which nothing is wrong.
+  void faultsOfMasterAndMountAreNamed() throws Exception {
     masterHangsAndDies();
     mountDiesAndHangs();
   }
