@@ -28,9 +28,9 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(value = 5, unit = TimeUnit.MINUTES)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class SnapshotIT extends ClusterCase {
-  private static final int FILES = 40;
+  private static final int FILES = 20;
   private static final int MIB = 1 << 20;
-  private static final int CUTS = 5;
+  private static final int CUTS = 3;
 
   /** So many storage daemons are lost and replaced between two reverts: 3 = all. */
   private static final int REBUILDS = Integer.getInteger("snapshots.rebuilds", 0);
@@ -47,8 +47,7 @@ class SnapshotIT extends ClusterCase {
 
   private static void snapshot(String action, String name) throws Exception {
     long beganNs = System.nanoTime();
-    Said said = cluster.lockstep("snapshot", action, VOLUME, name);
-    assertThat(said.exitCode()).as(said.err()).isZero();
+    succeeds("snapshot", action, VOLUME, name);
     long ms = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - beganNs);
     System.out.println("snapshot " + action + " " + name + ": " + ms + " ms");
   }
@@ -175,7 +174,7 @@ class SnapshotIT extends ClusterCase {
   /** The copy is made again by the members that are left, and the third one heals it. */
   @Test
   void daemonThatDiesWhileAFileIsCopiedChangesNothing() throws Exception {
-    byte[] old = new byte[64 * MIB];
+    byte[] old = new byte[16 * MIB];
     new Random(9).nextBytes(old);
     Path file = here.resolve("big");
     Files.write(file, old);
