@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 
@@ -127,7 +128,9 @@ class HealIT extends ClusterCase {
         });
   }
 
+  /** In the gate, {@link WorkdayIT} freezes a daemon, and checks the stall and the heal. */
   @Test
+  @Tag("soak")
   void frozenDaemonIsLeftBehindAndHealed() throws Exception {
     JsonNode victim = cluster.memberOn(3);
     try (BusyFiles busy = new BusyFiles(mountPoint, 4, 12)) {
@@ -197,7 +200,7 @@ class HealIT extends ClusterCase {
     JsonNode healed = row(member);
     System.out.println("healed " + healed + " after " + ms + " ms more");
     assertThat(healed.path("mode").asText()).isEqualTo("RW");
-    Said check = cluster.lockstep("volume", "check", VOLUME, "--output=json");
+    Said check = cluster.ask("volume", "check", VOLUME, "--output=json");
     assertThat(check.exitCode()).as(check.out() + check.err()).isZero();
     assertThat(check.json().get(0).path("files").asInt()).isPositive();
     assertThat(check.json().get(0).path("members")).hasSize(3);
