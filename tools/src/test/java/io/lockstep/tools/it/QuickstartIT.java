@@ -49,11 +49,14 @@ class QuickstartIT {
   }
 
   private Said lockstep(List<String> words) throws Exception {
+    return lockstep(words, System.getenv().getOrDefault("LOCKSTEP_JVM_OPTS", ""));
+  }
+
+  private Said lockstep(List<String> words, String jvmOptions) throws Exception {
     List<String> all = new ArrayList<>(words);
     all.add("--dir=" + top);
     String home = top.resolve("home").toString();
-    // A newcomer gives the JVM no options, though the gate does.
-    return TestCluster.run(Map.of("HOME", home, "LOCKSTEP_JVM_OPTS", ""), all);
+    return TestCluster.run(Map.of("HOME", home, "LOCKSTEP_JVM_OPTS", jvmOptions), all);
   }
 
   private Map<String, ProcessIdentity> running() throws Exception {
@@ -80,7 +83,8 @@ class QuickstartIT {
   @Test
   void clusterStartsKeepsItsDataAndStops() throws Exception {
     long startNs = System.nanoTime();
-    Said first = quickstart();
+    // A newcomer gives the JVM no options, though the gate does.
+    Said first = lockstep(List.of("quickstart"), "");
     long readyMs = (System.nanoTime() - startNs) / 1_000_000;
     assertThat(first.exitCode()).as(first.err()).isZero();
     System.out.println("quickstart was ready after " + readyMs + " ms\n" + first.err());
