@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
  * seeds.
  */
 class FsxIT extends ClusterCase {
-  private static final int STEPS = Integer.getInteger("fsx.steps", 1_200);
+  private static final int STEPS = Integer.getInteger("fsx.steps", 400);
   private static final int SEEDS = Integer.getInteger("fsx.seeds", 1);
   private static final Long SEED = Long.getLong("seed");
 

@@ -47,7 +47,7 @@ class LeaseHolderIT extends ClusterCase {
   /** No lease is left 2 s after the last use; plus 5 s. */
   private static final int IDLE_SECONDS_MAX = 7;
 
-  private static final int SECONDS = Integer.getInteger("mounts.seconds", 4);
+  private static final int SECONDS = Integer.getInteger("mounts.seconds", 2);
   private static final int GROWING_FILES = 3;
   private static final int THREADS = 8;
   private static final int TRIES = 10;

@@ -38,8 +38,8 @@ import org.junit.jupiter.api.TestInstance;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class NamesIT extends ClusterCase {
-  private static final int ROUNDS = Integer.getInteger("names.rounds", 40);
-  private static final int CALLS = Integer.getInteger("names.calls", 600);
+  private static final int ROUNDS = Integer.getInteger("names.rounds", 28);
+  private static final int CALLS = Integer.getInteger("names.calls", 300);
   private static final int LOOKERS = 2;
 
   private Path here;

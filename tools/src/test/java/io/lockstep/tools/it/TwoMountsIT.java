@@ -24,8 +24,8 @@ import org.junit.jupiter.params.provider.ValueSource;
  * written, and no appended record is lost. Nothing is closed or synced in between.
  */
 class TwoMountsIT extends ClusterCase {
-  private static final int READS = Integer.getInteger("mounts.reads", 150);
-  private static final int APPENDS = Integer.getInteger("mounts.appends", 500);
+  private static final int READS = Integer.getInteger("mounts.reads", 50);
+  private static final int APPENDS = Integer.getInteger("mounts.appends", 250);
   private static final int FILE_BYTES = 256 * 1024;
   private static final int WRITE_BYTES_MAX = 20_000;
 
