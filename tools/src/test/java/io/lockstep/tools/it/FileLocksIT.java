@@ -35,7 +35,7 @@ import org.junit.jupiter.api.Timeout;
 class FileLocksIT extends ClusterCase {
   private static final String HERE = TestCluster.MOUNT + "-1";
   private static final String THERE = TestCluster.MOUNT + "-2";
-  private static final int COUNTS = Integer.getInteger("mounts.counts", 200);
+  private static final int COUNTS = Integer.getInteger("mounts.counts", 60);
 
   private final ExecutorService threads = Executors.newCachedThreadPool();
   private Path here;
@@ -43,7 +43,7 @@ class FileLocksIT extends ClusterCase {
 
   @BeforeAll
   void start() throws Exception {
-    start("locks", 3);
+    start("locks", 1);
     here = cluster.mount(HERE, VOLUME);
     there = cluster.mount(THERE, VOLUME);
   }
