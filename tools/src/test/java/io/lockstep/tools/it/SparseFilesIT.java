@@ -32,7 +32,7 @@ class SparseFilesIT extends ClusterCase {
 
   @BeforeAll
   static void start() throws Exception {
-    start("sparse", 3);
+    start("sparse", 2);
     here = cluster.mount("mount-a", VOLUME);
     there = cluster.mount("mount-b", VOLUME);
   }
@@ -144,7 +144,7 @@ class SparseFilesIT extends ClusterCase {
   }
 
   private static long capacityBytes() throws Exception {
-    JsonNode status = cluster.lockstep("cluster", "status", "--output=json").json();
+    JsonNode status = cluster.ask("cluster", "status", "--output=json").json();
     return status.path("daemons").path(0).path("capacityBytes").asLong();
   }
 }
