@@ -52,8 +52,9 @@ class WorkdayIT extends ClusterCase {
       day.awaitOk(END_SECONDS);
     }
     provesEqual();
-    assertThat(healedBytes(killed)).as("bytes healed on the killed member").isPositive();
-    assertThat(healedBytes(frozen)).as("bytes healed on the frozen member").isPositive();
+    // The count comes with the next heartbeat of a member.
+    cluster.eventually("bytes healed on the killed member", 10, () -> healedBytes(killed) > 0);
+    cluster.eventually("bytes healed on the frozen member", 10, () -> healedBytes(frozen) > 0);
   }
 
   private static Path repository() throws Exception {
