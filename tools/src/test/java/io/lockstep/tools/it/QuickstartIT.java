@@ -19,6 +19,7 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -104,15 +105,7 @@ class QuickstartIT {
           .matches("java @\\S+ -jar \\S+/lockstep\\.jar (master|storage|mount) .*");
     }
     assertThat(MountTable.read().on(mountPoint)).isPresent();
-    byte[] bytes = new byte[3_000_000];
-    new Random(7).nextBytes(bytes);
-    Files.write(mountPoint.resolve("file"), bytes);
-    assertThat(Files.readAllBytes(mountPoint.resolve("file"))).isEqualTo(bytes);
-
-    Path backup = top.resolve("names.backup");
-    Said saved = lockstep(List.of("metadata", "backup", backup.toString()));
-    assertThat(saved.exitCode()).as(saved.err()).isZero();
-    Files.writeString(mountPoint.resolve("later"), "after the backup");
+    byte[] bytes = writeFile();
 
     assertThat(quickstart().exitCode()).isZero();
     assertThat(running()).as("running it again changes nothing").isEqualTo(processes);
@@ -148,7 +141,14 @@ class QuickstartIT {
           .isEqualTo(PosixFilePermissions.fromString("rwx------"));
     }
     lostMasterIsNotReplacedByAnEmptyOne();
-    lostMasterIsRestored(backup, bytes);
+  }
+
+  private byte[] writeFile() throws Exception {
+    byte[] bytes = new byte[3_000_000];
+    new Random(7).nextBytes(bytes);
+    Files.write(mountPoint.resolve("file"), bytes);
+    assertThat(Files.readAllBytes(mountPoint.resolve("file"))).isEqualTo(bytes);
+    return bytes;
   }
 
   private void suspendedMountIsNotAnswering() throws Exception {
@@ -198,7 +198,19 @@ class QuickstartIT {
     assertThat(master).doesNotExist();
   }
 
-  private void lostMasterIsRestored(Path backup, byte[] bytes) throws Exception {
+  /** In the gate, RestoreTest restores a master. */
+  @Test
+  @Tag("soak")
+  void lostMasterIsRestored() throws Exception {
+    assertThat(quickstart().exitCode()).isZero();
+    byte[] bytes = writeFile();
+    Path backup = top.resolve("names.backup");
+    Said saved = lockstep(List.of("metadata", "backup", backup.toString()));
+    assertThat(saved.exitCode()).as(saved.err()).isZero();
+    Files.writeString(mountPoint.resolve("later"), "after the backup");
+    assertThat(quickstart("stop").exitCode()).isZero();
+    Files.move(top.resolve("master"), top.resolve("lost"));
+
     List<String> restore =
         List.of("metadata", "restore", backup.toString(), "--data=" + top.resolve("master"));
     Said restored = TestCluster.run(Map.of(), restore);
