@@ -1,7 +1,7 @@
 package io.lockstep.tools.process;
 
 import com.google.protobuf.ByteString;
-import io.lockstep.core.AgentThread;
+import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SystemClock;
@@ -42,6 +42,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SetEpoch;
 import io.lockstep.wire.message.Walk;
+import io.lockstep.wire.netty.ClientLimits;
 import io.lockstep.wire.netty.ClientOptions;
 import io.lockstep.wire.netty.Credentials;
 import io.lockstep.wire.netty.Identity;
@@ -130,9 +131,6 @@ public final class MountProcess {
   private void run(Path state, Lifetime lifetime) throws IOException, UserError, Outcome {
     Credentials secret = SecretFile.read(settings.secretFile());
     ProcessLog.toFile(settings.logFile());
-    AgentThread agent =
-        lifetime.closes(
-            new AgentThread("mount", SystemClock.INSTANCE, INBOX_MAX, Fatal.INSTANCE).start());
     NettyPeers transport =
         lifetime.closes(
             new NettyPeers(
@@ -141,7 +139,9 @@ public final class MountProcess {
                     secret,
                     this::session,
                     (address, push) -> onPush(push),
-                    Fatal.INSTANCE)));
+                    Fatal.INSTANCE,
+                    ClientLimits.DEFAULT.withThreads(1))));
+    Agent agent = transport.newAgent(SystemClock.INSTANCE, INBOX_MAX);
     PeerDirectory peers = parts.peers(transport, agent);
     MasterSession session = new MasterSession(settings.masters(), peers, agent);
     master = session;

@@ -21,4 +21,8 @@ public record ClientLimits(
     Transport transport) {
   public static final ClientLimits DEFAULT =
       new ClientLimits(2, 4096, 64L << 20, 1000, TimeUnit.SECONDS.toNanos(5), Transport.NATIVE);
+
+  public ClientLimits withThreads(int count) {
+    return new ClientLimits(count, callsMax, bytesMax, connectMs, handshakeNs, transport);
+  }
 }

@@ -1,5 +1,7 @@
 package io.lockstep.wire.netty;
 
+import io.lockstep.core.Agent;
+import io.lockstep.core.Clock;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
@@ -73,6 +75,14 @@ public final class NettyPeers implements PeerDirectory, AutoCloseable {
 
   private Stream<NettyPeer> at(String address) {
     return peers.values().stream().filter(peer -> peer.address().equals(address));
+  }
+
+  /**
+   * Makes an agent on one of the event loops, whose tasks must never wait. With only one loop,
+   * requests and replies of that agent need no other thread.
+   */
+  public Agent newAgent(Clock clock, int inboxMax) {
+    return new LoopAgent(loops.next(), clock, inboxMax, context.options.failures());
   }
 
   /** The id of the cluster; 0 = not known yet. */
