@@ -19,6 +19,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.ratis.protocol.ClientId;
+import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
 import org.apache.ratis.protocol.RaftClientReply;
 import org.apache.ratis.protocol.RaftClientRequest;
 import org.apache.ratis.protocol.RaftGroup;
@@ -233,7 +234,8 @@ public final class MasterRaft implements ReplicatedLog {
             .setType(RaftClientRequest.writeRequestType())
             .build();
     try {
-      server
+      // The server would first hand the request to one more thread.
+      ((RaftClientAsynchronousProtocol) server.getDivision(group))
           .submitClientRequestAsync(request)
           .whenComplete((reply, failure) -> onDone(proposal, reply, failure));
     } catch (IOException e) {
