@@ -127,6 +127,7 @@ abstract class ChangeOperation extends RequestOperation {
     apply(object);
     if (durability() == Durability.RECEIVED) {
       reply(Replies.OK);
+      agent.maybeWriteOut(object);
       return;
     }
     agent.sync(

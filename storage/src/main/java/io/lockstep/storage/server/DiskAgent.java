@@ -61,6 +61,7 @@ final class DiskAgent {
   private static final Logger LOG = LoggerFactory.getLogger(DiskAgent.class);
   private static final int INBOX_MAX = 4096;
   private static final int DRAIN_MAX = 256;
+  private static final long WRITE_OUT_BYTES = 8 << 20;
 
   private enum SyncState {
     RUNNING,
@@ -258,6 +259,16 @@ final class DiskAgent {
       return;
     }
     startSync(object, times, List.of(listener));
+  }
+
+  /**
+   * Begins a sync that nobody waits for, if the object has grown much. So the disk works while a
+   * stream arrives, and the fsync at its end finds little to do. A failure stops the object.
+   */
+  void maybeWriteOut(StoredObject object) {
+    if (object.grownBytes() >= WRITE_OUT_BYTES && !isSyncing(object)) {
+      startSync(object, false, List.of());
+    }
   }
 
   boolean isSyncing(StoredObject object) {

@@ -63,6 +63,9 @@ final class ObjectBacking {
   private long durableChanges;
   private long durableTimes;
 
+  /** The size when the last sync began. */
+  private long syncedSize;
+
   /**
    * @param map null for a plain object
    */
@@ -75,6 +78,7 @@ final class ObjectBacking {
     this.owner = owner;
     this.exists = Files.exists(path);
     this.size = exists ? Files.size(path) : 0;
+    this.syncedSize = size;
   }
 
   Path path() {
@@ -91,6 +95,7 @@ final class ObjectBacking {
 
   void setSize(long now) {
     size = now;
+    syncedSize = Math.min(syncedSize, now);
   }
 
   /** Null if the object is plain. */
@@ -178,8 +183,13 @@ final class ObjectBacking {
     return durableChanges < changes;
   }
 
+  long grownBytes() {
+    return size - syncedSize;
+  }
+
   @Nullable ObjectSync beginSync(boolean times) throws Outcome {
     checkUsable();
+    syncedSize = size;
     if (!isUnsynced() && !(times && durableTimes < changes)) {
       return null;
     }

@@ -9,6 +9,7 @@ import java.util.Arrays;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.BlockBasedTableConfig;
+import org.rocksdb.BloomFilter;
 import org.rocksdb.LRUCache;
 import org.rocksdb.Options;
 import org.rocksdb.ReadOptions;
@@ -27,12 +28,17 @@ import org.rocksdb.WriteOptions;
  */
 public final class RocksRows implements RowStore {
   private static final long MEBIBYTE = 1 << 20;
+  private static final int BLOOM_BITS_PER_KEY = 10;
 
   static {
     RocksDB.loadLibrary();
   }
 
   private final LRUCache cache = new LRUCache(16 * MEBIBYTE);
+
+  /** The first write of each new object looks for rows that do not exist. */
+  private final BloomFilter bloom = new BloomFilter(BLOOM_BITS_PER_KEY);
+
   private final Options options;
   private final WriteOptions durable = new WriteOptions().setSync(true);
   private final WriteOptions relaxed = new WriteOptions().setSync(false);
@@ -54,7 +60,8 @@ public final class RocksRows implements RowStore {
             .setMaxBackgroundJobs(2)
             .setKeepLogFileNum(2)
             .setMaxLogFileSize(MEBIBYTE)
-            .setTableFormatConfig(new BlockBasedTableConfig().setBlockCache(cache));
+            .setTableFormatConfig(
+                new BlockBasedTableConfig().setBlockCache(cache).setFilterPolicy(bloom));
     RocksDB opened = null;
     try {
       opened = RocksDB.open(options, directory.toString());
@@ -206,6 +213,7 @@ public final class RocksRows implements RowStore {
     durable.close();
     relaxed.close();
     options.close();
+    bloom.close();
     cache.close();
   }
 }

@@ -161,6 +161,11 @@ public final class StoredObject {
     return backing.isUnsynced();
   }
 
+  /** How much longer the object has become since its last sync began. */
+  public long grownBytes() {
+    return backing.grownBytes();
+  }
+
   /** Releases everything that the object holds, because it leaves the memory. */
   void drop() {
     backing.drop();

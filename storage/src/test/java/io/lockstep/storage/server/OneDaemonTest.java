@@ -73,6 +73,21 @@ class OneDaemonTest extends StorageCase {
   }
 
   @Test
+  void streamIsSyncedWhileItArrivesAndOverwritesAreNot() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 1).start()) {
+      int mebibyte = 1 << 20;
+      for (int i = 0; i < 9; i++) {
+        cluster.writeAll(1, LEASE, 1, 0, filled(i, mebibyte));
+      }
+      assertThat(cluster.daemon(1).counters().get("syncs")).isZero();
+      for (int i = 0; i < 9; i++) {
+        cluster.writeAll(1, LEASE, 1, (long) i * mebibyte, filled(i, mebibyte));
+      }
+      assertThat(cluster.daemon(1).counters().get("syncs")).isEqualTo(1);
+    }
+  }
+
+  @Test
   void fullDiskRefusesWritesAndStillDeletes() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 1).start()) {
       cluster.writeAll(1, LEASE, 1, 0, filled(1, 10_000));
