@@ -64,8 +64,6 @@ public interface FuseLibrary extends LibFuse {
 
   int fuse_reply_readlink(long request, long target);
 
-  int fuse_reply_open(long request, long fileInfo);
-
   int fuse_reply_write(long request, long sizeBytes);
 
   int fuse_reply_buf(long request, long buffer, long sizeBytes);

@@ -16,7 +16,7 @@ import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.RenameEntryReply;
 import java.nio.ByteBuffer;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
+import java.util.function.IntSupplier;
 
 /**
  * Serves kernel requests, with one method for each kind: it decodes the request, calls the vfs once
@@ -37,6 +37,7 @@ final class FuseOperations {
   private final KernelCache kernelCache;
   private final SizeNotices sizes;
   private final double keepSeconds;
+  private final AttributeTimeouts timeouts;
   private final LockOperations locks;
   private final XattrOperations xattrs;
   private final MovedDirectories moved;
@@ -44,29 +45,31 @@ final class FuseOperations {
   private final Journal journal;
 
   /**
-   * @param keepSeconds how long the kernel may keep names and attributes; see {@link MountOptions}
-   * @param mountsBelow whether other filesystems are mounted inside this mount
+   * @param device the descriptor of /dev/fuse, once it is open
    */
   FuseOperations(
       FuseLibrary fuse,
       Vfs vfs,
       KernelCache kernelCache,
-      double keepSeconds,
-      BooleanSupplier mountsBelow,
+      MountOptions options,
+      IntSupplier device,
       Journal journal) {
     this.fuse = fuse;
     this.vfs = vfs;
     this.journal = journal;
     this.kernelCache = kernelCache;
     this.sizes = new SizeNotices(vfs, kernelCache);
-    this.keepSeconds = keepSeconds;
-    this.moved = new MovedDirectories(PLACES_MAX, mountsBelow);
+    this.keepSeconds = options.keepSeconds();
+    this.moved =
+        new MovedDirectories(PLACES_MAX, () -> MountTable.mayHaveMountsBelow(options.mountPoint()));
     this.frame = new RequestFrame(fuse, vfs, moved);
+    this.timeouts = new AttributeTimeouts(vfs, frame, device, keepSeconds);
     this.locks = new LockOperations(fuse, frame, vfs.locks(), journal);
     this.xattrs = new XattrOperations(fuse, frame, vfs);
     // Reads of a descriptor that lost a lock must fail, so the kernel may not answer them from its
     // pages.
     vfs.locks().onLost(inode -> kernelCache.drop(node(inode)));
+    vfs.onOutdated(inode -> kernelCache.dropAttributes(node(inode)));
   }
 
   RequestFrame frame() {
@@ -96,7 +99,10 @@ final class FuseOperations {
           } else if (asked.equals(PARENT)) {
             entry(t, vfs.lookup(inode(parent), asked));
           } else {
-            entryOf(t, parent, vfs.lookup(inode(parent), asked));
+            Attributes found = vfs.lookup(inode(parent), asked);
+            long node = nodeIn(t, parent, found);
+            Attributes shown = sizes.beforeShowing(node, found);
+            reply(t, node, shown, timeouts.ofLookup(t.memory(), node, shown));
           }
         });
   }
@@ -114,11 +120,11 @@ final class FuseOperations {
         t -> {
           // The kernel sends a descriptor when a program reads behind the end that the kernel
           // knows.
-          attributes(
-              t,
+          Attributes shown =
               fileInfo == 0
                   ? sizes.beforeShowing(node, vfs.attributes(inode(node)))
-                  : sizes.beforeReadingOn(node, inode(node)));
+                  : sizes.beforeReadingOn(node, inode(node));
+          attributes(t, shown, timeouts.ofStat(node, shown));
         });
   }
 
@@ -137,7 +143,7 @@ final class FuseOperations {
           Caller caller = t.memory().callerWithGroups();
           Attributes after = vfs.setAttributes(caller, inode(node), handle, change);
           sizes.onSet(node, after.getSize());
-          attributes(t, after);
+          attributes(t, after, keepSeconds);
         });
   }
 
@@ -204,11 +210,11 @@ final class FuseOperations {
         Kind.MKDIR,
         request,
         parent,
-        t ->
-            entryOf(
-                t,
-                parent,
-                vfs.makeDirectory(t.caller(), inode(parent), t.name(name), mode & 07777)));
+        t -> {
+          Attributes made =
+              vfs.makeDirectory(t.caller(), inode(parent), t.name(name), mode & 07777);
+          entry(t, nodeIn(t, parent, made), made);
+        });
   }
 
   void unlink(long request, long parent, long name) {
@@ -348,8 +354,7 @@ final class FuseOperations {
             kernelCache.dropAttributes(node);
           }
           journal.onOpened(handle);
-          FuseRequest.opened(fileInfo, handle, LinuxFlags.bypassesPages(flags));
-          if (t.replied(fuse.fuse_reply_open(request, fileInfo)) == -ENOENT) {
+          if (replyOpened(t, handle, LinuxFlags.openReply(flags)) == -ENOENT) {
             vfs.files().release(handle);
           }
         });
@@ -500,8 +505,7 @@ final class FuseOperations {
         t -> {
           long handle = vfs.directories().open(inode(node));
           journal.onDirectoryOpened(handle, inode(node));
-          FuseRequest.opened(fileInfo, handle, false);
-          if (t.replied(fuse.fuse_reply_open(request, fileInfo)) == -ENOENT) {
+          if (replyOpened(t, handle, 0) == -ENOENT) {
             vfs.directories().release(handle);
           }
         });
@@ -537,11 +541,11 @@ final class FuseOperations {
 
   // ---- replies
 
-  /** Replies with what is, or was made, in a directory. */
-  private void entryOf(FuseThread t, long parent, Attributes attributes) {
+  /** The node of what is, or was made, in a directory. */
+  private long nodeIn(FuseThread t, long parent, Attributes attributes) {
     long node = node(attributes.getInode());
     boolean directory = attributes.getType() == FileType.DIRECTORY;
-    entry(t, directory ? moved.onFound(t.memory().pid(), parent, node) : node, attributes);
+    return directory ? moved.onFound(t.memory().pid(), parent, node) : node;
   }
 
   private void entry(FuseThread t, Attributes attributes) {
@@ -549,15 +553,25 @@ final class FuseOperations {
   }
 
   private void entry(FuseThread t, long node, Attributes found) {
-    Attributes attributes = sizes.beforeShowing(node, found);
-    sizes.onTold(node, attributes.getSize());
-    long entry = t.memory().entry(node, attributes, keepSeconds, keepSeconds);
+    reply(t, node, sizes.beforeShowing(node, found), keepSeconds);
+  }
+
+  private void reply(FuseThread t, long node, Attributes shown, double timeoutSeconds) {
+    sizes.onTold(node, shown.getSize());
+    long entry = t.memory().entry(node, shown, keepSeconds, timeoutSeconds);
     t.replied(fuse.fuse_reply_entry(t.request(), entry));
   }
 
-  private void attributes(FuseThread t, Attributes attributes) {
+  private void attributes(FuseThread t, Attributes attributes, double timeoutSeconds) {
     sizes.onTold(node(attributes.getInode()), attributes.getSize());
-    t.replied(fuse.fuse_reply_attr(t.request(), t.memory().stat(attributes), keepSeconds));
+    t.replied(fuse.fuse_reply_attr(t.request(), t.memory().stat(attributes), timeoutSeconds));
+  }
+
+  /** {@code fuse_open_out: handle 8 | flags 4 | pad 4}. libfuse 2 does not know all the flags. */
+  private int replyOpened(FuseThread t, long handle, int flags) {
+    int sizeBytes = 2 * Long.BYTES;
+    t.memory().data(sizeBytes).putLong(handle).putInt(flags).putInt(0);
+    return t.replied(fuse.fuse_reply_buf(t.request(), t.memory().dataAddress(), sizeBytes));
   }
 
   private void ok(FuseThread t) {

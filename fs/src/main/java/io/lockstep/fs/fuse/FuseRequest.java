@@ -281,7 +281,7 @@ final class FuseRequest implements AutoCloseable {
   }
 
   /**
-   * Fills in the reply to an open. jnr-fuse's own structure has the bits of a file at the wrong
+   * Fills in the reply to a create. jnr-fuse's own structure has the bits of a file at the wrong
    * offset, 16.
    */
   static void opened(long fileInfo, long handle, boolean direct) {

@@ -7,7 +7,6 @@ import io.lockstep.core.Range;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.pages.KernelCache;
 import io.lockstep.replication.pages.WaitingRequests;
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
@@ -83,19 +82,8 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
     this.options = options;
     this.journal = journal;
     this.life = lives.make("the mount on " + options.mountPoint(), this::tearDown);
-    this.operations =
-        new FuseOperations(
-            fuse, vfs, kernelCache, options.keepSeconds(), () -> hasMountsBelow(options), journal);
+    this.operations = new FuseOperations(fuse, vfs, kernelCache, options, this::device, journal);
     this.table = new OperationTable(operations, initialized::countDown);
-  }
-
-  private static boolean hasMountsBelow(MountOptions options) {
-    try {
-      return MountTable.read().hasMountsBelow(options.mountPoint());
-    } catch (IOException e) {
-      LOG.warn("the mount table cannot be read: {}", e.toString());
-      return true;
-    }
   }
 
   /** Mounts and begins to serve. */

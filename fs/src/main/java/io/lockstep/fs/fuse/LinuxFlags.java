@@ -40,6 +40,9 @@ public final class LinuxFlags {
   private static final int RENAME_EXCHANGE = 2;
   private static final int RENAME_WHITEOUT = 4;
 
+  private static final int FOPEN_DIRECT_IO = 1;
+  private static final int FOPEN_PARALLEL_DIRECT_WRITES = 1 << 6;
+
   private LinuxFlags() {}
 
   static RenameMode renameMode(int flags) throws Outcome {
@@ -74,6 +77,15 @@ public final class LinuxFlags {
    */
   public static boolean bypassesPages(int flags) {
     return isDirect(flags) || isAppend(flags);
+  }
+
+  /**
+   * The flags of the reply to an open. Linux 6.2 and newer then sends several direct writes of a
+   * file at once, unless they make it longer. The eager lock orders those that overlap.
+   */
+  static int openReply(int flags) {
+    return (bypassesPages(flags) ? FOPEN_DIRECT_IO : 0)
+        | (isDirect(flags) ? FOPEN_PARALLEL_DIRECT_WRITES : 0);
   }
 
   static boolean isAppend(int flags) {

@@ -115,4 +115,13 @@ public record MountTable(List<Row> rows) {
     }
     return plain.toString(NativeText.CHARSET);
   }
+
+  /** As {@link #hasMountsBelow} of the present table; true if that cannot be read. */
+  static boolean mayHaveMountsBelow(Path mountPoint) {
+    try {
+      return read().hasMountsBelow(mountPoint);
+    } catch (IOException e) {
+      return true;
+    }
+  }
 }

@@ -15,8 +15,9 @@ import org.slf4j.LoggerFactory;
  * exception ever reaches libfuse. Also converts the kernel's numbers of nodes. Safe for threads.
  */
 final class RequestFrame {
+  static final long ROOT_NODE = 1;
+
   private static final Logger LOG = LoggerFactory.getLogger(RequestFrame.class);
-  private static final long ROOT_NODE = 1;
   private static final int EIO = 5;
   private static final int EAGAIN = 11;
 

@@ -1,5 +1,6 @@
 package io.lockstep.fs.fuse;
 
+import java.nio.ByteBuffer;
 import jnr.ffi.Pointer;
 
 /**
@@ -20,6 +21,11 @@ final class StoreNotice {
   private static final int CODE = 4;
 
   private StoreNotice() {}
+
+  /** Writes the notice for no bytes, which needs no vectors. */
+  static void putEmpty(ByteBuffer target, long node) {
+    target.putInt(BYTES).putInt(CODE).putLong(0).putLong(node).putLong(0).putLong(0);
+  }
 
   /** Writes the notice for the byte at {@code offset}, and gives 0 as the address of that byte. */
   static void put(Pointer memory, long node, long offset) {

@@ -1,5 +1,7 @@
 package io.lockstep.fs.vfs;
 
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
 import org.jspecify.annotations.Nullable;
@@ -61,6 +63,20 @@ public final class AttributeChange {
   /** Whether it changes size or times, which the holder of a file's lease keeps. */
   boolean belongsToHolder() {
     return size != null || atime != null || mtime != null || atimeNow || mtimeNow;
+  }
+
+  /**
+   * Whether it is a chmod or chown that the caller may do, and that sets what the file has already.
+   * Programs such as tar and cp do that to each file.
+   */
+  boolean changesOnlyCtime(Attributes file, Caller caller) {
+    return (mode != null || uid != null || gid != null)
+        && !belongsToHolder()
+        && (caller.getUid() == 0 || caller.getUid() == file.getUid())
+        && (file.getMode() & PermissionBits.PRIVILEGES) == 0
+        && (mode == null || mode == file.getMode())
+        && (uid == null || uid == file.getUid())
+        && (gid == null || gid == file.getGid());
   }
 
   /** Whether the mode that it sets has setuid or setgid. */

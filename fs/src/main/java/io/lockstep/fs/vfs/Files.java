@@ -209,6 +209,7 @@ public final class Files {
       CreateInodeReply created = reply.getCreateInode();
       if (created.getCreated()) {
         names.cache().onMade(change, parent, name, created.getAttributes(), reply.getNames());
+        names.release();
       } else {
         names.cache().onRefused(change);
       }
@@ -482,7 +483,11 @@ public final class Files {
     file.checkLocks();
     checkEnd(offset, length);
     OperationLog.phase("content");
-    file.content().allocate(offset, length, keepSize, punch, zero, file.descriptor());
+    try {
+      file.content().allocate(offset, length, keepSize, punch, zero, file.descriptor());
+    } finally {
+      names.touched(file.inode());
+    }
   }
 
   /**
@@ -517,6 +522,22 @@ public final class Files {
     return holdsTimes && content.trySetTimes(change)
         ? contents.overlay(of)
         : content.setAttributes(change, descriptor);
+  }
+
+  /**
+   * Sets the change time of a file to now, without a message. False unless this mount is writing
+   * the file, and so keeps its times.
+   */
+  boolean tryMarkChanged(Attributes of) {
+    if (!holdsTimes || of.getType() != FileType.REGULAR) {
+      return false;
+    }
+    FileContent content = contents.open(of);
+    try {
+      return content.trySetTimes(SetAttributes.getDefaultInstance());
+    } finally {
+      content.close(content.newDescriptor(false));
+    }
   }
 
   /** Writes back what every open file holds and makes it durable. Begins no file too late. */

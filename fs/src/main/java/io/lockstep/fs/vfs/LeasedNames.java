@@ -27,7 +27,7 @@ final class LeasedNames {
     /** Every entry is known: a name that is not among them does not exist. */
     boolean complete;
 
-    @Nullable Attributes own;
+    private @Nullable Attributes own;
     private final Map<ByteString, Long> entries = new HashMap<>();
 
     private Directory(long inode) {
@@ -58,14 +58,17 @@ final class LeasedNames {
    */
   private final Map<Long, Long> recalled = new HashMap<>();
 
+  private final LentAttributes lent;
   private List<ReleaseNames.Item> released = new ArrayList<>();
   private int entries;
 
   /**
    * @param entriesMax names and directories kept
+   * @param lent is told of all attributes that are forgotten or replaced
    */
-  LeasedNames(int entriesMax) {
+  LeasedNames(int entriesMax, LentAttributes lent) {
     this.entriesMax = entriesMax;
+    this.lent = lent;
   }
 
   int entries() {
@@ -135,15 +138,27 @@ final class LeasedNames {
   /** Stores the attributes of a file that has an entry in the directory. */
   void note(Directory directory, Attributes attributes, boolean covered) {
     if (attributes.getNlink() != 1 || !isLive(directory)) {
-      files.remove(attributes.getInode());
+      removeFile(attributes.getInode());
       return;
     }
     FileNote file = files.get(attributes.getInode());
-    if (file == null || file.directory != directory) {
+    if (file == null
+        || file.directory != directory
+        || !covered
+        || !attributes.equals(file.attributes)) {
+      removeFile(attributes.getInode());
       file = new FileNote(directory);
       files.put(attributes.getInode(), file);
     }
     file.attributes = covered ? attributes : null;
+  }
+
+  /** Stores the attributes of a directory; null = the master has to be asked. */
+  void noteOwn(Directory directory, @Nullable Attributes own) {
+    if (own == null || !own.equals(directory.own)) {
+      lent.onForgotten(directory.inode);
+    }
+    directory.own = own;
   }
 
   /** Forgets the attributes of the inode. */
@@ -156,6 +171,7 @@ final class LeasedNames {
     if (file != null) {
       file.attributes = null;
     }
+    lent.onForgotten(inode);
   }
 
   /** Keeps the lease of a directory and forgets what is in it; forgets a file. */
@@ -165,7 +181,7 @@ final class LeasedNames {
       drop(directory);
       lease(inode, directory.lease);
     }
-    files.remove(inode);
+    removeFile(inode);
   }
 
   void drop(Directory directory) {
@@ -174,7 +190,7 @@ final class LeasedNames {
     entries -= 1 + directory.entries.size();
     directory.entries.clear();
     directory.complete = false;
-    directory.own = null;
+    noteOwn(directory, null);
   }
 
   /** Drops a directory whose lease is to be released. */
@@ -191,8 +207,13 @@ final class LeasedNames {
   private void forgetFile(Directory directory, long inode) {
     FileNote file = files.get(inode);
     if (file != null && file.directory == directory) {
-      files.remove(inode);
+      removeFile(inode);
     }
+  }
+
+  private void removeFile(long inode) {
+    files.remove(inode);
+    lent.onForgotten(inode);
   }
 
   /** Drops the directory if it is held under this lease or an older one. */
@@ -231,6 +252,7 @@ final class LeasedNames {
   void clear() {
     directories.clear();
     files.clear();
+    lent.onAllForgotten();
     released.clear();
     recalled.clear();
     entries = 0;

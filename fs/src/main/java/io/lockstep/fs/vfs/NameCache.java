@@ -13,7 +13,9 @@ import io.lockstep.wire.message.ReleaseNames;
 import io.lockstep.wire.message.RenameEntryOrBuilder;
 import io.lockstep.wire.message.RenameEntryReply;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,6 +60,9 @@ final class NameCache {
   private final LeasedNames names;
 
   @GuardedBy("lock")
+  private final LentAttributes lent = new LentAttributes();
+
+  @GuardedBy("lock")
   private final LocalMutations changes = new LocalMutations();
 
   /** Answers to questions that began up to this moment are not kept. */
@@ -72,7 +77,7 @@ final class NameCache {
   }
 
   NameCache(int entriesMax, NameCacheRules rules) {
-    this.names = new LeasedNames(entriesMax);
+    this.names = new LeasedNames(entriesMax, lent);
     this.rules = rules;
   }
 
@@ -111,6 +116,46 @@ final class NameCache {
     lock.lock();
     try {
       return names.entries();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  // ---- attributes that the kernel keeps
+
+  /** Notes that the kernel gets these attributes to keep. False unless they are the cached ones. */
+  boolean tryLend(Attributes shown) {
+    lock.lock();
+    try {
+      boolean cached = shown.equals(names.attributes(shown.getInode()));
+      if (cached) {
+        lent.lend(shown.getInode());
+      }
+      return cached;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Returns when the kernel has dropped all attributes that this cache has lent and forgotten. */
+  void dropOutdated(LongConsumer kernel) {
+    Map<Long, Long> outdated;
+    lock.lock();
+    try {
+      outdated = lent.outdated();
+      if (!rules.staysOutdatedUntilDropped()) {
+        lent.onDropped(outdated);
+      }
+    } finally {
+      lock.unlock();
+    }
+    if (outdated.isEmpty()) {
+      return;
+    }
+    outdated.keySet().forEach(kernel::accept);
+    lock.lock();
+    try {
+      lent.onDropped(outdated);
     } finally {
       lock.unlock();
     }
@@ -203,7 +248,7 @@ final class NameCache {
         if (held.inode != inode) {
           noteFile(ask, held, attributes, grant.getHeldElsewhere());
         } else if (isQuiet(inode, ask)) {
-          held.own = attributes;
+          names.noteOwn(held, attributes);
         }
       }
       end(ask);
@@ -274,7 +319,7 @@ final class NameCache {
     if (found.getType() == FileType.DIRECTORY && ask.foundLease != 0) {
       Directory directory = leased(ask, found.getInode(), ask.foundLease, grant.getFound());
       if (directory != null && isQuiet(found.getInode(), ask)) {
-        directory.own = found;
+        names.noteOwn(directory, found);
       }
     }
   }
@@ -436,7 +481,7 @@ final class NameCache {
         return;
       }
       if (after.getType() == FileType.DIRECTORY) {
-        covering.own = after;
+        names.noteOwn(covering, after);
       } else {
         names.note(covering, after, !grant.getHeldElsewhere());
       }
@@ -526,7 +571,7 @@ final class NameCache {
     Directory directory =
         leased(change.ask, made.getInode(), change.ask.foundLease, grant.getFound());
     if (directory != null) {
-      directory.own = made;
+      names.noteOwn(directory, made);
       directory.complete |= grant.getFoundEmpty();
     }
   }
@@ -536,10 +581,10 @@ final class NameCache {
     for (int i = 0; i < change.inodes.length; i++) {
       Directory known = names.directory(change.inodes[i]);
       if (known != null) {
-        known.own = null;
+        names.noteOwn(known, null);
         for (Attributes own : grant.getDirectoriesList()) {
           if (own.getInode() == known.inode && known == change.held[i] && alone) {
-            known.own = own;
+            names.noteOwn(known, own);
           }
         }
       }

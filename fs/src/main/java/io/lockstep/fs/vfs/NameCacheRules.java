@@ -1,7 +1,7 @@
 package io.lockstep.fs.vfs;
 
 /**
- * The decision of the {@link NameCache} that a test replaces, to show what goes wrong without it.
+ * The decisions of the {@link NameCache} that tests replace, to show what goes wrong without them.
  * Production always uses {@link #PRODUCTION}. Immutable.
  */
 class NameCacheRules {
@@ -10,5 +10,10 @@ class NameCacheRules {
   /** Whether this lease was recalled before the answer that grants it arrived. */
   boolean isRecalled(long lease, long recalled) {
     return lease <= recalled;
+  }
+
+  /** Whether a thread tells the kernel of attributes that another one is about to tell it of. */
+  boolean staysOutdatedUntilDropped() {
+    return true;
   }
 }

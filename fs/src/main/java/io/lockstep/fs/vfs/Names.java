@@ -13,13 +13,18 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetEpoch;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Answers for names and attributes from the {@link NameCache} while the directory leases are valid
  * (P14). The life of a lease counts from the moment at which the last renewal was sent (P13). A
  * recalled directory is dropped at once, on the thread that receives the recall.
+ *
+ * <p>The kernel may keep cached attributes, too. It drops them before their lease is released, and
+ * before a change of this mount is answered.
  *
  * <p>A new lockd knows no directory leases. The mount drops all of its own before it reports to
  * that lockd.
@@ -29,10 +34,14 @@ import org.jspecify.annotations.Nullable;
 public final class Names implements SessionEvents {
   private static final int ENTRIES_MAX = 65_536;
 
+  /** How long the kernel keeps attributes: a mount that is stopped cannot take them back. */
+  private static final long LENT_NS = TimeUnit.SECONDS.toNanos(1);
+
   private final NameCache cache;
   private final Clock clock;
   private final long holderLifeNs;
   private final Consumer<Request> tell;
+  private volatile LongConsumer kernel = inode -> {};
   private volatile boolean counting;
   private volatile long leaseUntilNs;
   private volatile long term;
@@ -67,6 +76,7 @@ public final class Names implements SessionEvents {
    */
   public void touched(long inode) {
     cache.onTouched(inode);
+    cache.dropOutdated(kernel);
   }
 
   private boolean isValid() {
@@ -89,6 +99,17 @@ public final class Names implements SessionEvents {
   @SuppressWarnings("ReferenceEquality") // Equal ones may have come and gone in between.
   boolean isCurrent(Attributes attributes) {
     return attributes(attributes.getInode()) == attributes;
+  }
+
+  /** See {@link Vfs#lend}. */
+  long lend(Attributes shown) {
+    boolean lasts = counting && leaseUntilNs - clock.nowNs() > holderLifeNs / 2;
+    return lasts && cache.tryLend(shown) ? Math.min(LENT_NS, holderLifeNs / 4) : 0;
+  }
+
+  /** See {@link Vfs#onOutdated}. */
+  void onOutdated(LongConsumer drop) {
+    kernel = drop;
   }
 
   // ---- questions
@@ -122,10 +143,12 @@ public final class Names implements SessionEvents {
   }
 
   /**
-   * Releases the leases that the cache gave up. Call this after something was added to the cache.
+   * Tells the kernel what the cache has forgotten, then lockd which leases it gave up. Call this
+   * after each change of the cache.
    */
   void release() {
     List<ReleaseNames.Item> released = cache.takeReleased();
+    cache.dropOutdated(kernel);
     if (!released.isEmpty()) {
       tell.accept(
           Request.newBuilder()
@@ -153,6 +176,7 @@ public final class Names implements SessionEvents {
       cache.onRefused(change);
     } else {
       cache.onUnknown(change);
+      release();
     }
   }
 
@@ -175,6 +199,7 @@ public final class Names implements SessionEvents {
   public void onRenewed(long sentNs, long lockdTerm, List<SetEpoch> epochs) {
     if (!isValid() || lockdTerm != term) {
       cache.clear(false);
+      cache.dropOutdated(kernel);
     }
     term = lockdTerm;
     leaseUntilNs = counting ? Math.max(leaseUntilNs, sentNs + holderLifeNs) : sentNs + holderLifeNs;
@@ -187,6 +212,7 @@ public final class Names implements SessionEvents {
       long directory = push.getRecallNames().getDirectory();
       long lease = push.getRecallNames().getLease();
       cache.onRecall(directory, lease);
+      cache.dropOutdated(kernel);
       ReleaseNames.Item.Builder item =
           ReleaseNames.Item.newBuilder().setDirectory(directory).setLease(lease);
       tell.accept(
@@ -198,5 +224,6 @@ public final class Names implements SessionEvents {
   public void onSessionEnded(String reason) {
     counting = false;
     cache.clear(true);
+    cache.dropOutdated(kernel);
   }
 }

@@ -30,6 +30,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.LongConsumer;
 
 /**
  * The operations on names, attributes and extended attributes of one volume. {@link #files} and
@@ -141,6 +142,22 @@ public final class Vfs implements AutoCloseable {
 
   public Attributes attributes(long inode) throws Outcome {
     return lookups.attributes(inode);
+  }
+
+  /**
+   * Returns for how many nanoseconds the caller may keep attributes that a query has just returned;
+   * 0 = not at all. If they change before, the listener of {@link #onOutdated} is called (P14).
+   */
+  public long lend(Attributes shown) {
+    // A successor could not take back what this process has lent (P17).
+    return options.process() == 0 ? names.lend(shown) : 0;
+  }
+
+  /**
+   * Sets who drops the lent attributes of an inode. It is called on any thread, and must not wait.
+   */
+  public void onOutdated(LongConsumer drop) {
+    names.onOutdated(drop);
   }
 
   /**
@@ -294,6 +311,7 @@ public final class Vfs implements AutoCloseable {
         parent == newParent ? names.change(false, parent) : names.change(false, parent, newParent);
     Reply reply = names.send(master, change, Request.newBuilder().setRenameEntry(rename));
     names.cache().onRenamed(change, rename, reply.getRenameEntry(), reply.getNames());
+    names.release();
     return reply.getRenameEntry();
   }
 
@@ -311,6 +329,7 @@ public final class Vfs implements AutoCloseable {
     Reply reply = names.send(master, change, Request.newBuilder().setLinkInode(link));
     Attributes linked = reply.getAttributes().getAttributes();
     names.cache().onMade(change, newParent, newName, linked, reply.getNames());
+    names.release();
     return contents.overlay(reply.getAttributes().getAttributes());
   }
 
@@ -343,6 +362,10 @@ public final class Vfs implements AutoCloseable {
 
   private Attributes change(Caller caller, long inode, long handle, AttributeChange change)
       throws Outcome {
+    Attributes known = names.attributes(inode);
+    if (known != null && change.changesOnlyCtime(known, caller) && files.tryMarkChanged(known)) {
+      return attributes(inode);
+    }
     SetAttributes.Builder set = change.message(inode).setCaller(caller);
     if (change.belongsToHolder()) {
       Attributes now = attributes(inode);
@@ -358,6 +381,7 @@ public final class Vfs implements AutoCloseable {
     Reply reply = names.send(master, change, Request.newBuilder().setSetAttributes(set));
     Attributes after = reply.getAttributes().getAttributes();
     names.cache().onChanged(change, after, reply.getNames());
+    names.release();
     return after;
   }
 
@@ -366,6 +390,7 @@ public final class Vfs implements AutoCloseable {
     try {
       Attributes after = files.setAttributes(now, set, handle);
       names.cache().onChanged(change, after, NamesGrant.getDefaultInstance());
+      names.release();
       return after;
     } catch (Outcome e) {
       names.failed(change, e.code());
@@ -425,6 +450,7 @@ public final class Vfs implements AutoCloseable {
     PendingMutation change = names.change(false, inode);
     names.send(master, change, request);
     names.cache().onChanged(change);
+    names.release();
   }
 
   /**

@@ -91,6 +91,56 @@ class NamesIT extends ClusterCase {
     }
   }
 
+  /** Without a path there is no lookup, so only a recall takes old attributes from the kernel. */
+  @Test
+  void attributesThatTheKernelKeepsAreNeverOld() throws Exception {
+    Path file = Files.createFile(there.resolve(top).resolve("file"));
+    int directory = Posix.open(here.resolve(top).toString(), Posix.O_RDONLY);
+    int fd = Posix.open(here.resolve(top).resolve("file").toString(), Posix.O_RDONLY);
+    try {
+      awaitKept(fd);
+      Posix.check("chmod", Posix.C.chmod(Posix.path(file.toString()), 0600));
+      assertThat(Posix.fstat(fd).mode() & 0777).isEqualTo(0600);
+      awaitKept(fd);
+      Files.createLink(file.resolveSibling("link"), file);
+      assertThat(Posix.fstat(fd).nlink()).isEqualTo(2);
+      Files.delete(file.resolveSibling("link"));
+      awaitKept(directory);
+      Files.createDirectory(file.resolveSibling("inner"));
+      assertThat(Posix.fstat(directory).nlink()).isEqualTo(3);
+      awaitKept(fd);
+      Files.write(file, new byte[7]);
+      assertThat(Posix.fstat(fd).size()).isEqualTo(7);
+    } finally {
+      Posix.C.close(fd);
+      Posix.C.close(directory);
+    }
+  }
+
+  /** Waits until the kernel answers for the descriptor without this thread going to sleep. */
+  private void awaitKept(int fd) {
+    int calls = 100;
+    cluster.eventually(
+        "the kernel keeps the attributes",
+        20,
+        () -> {
+          Posix.stat(here.resolve(top).resolve("file").toString());
+          long before = sleeps();
+          for (int i = 0; i < calls; i++) {
+            Posix.fstat(fd);
+          }
+          return sleeps() - before < calls / 10;
+        });
+  }
+
+  private static long sleeps() throws IOException {
+    return Files.readAllLines(Path.of("/proc/thread-self/status")).stream()
+        .filter(line -> line.startsWith("voluntary_ctxt_switches"))
+        .mapToLong(line -> Long.parseLong(line.replaceAll("\\D", "")))
+        .findFirst()
+        .orElseThrow();
+  }
+
   /** After ESTALE, Linux looks the path up once more. A second ESTALE reaches the application. */
   @Test
   void noCallWithAPathShowsThatItsFileIsStale() throws Exception {
@@ -133,6 +183,11 @@ class NamesIT extends ClusterCase {
       Posix.pwrite(fd, new byte[100], 2L * i);
       Posix.check("chmod", Posix.C.fchmod(fd, 0600 + i));
       sameTimes(name, "written, mode changed");
+      Posix.pwrite(fd, new byte[100], 3L * i);
+      long writtenNs = Posix.fstat(fd).ctimeNs();
+      Posix.check("chmod", Posix.C.fchmod(fd, 0600 + i));
+      assertThat(Posix.fstat(fd).ctimeNs()).as("after the same mode").isGreaterThan(writtenNs);
+      sameTimes(name, "written, same mode");
       Posix.pwrite(fd, new byte[100], 3L * i);
       Posix.check("futimens", Posix.C.futimens(fd, Posix.times(i, 1, 0, Posix.UTIME_NOW)));
       Posix.check("link", Posix.C.link(Posix.path(writer), Posix.path(writer + "-2")));

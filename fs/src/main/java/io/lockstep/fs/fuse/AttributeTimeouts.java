@@ -1,0 +1,58 @@
+package io.lockstep.fs.fuse;
+
+import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.wire.message.Attributes;
+import java.util.function.IntSupplier;
+import jnr.ffi.LastError;
+import jnr.ffi.Runtime;
+
+/**
+ * Decides for how long the kernel may keep the attributes in an answer, in seconds (P14).
+ *
+ * <p>A notice to drop attributes may overtake the answer that brings them. The kernel then ignores
+ * that answer, but only if it answers a lookup or a stat, and only if the kernel had the inode
+ * already. No other answer may be kept.
+ *
+ * <p>Immutable.
+ */
+final class AttributeTimeouts {
+  private static final int ENOENT = 2;
+
+  private final Vfs vfs;
+  private final RequestFrame frame;
+  private final IntSupplier device;
+  private final double looseSeconds;
+  private final LibC libC = LibC.load();
+
+  /**
+   * @param device the descriptor of /dev/fuse
+   * @param looseSeconds how long the kernel may keep everything, without a lease; usually 0
+   */
+  AttributeTimeouts(Vfs vfs, RequestFrame frame, IntSupplier device, double looseSeconds) {
+    this.vfs = vfs;
+    this.frame = frame;
+    this.device = device;
+    this.looseSeconds = looseSeconds;
+  }
+
+  double ofStat(long node, Attributes shown) {
+    if (looseSeconds > 0) {
+      return looseSeconds;
+    }
+    // A notice does not reach an alias. And a stat of the mount point must show a dead mount.
+    boolean plain = node == frame.node(shown.getInode()) && node != RequestFrame.ROOT_NODE;
+    return plain ? vfs.lend(shown) / 1e9 : 0;
+  }
+
+  double ofLookup(FuseRequest request, long node, Attributes shown) {
+    double seconds = ofStat(node, shown);
+    return seconds > 0 && isKnown(request, node) ? seconds : looseSeconds;
+  }
+
+  /** Whether the kernel has the inode. A notice to store no bytes in it changes nothing. */
+  private boolean isKnown(FuseRequest request, long node) {
+    StoreNotice.putEmpty(request.data(StoreNotice.BYTES), node);
+    long written = libC.write(device.getAsInt(), request.dataAddress(), StoreNotice.BYTES);
+    return written >= 0 || LastError.getLastError(Runtime.getSystemRuntime()) != ENOENT;
+  }
+}

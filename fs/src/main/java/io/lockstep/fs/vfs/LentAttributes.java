@@ -1,0 +1,46 @@
+package io.lockstep.fs.vfs;
+
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Records of which inodes the kernel may keep the attributes (P14). When the cache forgets such
+ * attributes, they are outdated. They stay so until a thread reports that the kernel has dropped
+ * them. So no thread releases a lease while another one has yet to tell the kernel.
+ *
+ * <p>Confined to the lock of its {@link NameCache}.
+ */
+final class LentAttributes {
+  private final Set<Long> lent = new HashSet<>();
+
+  /** By inode: a number that rises each time that any attributes become outdated. */
+  private final Map<Long, Long> outdated = new HashMap<>();
+
+  private long last;
+
+  void lend(long inode) {
+    lent.add(inode);
+  }
+
+  void onForgotten(long inode) {
+    if (lent.remove(inode)) {
+      outdated.put(inode, ++last);
+    }
+  }
+
+  void onAllForgotten() {
+    Set.copyOf(lent).forEach(this::onForgotten);
+  }
+
+  /** Its keys are the inodes whose attributes the kernel has to drop. */
+  Map<Long, Long> outdated() {
+    return outdated.isEmpty() ? Map.of() : Map.copyOf(outdated);
+  }
+
+  /** The kernel has dropped a result of {@link #outdated}. What is outdated once more stays. */
+  void onDropped(Map<Long, Long> dropped) {
+    dropped.forEach(outdated::remove);
+  }
+}
