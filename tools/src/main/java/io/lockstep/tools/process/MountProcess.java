@@ -2,6 +2,7 @@ package io.lockstep.tools.process;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Agent;
+import io.lockstep.core.AgentThread;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SystemClock;
@@ -167,7 +168,7 @@ public final class MountProcess {
     files.attributesListener(names::touched);
     Vfs vfs = lifetime.closes(new Vfs(session, contents, locks, options, Threads.REAL, names));
     serve(session, vfs, new SessionUsers(names, files, locks, handover));
-    CertificateRenewal.start(agent, session, settings.secretFile(), secret, transport::renew);
+    renewCertificate(secret, transport, lifetime);
     session.report(vfs.operations());
     MetricsPort.open(flags.metrics(), lifetime)
         .watch(new MountSampler(settings.source().volume(), vfs, files, agent));
@@ -189,6 +190,14 @@ public final class MountProcess {
           });
     }
     endWithMount(lifetime);
+  }
+
+  /** On a thread of its own, because it waits for the disk. */
+  private void renewCertificate(Credentials current, NettyPeers transport, Lifetime lifetime) {
+    AgentThread agent =
+        new AgentThread("certificate", SystemClock.INSTANCE, INBOX_MAX, Fatal.INSTANCE).start();
+    CertificateRenewal.start(
+        lifetime.closes(agent), master, settings.secretFile(), current, transport::renew);
   }
 
   private String arguments() {
