@@ -238,8 +238,9 @@ public final class MasterRaft implements ReplicatedLog {
       ((RaftClientAsynchronousProtocol) server.getDivision(group))
           .submitClientRequestAsync(request)
           .whenComplete((reply, failure) -> onDone(proposal, reply, failure));
-    } catch (IOException e) {
-      proposal.failed(ErrorCode.CLOSING, e.getMessage());
+    } catch (IOException | RuntimeException e) {
+      // Ratis throws either kind while it closes.
+      proposal.failed(ErrorCode.CLOSING, String.valueOf(e.getMessage()));
     }
   }
 
