@@ -11,15 +11,17 @@ import jnr.ffi.Runtime;
  *
  * <p>A notice to drop attributes may overtake the answer that brings them. The kernel then ignores
  * that answer, but only if it answers a lookup or a stat, and only if the kernel had the inode
- * already. No other answer may be kept.
+ * already. No other answer may be kept. Before Linux 6.13, it also takes the answer if it evicts
+ * the inode in the same moment, and then keeps old attributes until their timeout.
  *
  * <p>Immutable.
  */
 final class AttributeTimeouts {
-  private static final int ENOENT = 2;
+  private static final int EINVAL = 22;
 
   private final Vfs vfs;
   private final RequestFrame frame;
+  private final MovedDirectories moved;
   private final IntSupplier device;
   private final double looseSeconds;
   private final LibC libC = LibC.load();
@@ -28,9 +30,15 @@ final class AttributeTimeouts {
    * @param device the descriptor of /dev/fuse
    * @param looseSeconds how long the kernel may keep everything, without a lease; usually 0
    */
-  AttributeTimeouts(Vfs vfs, RequestFrame frame, IntSupplier device, double looseSeconds) {
+  AttributeTimeouts(
+      Vfs vfs,
+      RequestFrame frame,
+      MovedDirectories moved,
+      IntSupplier device,
+      double looseSeconds) {
     this.vfs = vfs;
     this.frame = frame;
+    this.moved = moved;
     this.device = device;
     this.looseSeconds = looseSeconds;
   }
@@ -41,7 +49,7 @@ final class AttributeTimeouts {
     }
     // A notice does not reach an alias. And a stat of the mount point must show a dead mount.
     boolean plain = node == frame.node(shown.getInode()) && node != RequestFrame.ROOT_NODE;
-    return plain ? vfs.lend(shown) / 1e9 : 0;
+    return plain && !moved.isWatched(node) ? vfs.lend(shown) / 1e9 : 0;
   }
 
   double ofLookup(FuseRequest request, long node, Attributes shown) {
@@ -49,10 +57,13 @@ final class AttributeTimeouts {
     return seconds > 0 && isKnown(request, node) ? seconds : looseSeconds;
   }
 
-  /** Whether the kernel has the inode. A notice to store no bytes in it changes nothing. */
+  /**
+   * Whether the kernel has the inode. A notice to store no bytes in it changes nothing. Newer
+   * kernels refuse it with EINVAL after they have found an inode that is no regular file.
+   */
   private boolean isKnown(FuseRequest request, long node) {
     StoreNotice.putEmpty(request.data(StoreNotice.BYTES), node);
     long written = libC.write(device.getAsInt(), request.dataAddress(), StoreNotice.BYTES);
-    return written >= 0 || LastError.getLastError(Runtime.getSystemRuntime()) != ENOENT;
+    return written >= 0 || LastError.getLastError(Runtime.getSystemRuntime()) == EINVAL;
   }
 }

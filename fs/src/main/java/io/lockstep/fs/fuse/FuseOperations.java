@@ -63,7 +63,7 @@ final class FuseOperations {
     this.moved =
         new MovedDirectories(PLACES_MAX, () -> MountTable.mayHaveMountsBelow(options.mountPoint()));
     this.frame = new RequestFrame(fuse, vfs, moved);
-    this.timeouts = new AttributeTimeouts(vfs, frame, device, keepSeconds);
+    this.timeouts = new AttributeTimeouts(vfs, frame, moved, device, keepSeconds);
     this.locks = new LockOperations(fuse, frame, vfs.locks(), journal);
     this.xattrs = new XattrOperations(fuse, frame, vfs);
     // Reads of a descriptor that lost a lock must fail, so the kernel may not answer them from its
@@ -101,6 +101,9 @@ final class FuseOperations {
           } else {
             Attributes found = vfs.lookup(inode(parent), asked);
             long node = nodeIn(t, parent, found);
+            if (moved.isWatched(parent)) {
+              kernelCache.dropAttributes(parent);
+            }
             Attributes shown = sizes.beforeShowing(node, found);
             reply(t, node, shown, timeouts.ofLookup(t.memory(), node, shown));
           }

@@ -160,6 +160,23 @@ final class MovedDirectories {
     return place.alias;
   }
 
+  /**
+   * Whether the node is a moved directory that a thread was told of, or its new parent. The kernel
+   * must not keep their attributes: the questions for them show whether it has moved the directory.
+   */
+  boolean isWatched(long node) {
+    if (!anyWalks) {
+      return false;
+    }
+    lock.lock();
+    try {
+      return walks.values().stream()
+          .anyMatch(walk -> walk.place.node == node || walk.place.parent == node);
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** A thread sends a request about a node. */
   void onRequest(int thread, Kind kind, long node) {
     if (!anyWalks) {

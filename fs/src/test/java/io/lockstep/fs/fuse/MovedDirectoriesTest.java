@@ -65,6 +65,17 @@ class MovedDirectoriesTest {
   }
 
   @Test
+  void directoryAndNewParentAreWatchedUntilTheKernelHasMovedIt() {
+    assertThat(directories.isWatched(MOVED)).isFalse();
+    walk(ME, NEW, MOVED);
+    assertThat(directories.isWatched(MOVED)).isTrue();
+    assertThat(directories.isWatched(NEW)).isTrue();
+    assertThat(directories.isWatched(OLD)).isFalse();
+    directories.onRequest(ME, Kind.GETATTR, MOVED);
+    assertThat(directories.isWatched(NEW)).isFalse();
+  }
+
+  @Test
   void kernelThatAsksTwiceInARowHasNotTriedYet() {
     walk(ME, NEW, MOVED);
     assertThat(again(ME, NEW, MOVED)).isEqualTo(MOVED);

@@ -87,6 +87,8 @@ public final class Posix {
   public interface LibC {
     int open(byte[] path, int flags, int mode);
 
+    int openat(int directory, byte[] path, int flags, int mode);
+
     int close(int fd);
 
     int flock(int fd, int operation);

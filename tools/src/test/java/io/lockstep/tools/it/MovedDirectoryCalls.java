@@ -84,9 +84,9 @@ final class MovedDirectoryCalls {
 
   private void call(int calls) {
     for (int number = made.getAndIncrement(); number < calls; number = made.getAndIncrement()) {
-      String directory = here + PARENTS[number % 2] + "/moved";
+      String directory = here + PARENTS[number % 2];
       try {
-        call(number / 2 % 5, directory);
+        call(number / 2 % 7, directory);
         found.incrementAndGet();
       } catch (Posix.Failed e) {
         if (!RIGHT.contains(e.errno())) {
@@ -96,13 +96,25 @@ final class MovedDirectoryCalls {
     }
   }
 
-  private static void call(int kind, String directory) throws Posix.Failed {
+  private static void call(int kind, String parent) throws Posix.Failed {
+    String directory = parent + "/moved";
     switch (kind) {
       case 0 -> Posix.stat(directory);
       case 1 -> Posix.stat(directory + "/below");
       case 2 -> Posix.list(directory);
       case 3 -> check("rmdir", C.rmdir(path(directory)));
-      default -> check("mkdir", C.mkdir(path(directory + "/below"), 0755));
+      case 4 -> check("mkdir", C.mkdir(path(directory + "/below"), 0755));
+      default -> openFromItsParent(parent);
+    }
+  }
+
+  /** The kernel may keep the parent's attributes, and then sends nothing but the lookup. */
+  private static void openFromItsParent(String parent) throws Posix.Failed {
+    int fd = Posix.open(parent, Posix.O_RDONLY);
+    try {
+      C.close(check("openat", C.openat(fd, path("moved"), Posix.O_RDONLY, 0)));
+    } finally {
+      C.close(fd);
     }
   }
 
