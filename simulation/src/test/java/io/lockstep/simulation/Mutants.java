@@ -303,6 +303,11 @@ final class Mutants {
               "fs/src/test/java/io/lockstep/fs/vfs/NameCacheTest.java",
               "mutantThatTakesAGrantAfterItsRecallIsCaught"),
           new ByTest(
+              "P14",
+              "a lease is released while another thread has yet to tell the kernel",
+              "fs/src/test/java/io/lockstep/fs/vfs/LentAttributesTest.java",
+              "mutantThatLeavesThatToTheOtherThreadIsCaught"),
+          new ByTest(
               "P16",
               "writers go on while a snapshot is cut, or write a file before it is kept",
               "lockd/src/test/java/io/lockstep/lockd/lease/LeaseMutantTest.java",

@@ -424,7 +424,11 @@ public final class Files {
     file.checkLocks();
     checkEnd(offset, source.remaining());
     OperationLog.phase("content");
-    return file.content().write(offset, source, sync, file.descriptor());
+    try {
+      return file.content().write(offset, source, sync, file.descriptor());
+    } finally {
+      names.takeBack(file.inode());
+    }
   }
 
   /**
@@ -486,7 +490,7 @@ public final class Files {
     try {
       file.content().allocate(offset, length, keepSize, punch, zero, file.descriptor());
     } finally {
-      names.touched(file.inode());
+      names.takeBack(file.inode());
     }
   }
 
@@ -529,7 +533,7 @@ public final class Files {
    * the file, and so keeps its times.
    */
   boolean tryMarkChanged(Attributes of) {
-    if (!holdsTimes || of.getType() != FileType.REGULAR) {
+    if (!holdsTimes || contents.overlay(of).equals(of)) {
       return false;
     }
     FileContent content = contents.open(of);

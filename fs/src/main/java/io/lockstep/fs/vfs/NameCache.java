@@ -137,6 +137,16 @@ final class NameCache {
     }
   }
 
+  /** Outdates what the kernel keeps of the inode, though the cache keeps it. */
+  void takeBack(long inode) {
+    lock.lock();
+    try {
+      lent.onForgotten(inode);
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** Returns when the kernel has dropped all attributes that this cache has lent and forgotten. */
   void dropOutdated(LongConsumer kernel) {
     Map<Long, Long> outdated;

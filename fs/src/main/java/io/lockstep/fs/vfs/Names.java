@@ -71,8 +71,8 @@ public final class Names implements SessionEvents {
   }
 
   /**
-   * Forgets the attributes of a file, because this mount has written it. Any thread may call; never
-   * blocks.
+   * Forgets the attributes of a file, because this mount has written it. Any thread may call; waits
+   * for no request.
    */
   public void touched(long inode) {
     cache.onTouched(inode);
@@ -105,6 +105,15 @@ public final class Names implements SessionEvents {
   long lend(Attributes shown) {
     boolean lasts = counting && leaseUntilNs - clock.nowNs() > holderLifeNs / 2;
     return lasts && cache.tryLend(shown) ? Math.min(LENT_NS, holderLifeNs / 4) : 0;
+  }
+
+  /**
+   * Makes the kernel drop the attributes of a file that this mount has written. It does not always
+   * do so itself: not after asynchronous writes, and not if an older answer comes late.
+   */
+  void takeBack(long inode) {
+    cache.takeBack(inode);
+    cache.dropOutdated(kernel);
   }
 
   /** See {@link Vfs#onOutdated}. */

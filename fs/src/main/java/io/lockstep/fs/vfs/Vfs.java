@@ -150,7 +150,9 @@ public final class Vfs implements AutoCloseable {
    */
   public long lend(Attributes shown) {
     // A successor could not take back what this process has lent (P17).
-    return options.process() == 0 ? names.lend(shown) : 0;
+    long lentNs = options.process() == 0 ? names.lend(shown) : 0;
+    // A write that has ended since the query found nothing to take back.
+    return lentNs > 0 && contents.overlay(shown).equals(shown) ? lentNs : 0;
   }
 
   /**

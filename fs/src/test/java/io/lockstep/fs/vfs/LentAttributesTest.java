@@ -111,6 +111,15 @@ class LentAttributesTest {
   }
 
   @Test
+  void writeTakesThemFromTheKernelAndLeavesThemInTheCache() {
+    lendBoth();
+    names.takeBack(FILE.getInode());
+    names.takeBack(FILE.getInode());
+    assertThat(told).containsExactly(20L);
+    assertThat(names.attributes(FILE.getInode())).isEqualTo(FILE);
+  }
+
+  @Test
   void sizeThatOnlyThisMountKnowsIsNotLent() {
     lendBoth();
     assertThat(names.lend(FILE.toBuilder().setSize(1).build())).isZero();

@@ -94,7 +94,9 @@ class NamesIT extends ClusterCase {
   /** Without a path there is no lookup, so only a recall takes old attributes from the kernel. */
   @Test
   void attributesThatTheKernelKeepsAreNeverOld() throws Exception {
-    Path file = Files.createFile(there.resolve(top).resolve("file"));
+    // Not opened: the attributes of a file that another mount may be writing are never kept.
+    Path file = there.resolve(top).resolve("file");
+    Posix.check("mknod", Posix.C.mknod(Posix.path(file.toString()), 0644, 0));
     int directory = Posix.open(here.resolve(top).toString(), Posix.O_RDONLY);
     int fd = Posix.open(here.resolve(top).resolve("file").toString(), Posix.O_RDONLY);
     try {
