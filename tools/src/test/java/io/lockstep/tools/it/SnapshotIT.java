@@ -300,7 +300,10 @@ class SnapshotIT extends ClusterCase {
     cluster.eventually(
         "the session ends",
         60,
-        () -> !cluster.ask("cluster", "status").out().contains(mount + "-point"));
+        () -> {
+          String status = cluster.lockstep("cluster", "status").out();
+          return status.contains(VOLUME) && !status.contains(mount + "-point");
+        });
   }
 
   private static Said succeeds(String... words) {

@@ -144,7 +144,7 @@ class SparseFilesIT extends ClusterCase {
   }
 
   private static long capacityBytes() throws Exception {
-    JsonNode status = cluster.ask("cluster", "status", "--output=json").json();
+    JsonNode status = cluster.lockstep("cluster", "status", "--output=json").json();
     return status.path("daemons").path(0).path("capacityBytes").asLong();
   }
 }
