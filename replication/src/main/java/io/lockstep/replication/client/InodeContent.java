@@ -231,10 +231,17 @@ final class InodeContent implements FileContent {
   public boolean trySetTimes(SetAttributes request) {
     boolean more = request.hasSize() || request.hasMode() || request.hasUid() || request.hasGid();
     boolean valid = request.getAtime().getNanos() < NANOS && request.getMtime().getNanos() < NANOS;
-    return !more
-        && valid
-        && session.isLeaseValid()
-        && file.buffer().trySetTimes(request, session.wallTimeNs());
+    boolean set =
+        !more
+            && valid
+            && session.isLeaseValid()
+            && file.buffer().trySetTimes(request, session.wallTimeNs());
+    if (set) {
+      // Programs do this after their last write. The bytes can travel while chmod waits for the
+      // log.
+      session.run(file.writeBack()::flushAll);
+    }
+    return set;
   }
 
   @Override

@@ -151,6 +151,18 @@ class ReplicationClientTest extends ClientCase {
   }
 
   @Test
+  void settingTimesSendsTheBufferBeforeItsTime() throws Outcome {
+    FileContent file = cluster.mount().open(INODE);
+    write(file, file.newDescriptor(false), 0, "hello");
+    long quarterNs = ReplicationOptions.DEFAULT.flushAgeNs() / 4;
+    cluster.time.pass(quarterNs);
+    assertThat(file.hasUnsentWrites()).isTrue();
+    file.trySetTimes(SetAttributes.newBuilder().setInode(INODE).setMtimeNow(true).build());
+    cluster.time.pass(quarterNs);
+    assertThat(file.hasUnsentWrites()).isFalse();
+  }
+
+  @Test
   void fsyncsOfAFileThatIsWrittenAllTheTimeTellChosenTimesOnce() throws Outcome {
     FileContent file = cluster.mount().open(INODE);
     Descriptor descriptor = file.newDescriptor(false);
