@@ -91,6 +91,8 @@ public final class Posix {
 
     int close(int fd);
 
+    int setpriority(int which, int who, int nice);
+
     int flock(int fd, int operation);
 
     long pread(int fd, @Out byte[] to, long size, long offset);

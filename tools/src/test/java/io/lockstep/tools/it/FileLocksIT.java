@@ -180,9 +180,7 @@ class FileLocksIT extends ClusterCase {
       FileLock held = one.lock();
       Future<FileLock> waiting = threads.submit(() -> other.lock());
       cluster.eventually("the other waits", 20, () -> waits() == 1);
-      cluster.kill(TestCluster.MASTER);
-      cluster.startMaster();
-      cluster.ready(TestCluster.MASTER);
+      cluster.restartMaster();
       cluster.eventually("the lock is told to the new master", 30, () -> fileLocks().size() == 2);
       assertThat(waiting.isDone()).isFalse();
       held.release();

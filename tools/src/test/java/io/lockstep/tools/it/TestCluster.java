@@ -250,6 +250,18 @@ final class TestCluster implements AutoCloseable {
     cluster.startMaster(directory.masterPort().choose(ClusterDirectory.HOST));
   }
 
+  /**
+   * Kills the only master, and starts it again before the leases of its mounts end (P13). It gets a
+   * higher priority if this user may give one, because on a busy machine a JVM needs 10 s to start.
+   */
+  void restartMaster() throws Exception {
+    int ofProcess = 0;
+    kill(MASTER);
+    startMaster();
+    Posix.C.setpriority(ofProcess, (int) process(MASTER).pid(), -15);
+    ready(MASTER);
+  }
+
   /** Starts those of several masters that do not run, and waits for them. */
   void startMasters(int count) throws Exception {
     new Masters(cluster).start(count, step -> {});

@@ -45,9 +45,7 @@ class WorkdayIT extends ClusterCase {
       freezeForAWhile(day, frozen);
       awaitRounds(day, ROUNDS);
       assertThat(day.longestStallMs()).as("longest stall in ms").isBetween(1L, STALL_MS_MAX);
-      cluster.kill(TestCluster.MASTER);
-      cluster.startMaster();
-      cluster.ready(TestCluster.MASTER);
+      cluster.restartMaster();
       awaitRounds(day, ROUNDS);
       day.awaitOk(END_SECONDS);
     }
