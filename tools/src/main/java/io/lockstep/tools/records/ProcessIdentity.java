@@ -71,7 +71,8 @@ public record ProcessIdentity(long pid, long startTicks, String boot) {
   /** Sends SIGCONT if this process is suspended, because it could not end before. */
   public void resume() throws IOException {
     if (isSuspended()) {
-      new ProcessBuilder("kill", "-CONT", Long.toString(pid)).start();
+      // The shell has this command built in. A fresh Debian has no such program.
+      new ProcessBuilder("sh", "-c", "kill -CONT " + pid).start();
     }
   }
 

@@ -274,8 +274,7 @@ class QuickstartIT {
   }
 
   private static void signal(String signal, ProcessIdentity process) throws Exception {
-    List<String> kill = List.of("kill", signal, String.valueOf(process.pid()));
-    assertThat(new ProcessBuilder(kill).start().waitFor()).isZero();
+    TestCluster.shell("kill \"$1\" \"$2\"", signal, process.pid());
   }
 
   private static void killAll(Map<String, ProcessIdentity> processes) throws Exception {
