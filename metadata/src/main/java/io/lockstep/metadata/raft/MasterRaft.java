@@ -18,6 +18,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicLong;
+import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
 import org.apache.ratis.protocol.RaftClientReply;
@@ -104,13 +105,18 @@ public final class MasterRaft implements ReplicatedLog {
         new CheckpointInstall(
             generations, checkpoints, peers, copies, options.install(), step -> {});
     this.state = new ReplicatedState(generations, checkpoints, directory.raft(), events, install);
+    RaftProperties settings = RaftSettings.of(directory, options.snapshotEntries(), alone);
     this.server =
         RaftServer.newBuilder()
             .setServerId(self)
             .setGroup(RaftGroup.valueOf(group, voters))
             .setParameters(transport.parameters())
-            .setStateMachine(state)
-            .setProperties(RaftSettings.of(directory, options.snapshotEntries(), alone))
+            .setStateMachineRegistry(
+                id -> {
+                  RaftSettings.forGroup(settings);
+                  return state;
+                })
+            .setProperties(settings)
             .setOption(known ? RaftStorage.StartupOption.RECOVER : RaftStorage.StartupOption.FORMAT)
             .build();
     this.masters =

@@ -20,6 +20,9 @@ final class RaftSettings {
   /** Each master waits for a random time up to this one, so that they do not all vote at once. */
   private static final long ELECTION_MAX_NS = TimeUnit.MILLISECONDS.toNanos(1_600);
 
+  /** A leader whose process has stood still for longer steps down, even if it is alone. */
+  private static final long PAUSE_MAX_NS = TimeUnit.SECONDS.toNanos(10);
+
   /** One entry of {@link GroupCommit} fits, and the whole fits into a frame. */
   private static final String APPEND_BYTES_MAX = "1280KB";
 
@@ -43,9 +46,8 @@ final class RaftSettings {
         p, alone ? millis(100) : nanos(ELECTION_NS));
     RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(
         p, alone ? millis(200) : nanos(ELECTION_MAX_NS));
-    // A leader that has lost its majority may be the only one that can be elected. Ratis would keep
-    // it out for 10 s.
-    RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(p, nanos(ELECTION_NS));
+    // See forGroup.
+    RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(p, nanos(PAUSE_MAX_NS));
     // From one master to three in one step.
     RaftServerConfigKeys.LeaderElection.setMemberMajorityAdd(p, true);
 
@@ -77,6 +79,17 @@ final class RaftSettings {
     RaftServerConfigKeys.Read.setOption(p, RaftServerConfigKeys.Read.Option.LINEARIZABLE);
     RaftServerConfigKeys.Read.setLeaderLeaseEnabled(p, true);
     return p;
+  }
+
+  /**
+   * Changes the settings after Ratis has made its server, and before it makes the group in it.
+   *
+   * <p>One setting has two meanings in Ratis. The server reads it as the longest pause of a leader.
+   * The group reads it as the time for which a leader that has lost its majority does not try to
+   * lead again. That time must be short: it may be the only master that can be elected.
+   */
+  static void forGroup(RaftProperties p) {
+    RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(p, nanos(ELECTION_NS));
   }
 
   private static TimeDuration nanos(long count) {

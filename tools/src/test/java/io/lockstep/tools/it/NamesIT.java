@@ -24,6 +24,8 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -59,6 +61,29 @@ class NamesIT extends ClusterCase {
   void makeDirectory(TestInfo test) throws IOException {
     top = test.getTestMethod().orElseThrow().getName();
     Files.createDirectory(here.resolve(top));
+  }
+
+  /**
+   * A busy machine makes such pauses. Ratis would end the term, and all leases would be at risk.
+   */
+  @Test
+  void masterKeepsItsTermThroughAShortPause() throws Exception {
+    String before = lockdTerm();
+    cluster.freeze(TestCluster.MASTER);
+    long untilNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(2);
+    cluster.eventually("the pause is over", 10, () -> System.nanoTime() - untilNs > 0);
+    cluster.resume(TestCluster.MASTER);
+    for (int i = 0; i < 20; i++) {
+      Files.createDirectory(here.resolve(top).resolve("d" + i));
+    }
+    assertThat(lockdTerm()).isEqualTo(before);
+  }
+
+  private static String lockdTerm() throws Exception {
+    String status = cluster.lockstep("cluster", "status").out();
+    Matcher term = Pattern.compile("lockd term [0-9]+").matcher(status);
+    assertThat(term.find()).as(status).isTrue();
+    return term.group();
   }
 
   @Test
