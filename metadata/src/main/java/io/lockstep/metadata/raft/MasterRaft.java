@@ -161,7 +161,8 @@ public final class MasterRaft implements ReplicatedLog {
 
   @Override
   public String leaderAddress() {
-    return masters.leaderAddress();
+    // A leader that is silent may hang, and clients would wait for it in vain.
+    return transport.hearsLeader() ? masters.leaderAddress() : "";
   }
 
   @Override

@@ -148,6 +148,11 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
     votes.onRestart(clock.nowNs());
   }
 
+  /** Whether a leader has sent an append within the minimal election time-out. */
+  boolean hearsLeader() {
+    return votes.isBound(clock.nowNs());
+  }
+
   // ---- for Ratis
 
   @Override

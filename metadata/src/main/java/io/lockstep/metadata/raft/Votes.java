@@ -88,10 +88,17 @@ public final class Votes {
     }
   }
 
+  /** Whether this master has heard a leader a short time ago, or may have. */
+  public boolean isBound(long nowNs) {
+    synchronized (lock) {
+      return bound && nowNs - boundNs < electionNs;
+    }
+  }
+
   /** Returns whether this master may vote now. If so, {@link #endVote} must follow. */
   public boolean beginVote(long nowNs) {
     synchronized (lock) {
-      if (bound && nowNs - boundNs < electionNs) {
+      if (isBound(nowNs)) {
         return false;
       }
       votes++;

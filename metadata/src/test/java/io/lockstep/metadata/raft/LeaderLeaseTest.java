@@ -41,6 +41,7 @@ class LeaderLeaseTest {
     votes.endVote();
     assertThat(votes.binds(votes.beginAppend("a", 1, 10))).isTrue();
     assertThat(votes.beginVote(1_009)).isFalse();
+    assertThat(votes.isBound(1_010)).isFalse();
     assertThat(votes.beginVote(1_010)).isTrue();
   }
 

@@ -14,6 +14,6 @@ public class LeaderOperations {
 
   @Operation
   public boolean failed(@Param(name = "tried") int tried) {
-    return leader.onFailure(MASTERS.get(tried), "");
+    return leader.onFailure(MASTERS.get(tried), "", 0);
   }
 }

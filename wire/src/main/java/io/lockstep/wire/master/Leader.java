@@ -6,7 +6,8 @@ import java.util.List;
 
 /**
  * Remembers which master to ask. After a failure this is the leader that the refusal named, or else
- * the next master in the list. Guarded by its own lock.
+ * the next master in the list. A master that has just let a request time out loses its turn: it may
+ * hang, and each try there would cost the whole time again. Guarded by its own lock.
  */
 final class Leader {
   private final Object lock = new Object();
@@ -19,6 +20,13 @@ final class Leader {
 
   @GuardedBy("lock")
   private int turn;
+
+  /** The master that did not answer last, and until when it is passed over. */
+  @GuardedBy("lock")
+  private String silent = "";
+
+  @GuardedBy("lock")
+  private long silentUntilNs;
 
   Leader(List<String> addresses) {
     Check.that(!addresses.isEmpty(), "no master address is given");
@@ -41,6 +49,14 @@ final class Leader {
     }
   }
 
+  /** Passes over {@code tried} until then, unless another master names it as the leader. */
+  void onSilence(String tried, long untilNs) {
+    synchronized (lock) {
+      silent = tried;
+      silentUntilNs = untilNs;
+    }
+  }
+
   /**
    * {@code tried} did not answer, or is not the leader. Does nothing if another call has already
    * changed the master to ask.
@@ -48,7 +64,7 @@ final class Leader {
    * @param hint the address of the leader, if the refusal named it; else empty
    * @return false if the new master is only the next in the list, so that a pause is needed
    */
-  boolean onFailure(String tried, String hint) {
+  boolean onFailure(String tried, String hint, long nowNs) {
     synchronized (lock) {
       if (!current.equals(tried)) {
         return true;
@@ -58,6 +74,9 @@ final class Leader {
         return true;
       }
       turn = (turn + 1) % addresses.size();
+      if (addresses.get(turn).equals(silent) && nowNs - silentUntilNs < 0) {
+        turn = (turn + 1) % addresses.size();
+      }
       current = addresses.get(turn);
       return false;
     }

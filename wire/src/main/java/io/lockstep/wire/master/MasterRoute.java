@@ -54,10 +54,13 @@ record MasterRoute(PeerDirectory peers, Leader leader, Agent agent, Random rando
    * @return whether the next try can follow without a pause
    */
   boolean onFailure(String tried, ErrorCode code, Reply reply) {
+    if (code == ErrorCode.TIMED_OUT) {
+      leader.onSilence(tried, nowNs() + TRY_NS);
+    }
     return switch (code) {
       // Only the leader answers with these.
       case BUSY, IN_GRACE, LEASE_TIMEOUT -> false;
-      default -> leader.onFailure(tried, reply.getLeader());
+      default -> leader.onFailure(tried, reply.getLeader(), nowNs());
     };
   }
 }

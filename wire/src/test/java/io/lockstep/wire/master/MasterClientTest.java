@@ -140,6 +140,25 @@ class MasterClientTest {
     assertThat(client.leader()).isEqualTo("m3");
   }
 
+  /** The others need a moment for their election. */
+  @Test
+  void masterThatHangsLosesItsTurn() {
+    masters.next("m1", VANISH, VANISH);
+    masters.next("m2", leaderIs(""));
+    masters.next("m3", leaderIs(""));
+    assertThat(Replies.isOk(onlyAfter(stat(30 * S), 2_600))).isTrue();
+    assertThat(client.leader()).isEqualTo("m2");
+  }
+
+  /** It may be the leader all the same, which the others do not hear. */
+  @Test
+  void masterThatHungIsAskedAgainLater() {
+    masters.next("m1", VANISH);
+    masters.answering(
+        request -> client.leader().equals("m1") ? answer(request) : leaderIs("").apply(request));
+    assertThat(Replies.isOk(onlyAfter(stat(30 * S), 5_000))).isTrue();
+  }
+
   @Test
   void callEndsWhenItsTimeIsOverAndSaysWhy() {
     masters.answering(BREAK);
