@@ -17,6 +17,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.atomic.LongAccumulator;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
@@ -31,6 +32,9 @@ class SnapshotIT extends ClusterCase {
   private static final int FILES = 20;
   private static final int MIB = 1 << 20;
   private static final int CUTS = 3;
+
+  /** A snapshot holds writers up for less than 1 s. The rest is for a busy machine. */
+  private static final long PAUSE_MS_MAX = TimeUnit.SECONDS.toMillis(1 + 5);
 
   /** So many storage daemons are lost and replaced between two reverts: 3 = all. */
   private static final int REBUILDS = Integer.getInteger("snapshots.rebuilds", 0);
@@ -125,14 +129,17 @@ class SnapshotIT extends ClusterCase {
     Files.write(here.resolve("second"), number(0));
     AtomicBoolean ends = new AtomicBoolean();
     AtomicLong written = new AtomicLong();
+    LongAccumulator longestNs = new LongAccumulator(Math::max, 0);
     AtomicReference<Throwable> failure = new AtomicReference<>();
     Thread writer =
         new Thread(
             () -> {
               try {
                 for (long n = 1; !ends.get(); n++) {
+                  long beganNs = System.nanoTime();
                   write(here.resolve("first"), 0, number(n));
                   write(there.resolve("second"), 0, number(n));
+                  longestNs.accumulate(System.nanoTime() - beganNs);
                   written.set(n);
                 }
               } catch (IOException | RuntimeException e) {
@@ -158,6 +165,9 @@ class SnapshotIT extends ClusterCase {
       writer.join(TimeUnit.SECONDS.toMillis(60));
     }
     assertThat(failure.get()).isNull();
+    long pauseMs = TimeUnit.NANOSECONDS.toMillis(longestNs.get());
+    System.out.println("the longest pair of writes took " + pauseMs + " ms");
+    assertThat(pauseMs).isLessThan(PAUSE_MS_MAX);
     for (int i = 1; i <= CUTS; i++) {
       snapshot("delete", "cut-" + i);
     }
