@@ -18,6 +18,12 @@ final class LeaderLosses {
   private static final int EVERY_SECONDS = 10;
   private static final int CHANGE_SECONDS = 30;
 
+  /** Also on a machine that is too slow for them in that time. */
+  private static final int LOSSES_MIN = 3;
+
+  /** So many operations of the load show that it goes on. */
+  private static final int PROGRESS = 60;
+
   /** A program waits for 5 s at most. The rest is for a busy machine. */
   private static final long STALL_MS_MAX = TimeUnit.SECONDS.toMillis(5 + 5);
 
@@ -40,7 +46,7 @@ final class LeaderLosses {
     // The last loss ends in time, too.
     long endNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(SECONDS - EVERY_SECONDS);
     load.longestMs();
-    while (System.nanoTime() - endNs < 0) {
+    while (System.nanoTime() - endNs < 0 || stallsMs.size() < LOSSES_MIN) {
       Fault kind = TURNS.get(stallsMs.size() % TURNS.size());
       long nextNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(EVERY_SECONDS);
       String leader = lose(kind);
@@ -75,8 +81,12 @@ final class LeaderLosses {
     }
   }
 
-  /** Takes the leader away until another master leads, and brings it back. Returns its name. */
+  /** Takes the leader away until another master serves, and brings it back. Returns its name. */
   String lose(Fault kind) throws Exception {
+    // The load alone keeps 2 cores busy, and an election would mostly wait for them.
+    for (String master : cluster.directory().masters()) {
+      cluster.favour(master);
+    }
     String leader = cluster.leader();
     switch (kind) {
       case MASTER_STOP -> cluster.freeze(leader);
@@ -87,6 +97,12 @@ final class LeaderLosses {
         kind + " of " + leader + ": another master leads",
         CHANGE_SECONDS,
         () -> !List.of(leader, "").contains(cluster.leaderOrNone()));
+    // The two others must do without it. Its start would also take their CPU while they recover.
+    long goal = load.status().done() + PROGRESS;
+    cluster.eventually(
+        kind + " of " + leader + ": the load goes on",
+        CHANGE_SECONDS,
+        () -> load.status().done() >= goal);
     switch (kind) {
       case MASTER_STOP -> cluster.resume(leader);
       case MASTER_CUT -> mend(leader);

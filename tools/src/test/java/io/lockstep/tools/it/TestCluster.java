@@ -2,6 +2,7 @@ package io.lockstep.tools.it;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.lockstep.core.DurableFiles;
 import io.lockstep.fs.fuse.Posix;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.Commands;
@@ -251,15 +252,25 @@ final class TestCluster implements AutoCloseable {
   }
 
   /**
-   * Kills the only master, and starts it again before the leases of its mounts end (P13). It gets a
-   * higher priority if this user may give one, because on a busy machine a JVM needs 10 s to start.
+   * Kills the only master, and starts it again before the leases of its mounts end (P13). It is
+   * favoured, because on a busy machine a JVM needs 10 s to start.
    */
   void restartMaster() throws Exception {
-    int ofProcess = 0;
     kill(MASTER);
     startMaster();
-    Posix.C.setpriority(ofProcess, (int) process(MASTER).pid(), -15);
+    favour(MASTER);
     ready(MASTER);
+  }
+
+  /**
+   * Gives a process the CPU before all others, as if it had a machine of its own. Does nothing if
+   * this user may not raise priorities.
+   */
+  void favour(String role) throws IOException {
+    int ofThread = 0;
+    for (Path thread : DurableFiles.list(Path.of("/proc/" + process(role).pid() + "/task"))) {
+      Posix.C.setpriority(ofThread, Integer.parseInt(thread.getFileName().toString()), -15);
+    }
   }
 
   /** Starts those of several masters that do not run, and waits for them. */
