@@ -27,7 +27,10 @@ import org.junit.jupiter.api.Test;
  * command.
  */
 class QuickstartIT {
-  /** The bound from a built tree to a usable mount is 15 s; plus 5 s. */
+  /**
+   * The bound from a built tree to a usable mount is 15 s; plus 5 s. The gate checks it without the
+   * JVM's second compiler, and {@code --soak} with it.
+   */
   private static final long READY_MS_MAX = 20_000;
 
   private Path top;
@@ -84,8 +87,7 @@ class QuickstartIT {
   @Test
   void clusterStartsKeepsItsDataAndStops() throws Exception {
     long startNs = System.nanoTime();
-    // A newcomer gives the JVM no options, though the gate does.
-    Said first = lockstep(List.of("quickstart"), "");
+    Said first = quickstart();
     long readyMs = (System.nanoTime() - startNs) / 1_000_000;
     assertThat(first.exitCode()).as(first.err()).isZero();
     System.out.println("quickstart was ready after " + readyMs + " ms\n" + first.err());
@@ -94,16 +96,6 @@ class QuickstartIT {
 
     Map<String, ProcessIdentity> processes = running();
     assertThat(processes).hasSize(5);
-    for (ProcessIdentity process : processes.values()) {
-      Path maps = Path.of("/proc", String.valueOf(process.pid()), "maps");
-      assertThat(Files.readString(maps))
-          .as("maps the class data archive")
-          .containsPattern("/lockstep-[0-9]+\\.jsa");
-      Path line = Path.of("/proc", String.valueOf(process.pid()), "cmdline");
-      assertThat(Files.readString(line).replace('\0', ' '))
-          .as("what ps shows: no options, then the role")
-          .matches("java @\\S+ -jar \\S+/lockstep\\.jar (master|storage|mount) .*");
-    }
     assertThat(MountTable.read().on(mountPoint)).isPresent();
     byte[] bytes = writeFile();
 
@@ -120,9 +112,11 @@ class QuickstartIT {
     Said dead = quickstart("status");
     assertThat(dead.exitCode()).isEqualTo(1);
     assertThat(dead.out()).contains("dead", "Next:", "quickstart --dir " + top);
-    Said again = quickstart();
+    // A newcomer gives the JVM no options, though the gate does.
+    Said again = lockstep(List.of("quickstart"), "");
     assertThat(again.exitCode()).as(again.err()).isZero();
     assertThat(running()).hasSize(5).doesNotContainValue(processes.get("master"));
+    processesAreAsTheLauncherMakesThem();
     assertThat(Files.readAllBytes(mountPoint.resolve("file"))).isEqualTo(bytes);
 
     Said status = quickstart("status", "--output=json");
@@ -141,6 +135,19 @@ class QuickstartIT {
           .isEqualTo(PosixFilePermissions.fromString("rwx------"));
     }
     lostMasterIsNotReplacedByAnEmptyOne();
+  }
+
+  private void processesAreAsTheLauncherMakesThem() throws Exception {
+    for (ProcessIdentity process : running().values()) {
+      Path maps = Path.of("/proc", String.valueOf(process.pid()), "maps");
+      assertThat(Files.readString(maps))
+          .as("maps the class data archive")
+          .containsPattern("/lockstep-[0-9]+\\.jsa");
+      Path line = Path.of("/proc", String.valueOf(process.pid()), "cmdline");
+      assertThat(Files.readString(line).replace('\0', ' '))
+          .as("what ps shows: no options, then the role")
+          .matches("java @\\S+ -jar \\S+/lockstep\\.jar (master|storage|mount) .*");
+    }
   }
 
   private byte[] writeFile() throws Exception {
