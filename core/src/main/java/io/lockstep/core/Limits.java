@@ -31,6 +31,9 @@ public final class Limits {
   /** Payload of one frame. */
   public static final int PAYLOAD_BYTES_MAX = 1 << 20;
 
+  /** Separate ranges of a file in one write request. */
+  public static final int EXTENTS_MAX = 64;
+
   /** Protobuf header of one frame. */
   public static final int HEADER_BYTES_MAX = 1 << 20;
 

@@ -7,7 +7,7 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Contiguous buffered bytes that are sent as one request. An extent never crosses a multiple of the
+ * Contiguous buffered bytes that are sent together. An extent never crosses a multiple of the
  * maximum request size, so that long sequential writes are sent aligned.
  *
  * <p>Large extents are in pooled memory outside the heap, which is sent to all members without a
@@ -20,12 +20,12 @@ public final class Extent {
   private static final int INITIAL_BYTES = 4096;
   private static final int HEAP_BYTES_MAX = 1 << 16;
 
-  public final long offset;
+  final long offset;
 
   /**
    * The number of the write that began it. A flush up to some write waits for all older extents.
    */
-  public final long firstWrite;
+  private final long firstWrite;
 
   private final int lengthMax;
   private @Nullable ByteBufPayload memory;
@@ -45,6 +45,15 @@ public final class Extent {
     bytes = memory == null ? ByteBuffer.allocate(capacity) : memory.target();
   }
 
+  long firstWrite() {
+    return firstWrite;
+  }
+
+  /** Whether it is cheap to copy, and so may share a request with others. */
+  boolean isSmall() {
+    return memory == null;
+  }
+
   long end() {
     return offset + length;
   }
@@ -54,7 +63,7 @@ public final class Extent {
   }
 
   /** The bytes of memory that it uses. */
-  public int capacity() {
+  int capacity() {
     return bytes.capacity();
   }
 
@@ -100,7 +109,7 @@ public final class Extent {
   }
 
   /** All its bytes, once it is in flight. Valid until {@link #release}, or longer if retained. */
-  public Payload payload() {
+  Payload payload() {
     return memory == null ? Payload.of(bytes.slice(0, length)) : memory.truncate(length);
   }
 

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -19,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Extents {
   private final TreeMap<Long, Extent> queued = new TreeMap<>();
-  private final List<Extent> inFlight = new ArrayList<>();
+  private final TreeMap<Long, Extent> inFlight = new TreeMap<>();
 
   /** The number of the newest write. */
   private long lastWrite;
@@ -87,35 +88,50 @@ final class Extents {
   }
 
   /** See {@link WriteBuffer#takeNext}. */
-  @Nullable Extent takeNext(long upTo) {
+  @Nullable ExtentBatch takeNext(long upTo) {
+    List<Extent> taken = new ArrayList<>();
+    int bytes = 0;
     for (Extent extent : queued.values()) {
-      if (extent.isRipe(upTo) && !isInFlight(extent.offset, extent.end())) {
-        queued.remove(extent.offset);
-        inFlight.add(extent);
-        return extent;
+      if (!extent.isRipe(upTo) || overlaps(inFlight, extent.offset, extent.end())) {
+        continue;
+      }
+      if (extent.isSmall() || taken.isEmpty()) {
+        taken.add(extent);
+        bytes += extent.length();
+      }
+      if (!extent.isSmall()
+          || taken.size() == Limits.EXTENTS_MAX
+          || bytes >= ExtentBatch.GATHERED_BYTES_MAX) {
+        break;
       }
     }
-    return null;
+    for (Extent extent : taken) {
+      queued.remove(extent.offset);
+      inFlight.put(extent.offset, extent);
+    }
+    return taken.isEmpty() ? null : new ExtentBatch(taken);
   }
 
-  /** Whether this extent is the only one that is queued or in flight. */
-  boolean isAlone(Extent extent) {
-    return queued.isEmpty() && inFlight.size() == 1 && inFlight.contains(extent);
+  /** Whether this batch, which is in flight, has all extents. */
+  boolean isAlone(ExtentBatch batch) {
+    return queued.isEmpty() && inFlight.size() == batch.extents().size();
   }
 
-  /** The members have received the extent, or it is lost. Frees its memory. */
-  void flushed(Extent extent) {
-    inFlight.remove(extent);
-    extent.release();
+  /** The members have received the extents, or they are lost. Frees their memory. */
+  void flushed(ExtentBatch batch) {
+    for (Extent extent : batch.extents()) {
+      inFlight.remove(extent.offset);
+      extent.release();
+    }
   }
 
   /** Whether the members have received everything up to that write, or it is lost. */
   boolean isReceived(long write) {
-    return isAfter(queued.values(), write) && isAfter(inFlight, write);
+    return isAfter(queued.values(), write) && isAfter(inFlight.values(), write);
   }
 
   private static boolean isAfter(Collection<Extent> extents, long write) {
-    return extents.stream().allMatch(extent -> extent.firstWrite > write);
+    return extents.stream().allMatch(extent -> extent.firstWrite() > write);
   }
 
   /** Drops what is queued. Returns how many bytes of memory that frees. */
@@ -129,11 +145,14 @@ final class Extents {
   /** See {@link WriteBuffer#overlay(long, byte[])}. */
   void overlay(long offset, byte[] target, Gaps gaps) {
     // Extents in flight first: queued bytes are newer.
-    for (Extent extent : inFlight) {
-      copy(extent, offset, target, gaps);
-    }
-    Long first = queued.floorKey(offset);
-    for (Extent extent : queued.tailMap(first == null ? offset : first, true).values()) {
+    overlay(inFlight, offset, target, gaps);
+    overlay(queued, offset, target, gaps);
+  }
+
+  private static void overlay(
+      NavigableMap<Long, Extent> extents, long offset, byte[] target, Gaps gaps) {
+    Long first = extents.floorKey(offset);
+    for (Extent extent : extents.tailMap(first == null ? offset : first, true).values()) {
       if (extent.offset >= offset + target.length) {
         break;
       }
@@ -151,16 +170,11 @@ final class Extents {
   }
 
   boolean overlaps(long offset, long end) {
-    Map.Entry<Long, Extent> before = queued.lowerEntry(end);
-    return isInFlight(offset, end) || (before != null && before.getValue().end() > offset);
+    return overlaps(inFlight, offset, end) || overlaps(queued, offset, end);
   }
 
-  private boolean isInFlight(long offset, long end) {
-    for (Extent extent : inFlight) {
-      if (extent.offset < end && offset < extent.end()) {
-        return true;
-      }
-    }
-    return false;
+  private static boolean overlaps(NavigableMap<Long, Extent> extents, long offset, long end) {
+    Map.Entry<Long, Extent> before = extents.lowerEntry(end);
+    return before != null && before.getValue().end() > offset;
   }
 }

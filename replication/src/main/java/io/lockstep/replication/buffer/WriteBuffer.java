@@ -286,11 +286,11 @@ public final class WriteBuffer {
   }
 
   /**
-   * Takes the next extent to send, which is in flight from now on. Null if there is none.
+   * Takes the next extents to send, which are in flight from now on. Null if there are none.
    *
    * @param upTo extents that are not full are taken if they began with this write or before
    */
-  public Extent takeNext(long upTo) {
+  public ExtentBatch takeNext(long upTo) {
     lock.lock();
     try {
       return extents.takeNext(upTo);
@@ -299,21 +299,21 @@ public final class WriteBuffer {
     }
   }
 
-  /** Whether this extent is the only one that is queued or in flight. */
-  public boolean isAlone(Extent extent) {
+  /** Whether this batch, which is in flight, has all buffered bytes. */
+  public boolean isAlone(ExtentBatch batch) {
     lock.lock();
     try {
-      return extents.isAlone(extent);
+      return extents.isAlone(batch);
     } finally {
       lock.unlock();
     }
   }
 
-  /** The members have received the extent, or it is lost. Frees its memory. */
-  public void flushed(Extent extent) {
+  /** The members have received the extents, or they are lost. Frees their memory. */
+  public void flushed(ExtentBatch batch) {
     lock.lock();
     try {
-      extents.flushed(extent);
+      extents.flushed(batch);
     } finally {
       lock.unlock();
     }
@@ -490,6 +490,7 @@ public final class WriteBuffer {
     }
   }
 
+  /** Rises with each change that this mount makes to the bytes, size or times of the file. */
   public long version() {
     lock.lock();
     try {

@@ -3,7 +3,7 @@ package io.lockstep.replication.writes;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Range;
 import io.lockstep.replication.buffer.BufferBudget;
-import io.lockstep.replication.buffer.Extent;
+import io.lockstep.replication.buffer.ExtentBatch;
 import io.lockstep.replication.buffer.WriteBuffer;
 import io.lockstep.replication.buffer.Written;
 import io.lockstep.replication.eagerlock.Kind;
@@ -15,9 +15,9 @@ import io.lockstep.replication.pages.KernelPages;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.transaction.TransactionEffect;
+import io.lockstep.wire.WrittenRanges;
 import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.Request;
-import io.lockstep.wire.message.WriteObject;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Iterator;
@@ -230,20 +230,20 @@ public final class WriteBack {
 
   void pump() {
     while (hold != null && buffer.hasRipe(ripe) && slots.tryTake(pump)) {
-      Extent extent = buffer.takeNext(ripe);
-      if (extent == null) {
+      ExtentBatch batch = buffer.takeNext(ripe);
+      if (batch == null) {
         slots.give();
         return;
       }
-      lease.arriveUnder(hold, new Flush(extent, durability(extent)));
+      lease.arriveUnder(hold, new Flush(batch, durability(batch)));
     }
   }
 
-  private Durability durability(Extent extent) {
-    if (extent.firstWrite > wantedDurable || !buffer.isAlone(extent)) {
+  private Durability durability(ExtentBatch batch) {
+    if (batch.firstWrite() > wantedDurable || !buffer.isAlone(batch)) {
       return Durability.RECEIVED;
     }
-    return extent.firstWrite > wantedTimes ? Durability.DATA : Durability.DATA_AND_TIMES;
+    return batch.firstWrite() > wantedTimes ? Durability.DATA : Durability.DATA_AND_TIMES;
   }
 
   private void armFlush(BufferOwnership of) {
@@ -308,12 +308,12 @@ public final class WriteBack {
 
   /** Sends buffered bytes to all members in one request. */
   private final class Flush extends LockOp<Void> {
-    private final Extent extent;
+    private final ExtentBatch batch;
     private final Durability durability;
 
-    Flush(Extent extent, Durability durability) {
+    Flush(ExtentBatch batch, Durability durability) {
       super(Kind.WRITE, Range.NONE, Long.MAX_VALUE);
-      this.extent = extent;
+      this.batch = batch;
       this.durability = durability;
     }
 
@@ -327,12 +327,11 @@ public final class WriteBack {
           context ->
               Request.newBuilder()
                   .setWriteObject(
-                      WriteObject.newBuilder()
+                      WrittenRanges.message(batch.ranges())
                           .setContext(context)
-                          .setOffset(extent.offset)
                           .setDurability(durability))
                   .build(),
-          extent.payload(),
+          batch.payload(),
           done -> onDone(start.cycle(), doneBefore, done));
     }
 
@@ -341,8 +340,8 @@ public final class WriteBack {
         // First, as in drop().
         losses.add(done.code());
       }
-      budget.give(extent.capacity());
-      buffer.flushed(extent);
+      budget.give(batch.capacity());
+      buffer.flushed(batch);
       slots.give();
       if (done.code().isOk()) {
         if (durability == Durability.RECEIVED) {

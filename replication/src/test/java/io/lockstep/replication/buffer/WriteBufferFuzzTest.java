@@ -23,7 +23,7 @@ class WriteBufferFuzzTest {
     final WriteBuffer buffer = new WriteBuffer(1);
     final byte[] oracle = new byte[RANGE];
     final byte[] member = new byte[RANGE];
-    final List<Extent> inFlight = new ArrayList<>();
+    final List<ExtentBatch> inFlight = new ArrayList<>();
     long size;
     long buffered;
 
@@ -76,24 +76,27 @@ class WriteBufferFuzzTest {
     }
 
     private void take(long upTo) {
-      Extent extent = buffer.takeNext(upTo);
-      if (extent != null) {
-        for (Extent other : inFlight) {
-          assertThat(other.offset < extent.end() && extent.offset < other.end())
+      ExtentBatch batch = buffer.takeNext(upTo);
+      if (batch != null) {
+        for (Range range : batch.ranges()) {
+          assertThat(inFlight.stream().flatMap(other -> other.ranges().stream()))
               .as("overlapping requests in flight")
-              .isFalse();
+              .noneMatch(range::overlaps);
         }
-        assertThat(extent.length()).isBetween(1, 1 << 20);
-        inFlight.add(extent);
+        assertThat(batch.payload().sizeBytes()).isBetween(1, 1 << 20);
+        inFlight.add(batch);
       }
     }
 
     private void land() {
       if (!inFlight.isEmpty()) {
-        Extent extent = inFlight.remove(random.nextInt(inFlight.size()));
-        extent.view(extent.offset, extent.end()).get(member, (int) extent.offset, extent.length());
-        buffered -= extent.capacity();
-        buffer.flushed(extent);
+        ExtentBatch batch = inFlight.remove(random.nextInt(inFlight.size()));
+        ByteBuffer bytes = ByteBuffer.wrap(batch.payload().toByteArray());
+        for (Range range : batch.ranges()) {
+          bytes.get(member, (int) range.offset(), (int) range.length());
+        }
+        buffered -= batch.capacity();
+        buffer.flushed(batch);
       }
     }
 

@@ -4,12 +4,15 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import io.lockstep.core.Token;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Peer.ReplyHandler;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.WrittenRanges;
 import io.lockstep.wire.message.ClearDirty;
 import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.ObjectContext;
@@ -18,6 +21,8 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SeekObject;
 import io.lockstep.wire.message.SeekObjectReply;
 import io.lockstep.wire.message.SyncObjectsReply;
+import io.lockstep.wire.message.WriteObject;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -283,12 +288,7 @@ final class FakeMember implements Peer {
     }
     object.pending.addAll(context.getAbsentList());
     if (request.hasWriteObject()) {
-      int offset = (int) request.getWriteObject().getOffset();
-      if (object.bytes.length < offset + bytes.length) {
-        object.bytes = Arrays.copyOf(object.bytes, offset + bytes.length);
-      }
-      System.arraycopy(bytes, 0, object.bytes, offset, bytes.length);
-      object.taken.set(offset, offset + bytes.length);
+      write(object, request.getWriteObject(), ByteBuffer.wrap(bytes));
       Durability durability = request.getWriteObject().getDurability();
       object.synced = durability != Durability.RECEIVED;
       object.timesSynced = durability == Durability.DATA_AND_TIMES;
@@ -304,6 +304,20 @@ final class FakeMember implements Peer {
       }
     }
     reply(Replies.OK, onReply);
+  }
+
+  private static void write(Copy object, WriteObject write, ByteBuffer bytes) {
+    try {
+      for (Range range : WrittenRanges.of(write, bytes.remaining())) {
+        if (object.bytes.length < range.end()) {
+          object.bytes = Arrays.copyOf(object.bytes, (int) range.end());
+        }
+        bytes.get(object.bytes, (int) range.offset(), (int) range.length());
+        object.taken.set((int) range.offset(), (int) range.end());
+      }
+    } catch (Outcome e) {
+      throw new AssertionError(e);
+    }
   }
 
   private static ObjectContext contextOf(Request request) {

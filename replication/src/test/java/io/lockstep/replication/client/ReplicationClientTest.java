@@ -235,18 +235,6 @@ class ReplicationClientTest extends ClientCase {
   }
 
   @Test
-  void fsyncOfManyRequestsSyncsOnce() throws Outcome {
-    Opened file = open(cluster.mount());
-    file.write(0, "a");
-    file.write(100, "b");
-    file.fsync();
-    assertThat(cluster.member(1).log)
-        .containsOnlyOnce(Request.BodyCase.SYNC_OBJECTS)
-        .endsWith(Request.BodyCase.SYNC_OBJECTS);
-    assertThat(cluster.member(1).object(INODE).synced).isTrue();
-  }
-
-  @Test
   void synchronousWriteIsDurableWhenItReturns() throws Outcome {
     FileContent file = cluster.mount().open(INODE);
     file.write(0, ByteBuffer.wrap("hello".getBytes(UTF_8)), true, file.newDescriptor(false));

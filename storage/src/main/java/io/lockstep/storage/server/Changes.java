@@ -2,13 +2,18 @@ package io.lockstep.storage.server;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import io.lockstep.storage.server.RequestOperation.Call;
 import io.lockstep.storage.store.StoredObject;
+import io.lockstep.wire.WrittenRanges;
 import io.lockstep.wire.message.AllocateObject;
 import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.PreOp;
 import io.lockstep.wire.message.TruncateObject;
 import io.lockstep.wire.message.WriteObject;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 
 /** The changes that a client can make: write, pre-op, truncate and allocate. Immutable. */
 final class Changes {
@@ -17,6 +22,7 @@ final class Changes {
   static DiskOperation write(Call call, WriteObject request, DaemonCounters counters) {
     return new ChangeOperation(call, request.getContext()) {
       private final int length = call.payload().sizeBytes();
+      private List<Range> ranges = List.of();
 
       @Override
       boolean touchesData() {
@@ -30,13 +36,19 @@ final class Changes {
 
       @Override
       void checkArguments() throws Outcome {
-        checkRange(request.getOffset(), length);
+        ranges = WrittenRanges.of(request, length);
+        for (Range range : ranges) {
+          checkRange(range.offset(), range.length());
+        }
       }
 
       @Override
       void apply(StoredObject target) throws Outcome {
-        take(taken -> taken.add(request.getOffset(), request.getOffset() + length));
-        target.write(request.getOffset(), call.payload().buffers());
+        ByteBuffer[] rest = call.payload().buffers();
+        for (Range range : ranges) {
+          take(taken -> taken.add(range.offset(), range.end()));
+          target.write(range.offset(), cut(rest, (int) range.length()));
+        }
         counters.writes.increment();
         counters.writeBytes.add(length);
       }
@@ -46,6 +58,21 @@ final class Changes {
         return request.getDurability();
       }
     };
+  }
+
+  /** Returns views of the next {@code length} bytes of the buffers, and moves on behind them. */
+  private static ByteBuffer[] cut(ByteBuffer[] buffers, int length) {
+    List<ByteBuffer> views = new ArrayList<>(buffers.length);
+    int missing = length;
+    for (ByteBuffer buffer : buffers) {
+      int count = Math.min(missing, buffer.remaining());
+      if (count > 0) {
+        views.add(buffer.slice(buffer.position(), count));
+        buffer.position(buffer.position() + count);
+        missing -= count;
+      }
+    }
+    return views.toArray(ByteBuffer[]::new);
   }
 
   static DiskOperation preOp(Call call, PreOp request) {

@@ -5,14 +5,18 @@ import static io.lockstep.storage.server.TestCluster.ok;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
 import io.lockstep.core.MemberMode;
+import io.lockstep.core.Range;
 import io.lockstep.core.Token;
 import io.lockstep.storage.server.TestCluster.Answer;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
+import io.lockstep.wire.WrittenRanges;
 import io.lockstep.wire.message.DeleteReplica;
 import io.lockstep.wire.message.EnsureReplica;
 import io.lockstep.wire.message.ForgetTombstones;
+import io.lockstep.wire.message.ObjectContext;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.PreOp;
 import io.lockstep.wire.message.Request;
@@ -55,6 +59,30 @@ class StorageProtocolTest extends StorageCase {
         assertThat(ok(cluster.read(member, 1, 89_999, 2)).bytes()).isEqualTo(new byte[] {1, 3});
         assertThat(cluster.daemon(member).counters().get("corrupt_blocks")).isZero();
       }
+    }
+  }
+
+  private static Request.Builder scattered(TestCluster cluster, Range... ranges) {
+    ObjectContext context = cluster.write(1, LEASE, 1, 0).getWriteObject().getContext();
+    return Request.newBuilder()
+        .setWriteObject(WrittenRanges.message(List.of(ranges)).setContext(context));
+  }
+
+  @Test
+  void extentsOfOneWriteGoToTheirPlacesUnlessOneIsWrong() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 1).start()) {
+      Payload bytes = Payload.of(new byte[] {1, 2, 3});
+      Range first = new Range(1, 3);
+      Range tooLong = new Range(5, 7);
+      Range tooFar = new Range(Limits.FILE_BYTES_MAX, Limits.FILE_BYTES_MAX + 1);
+      assertThat(cluster.call(1, scattered(cluster, first, tooLong), bytes).code())
+          .isEqualTo(ErrorCode.BAD_REQUEST);
+      assertThat(cluster.call(1, scattered(cluster, first, tooFar), bytes).code())
+          .isEqualTo(ErrorCode.FILE_TOO_BIG);
+      assertThat(ok(cluster.read(1, 1, 0, 10)).bytes()).isEmpty();
+
+      ok(cluster.call(1, scattered(cluster, first, new Range(5, 6)), bytes));
+      assertThat(ok(cluster.read(1, 1, 0, 10)).bytes()).isEqualTo(new byte[] {0, 1, 2, 0, 0, 3});
     }
   }
 
