@@ -9,6 +9,7 @@ import io.lockstep.replication.members.Members;
 import io.lockstep.replication.members.Transactions;
 import io.lockstep.replication.pages.CacheDropper;
 import io.lockstep.replication.pages.KernelPages;
+import io.lockstep.replication.reads.ChunkCache;
 import io.lockstep.replication.reads.FileReads;
 import io.lockstep.replication.reads.ReadSource;
 import io.lockstep.replication.session.MountSession;
@@ -36,6 +37,7 @@ final class Engine {
   /** Files that have operations, or had some at the last tick. */
   final Set<FileWrites> busy = new LinkedHashSet<>();
 
+  private final ChunkCache chunks = new ChunkCache();
   private final LongConsumer onConfigChanged;
 
   /**
@@ -73,7 +75,7 @@ final class Engine {
     KernelPages pages = new KernelPages(session, hooks.coherence(), file.inode(), caches);
     FileLease lease = new FileLease(session, leases, hooks, file, pages, leaseBase);
     FileWrites written = new FileWrites(writes, lease, pages, busy);
-    ReadSource source = new ReadSource(session, members, lease, written.buffer());
+    ReadSource source = new ReadSource(session, members, lease, written.buffer(), chunks);
     FileReads reads = new FileReads(source, pages, hooks.coherence());
     return new InodeContent(written, reads, hooks, onClose);
   }

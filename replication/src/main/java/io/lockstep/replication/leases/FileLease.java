@@ -56,6 +56,9 @@ public final class FileLease implements LeaseChannel.Holder {
   /** The lease under which a read on a caller's thread may begin, and must end; null = none. */
   private volatile @Nullable ReadGrant readable;
 
+  /** When a caller's thread last read under the lease. The eager lock does not see such reads. */
+  private volatile long lastReadNs;
+
   /**
    * @param leaseBase the ids of its leases are above this one
    */
@@ -72,6 +75,7 @@ public final class FileLease implements LeaseChannel.Holder {
     this.file = file;
     this.pages = pages;
     this.lock = new EagerLock(leaseBase, hooks.rules());
+    this.lastReadNs = session.nowNs();
   }
 
   /** Sets what the lease protects. Called once, before the first operation. */
@@ -88,6 +92,11 @@ public final class FileLease implements LeaseChannel.Holder {
   /** By any thread. The lease under which callers may read from the members, or null. */
   public @Nullable ReadGrant readable() {
     return readable;
+  }
+
+  /** By any thread. A caller reads under the lease, which is therefore not idle. */
+  public void onRead() {
+    lastReadNs = session.nowNs();
   }
 
   public long lastLease() {
@@ -371,16 +380,24 @@ public final class FileLease implements LeaseChannel.Holder {
   }
 
   private void onArmTimer(LockEffect.ArmTimer arm) {
-    boolean idle = arm.kind() == TimerKind.IDLE;
-    long delayNs = idle ? session.options().leaseIdleNs() : session.options().drainNs();
+    Runnable fire = () -> event(() -> lock.onTimer(arm.timer()));
+    if (arm.kind() == TimerKind.IDLE) {
+      whenIdle(session.options().leaseIdleNs(), fire);
+    } else {
+      timer = session.schedule(session.options().drainNs(), fire);
+    }
+  }
+
+  private void whenIdle(long delayNs, Runnable fire) {
     timer =
         session.schedule(
             delayNs,
             () -> {
-              if (idle) {
-                pages.dropFirst(() -> event(() -> lock.onTimer(arm.timer())));
+              long leftNs = lastReadNs + session.options().leaseIdleNs() - session.nowNs();
+              if (leftNs > 0) {
+                whenIdle(leftNs, fire);
               } else {
-                event(() -> lock.onTimer(arm.timer()));
+                pages.dropFirst(fire);
               }
             });
   }

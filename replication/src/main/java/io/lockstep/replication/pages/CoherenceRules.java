@@ -21,6 +21,14 @@ public class CoherenceRules {
   }
 
   /**
+   * Whether a chunk that the mount has kept is still right: no other mount can have written, since
+   * the lease is the same, and this one has not, since the version of its buffer is the same.
+   */
+  public boolean isChunkCurrent(boolean sameLease, boolean sameVersion) {
+    return sameLease && sameVersion;
+  }
+
+  /**
    * Whether the kernel has to drop its pages (again) before the lease is released: operations since
    * the last drop may have left new ones.
    *

@@ -18,12 +18,19 @@ import java.nio.ByteBuffer;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads from one member on the caller's thread, if none of the bytes is buffered. It does not own
  * the lease, so a release does not wait for it. Instead it checks afterwards whether the mount
  * still has the same lease. If so, no other session has written meanwhile. In all other cases
- * {@link Read} does the work. Immutable.
+ * {@link Read} does the work.
+ *
+ * <p>The second small read in a chunk fetches the whole chunk into the {@link ChunkCache}, and
+ * later ones need no message. Waiting for the second one keeps that from costing anything where it
+ * cannot help: in files that are far larger than the cache, or that change all the time.
+ *
+ * <p>Immutable.
  */
 final class QuickRead {
   /** The file cannot be read in this way just now. The target is unchanged. */
@@ -32,11 +39,17 @@ final class QuickRead {
   /** How long to wait for the member. {@link ReadRunner} then asks another one, too. */
   private static final long PATIENCE_NS = TimeUnit.MILLISECONDS.toNanos(300);
 
+  /** Larger reads are cheap for their size already. */
+  private static final int SMALL_BYTES_MAX = 16 << 10;
+
   private record Answer(Reply reply, Payload payload) {}
 
   private final MountSession session;
   private final ReadSource source;
   private final CoherenceRules rules;
+
+  /** Stands for this file in the cache, which must not keep the file itself alive. */
+  private final Object identity = new Object();
 
   QuickRead(ReadSource source, CoherenceRules rules) {
     this.session = source.session();
@@ -50,11 +63,13 @@ final class QuickRead {
     if (begun == null || !session.isLeaseValid()) {
       return NOT_READ;
     }
+    // First, so that a write from now on outdates what is fetched.
+    long version = source.buffer().version();
     int count = source.buffer().unbuffered(offset, target.remaining());
     if (count < 0) {
       return NOT_READ;
     }
-    Payload payload = count == 0 ? Payload.EMPTY : ask(begun, offset, count);
+    Payload payload = count == 0 ? Payload.EMPTY : get(begun, version, offset, count);
     if (payload == null) {
       return NOT_READ;
     }
@@ -67,6 +82,55 @@ final class QuickRead {
       copy(payload, target, count);
       session.counters().add(Counters.Phase.QUICK_READS);
       return count;
+    } finally {
+      payload.release();
+    }
+  }
+
+  /** The bytes of the range, from their chunk or from a member; or null. */
+  private Payload get(FileLease.ReadGrant begun, long version, long offset, int count) {
+    SetView view = source.members().configs().view(source.lease().file().set());
+    if (begun.epoch() < view.config().reopenedEpoch()) {
+      // The members may have lost bytes since the grant. The lease ends once it is idle.
+      return ask(begun, offset, count);
+    }
+    source.lease().onRead();
+    int inChunk = (int) (offset % ChunkCache.CHUNK_BYTES);
+    ChunkCache.Key key = new ChunkCache.Key(identity, offset - inChunk);
+    // Not positive if a part of the chunk is buffered.
+    int chunkBytes = source.buffer().unbuffered(key.offset(), ChunkCache.CHUNK_BYTES);
+    if (count > SMALL_BYTES_MAX || count == chunkBytes || inChunk + count > chunkBytes) {
+      return ask(begun, offset, count);
+    }
+    ChunkCache.Chunk kept = source.chunks().get(key);
+    if (kept == null
+        || !rules.isChunkCurrent(kept.lease == begun.lease(), kept.version == version)) {
+      source.chunks().put(key, new ChunkCache.Chunk(begun.lease(), version, null));
+      return ask(begun, offset, count);
+    }
+    byte[] bytes = kept.bytes;
+    if (bytes != null && inChunk + count <= bytes.length) {
+      session.counters().add(Counters.Phase.READS_FROM_CHUNKS);
+    } else {
+      bytes = fetch(begun, key.offset(), chunkBytes);
+      if (bytes == null) {
+        return null;
+      }
+      source.chunks().put(key, new ChunkCache.Chunk(begun.lease(), version, bytes));
+    }
+    return Payload.of(ByteBuffer.wrap(bytes, inChunk, count));
+  }
+
+  private byte @Nullable [] fetch(FileLease.ReadGrant begun, long offset, int count) {
+    Payload payload = ask(begun, offset, count);
+    if (payload == null) {
+      return null;
+    }
+    try {
+      byte[] bytes = new byte[count];
+      copy(payload, ByteBuffer.wrap(bytes), count);
+      session.counters().add(Counters.Phase.CHUNKS_FETCHED);
+      return bytes;
     } finally {
       payload.release();
     }

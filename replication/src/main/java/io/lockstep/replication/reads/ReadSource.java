@@ -5,6 +5,13 @@ import io.lockstep.replication.leases.FileLease;
 import io.lockstep.replication.members.Members;
 import io.lockstep.replication.session.MountSession;
 
-/** Where the bytes of one file come from: the buffer of this mount, and the members. Immutable. */
+/**
+ * Where the bytes of one file come from: buffer and cache of this mount, and the members.
+ * Immutable.
+ */
 public record ReadSource(
-    MountSession session, Members members, FileLease lease, WriteBuffer buffer) {}
+    MountSession session,
+    Members members,
+    FileLease lease,
+    WriteBuffer buffer,
+    ChunkCache chunks) {}

@@ -15,6 +15,8 @@ public final class Counters {
     READS,
     QUICK_READS,
     READS_FROM_BUFFER,
+    READS_FROM_CHUNKS,
+    CHUNKS_FETCHED,
     LEASES_ASKED,
     LEASES_GRANTED,
     LEASES_RIDDEN,

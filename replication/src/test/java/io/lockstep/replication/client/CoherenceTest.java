@@ -164,6 +164,50 @@ class CoherenceTest extends ClientCase {
     assertThat(readWhileAnotherMountWrites(mutant)).isEqualTo("old");
   }
 
+  /**
+   * Reads the start of a file whose chunk the mount has kept, after one mount has written there.
+   */
+  private String readFromAChunkAfterAWrite(CoherenceRules rules, long inode, boolean elsewhere)
+      throws Outcome {
+    FakeCluster.Mount mount = mountWith(rules);
+    FileContent file = mount.open(inode);
+    writeDirect(file, "old, and more");
+    for (int i = 0; i < 3; i++) {
+      assertThat(read(file, 0, 3)).isEqualTo("old");
+    }
+    assertThat(mount.client.counters()).containsEntry("reads_from_chunks", 1L);
+    writeDirect(elsewhere ? cluster.mount().open(inode) : file, "new");
+    // This one gets the lease back, if it is gone.
+    read(file, 0, 100);
+    return read(file, 0, 3);
+  }
+
+  @Test
+  void chunkOfAnEarlierLeaseIsStale() throws Outcome {
+    assertThat(readFromAChunkAfterAWrite(CoherenceRules.PRODUCTION, INODE, true)).isEqualTo("new");
+    CoherenceRules mutant =
+        new CoherenceRules() {
+          @Override
+          public boolean isChunkCurrent(boolean sameLease, boolean sameVersion) {
+            return sameVersion;
+          }
+        };
+    assertThat(readFromAChunkAfterAWrite(mutant, INODE + 1, true)).isEqualTo("old");
+  }
+
+  @Test
+  void chunkFromBeforeAnOwnWriteIsStale() throws Outcome {
+    assertThat(readFromAChunkAfterAWrite(CoherenceRules.PRODUCTION, INODE, false)).isEqualTo("new");
+    CoherenceRules mutant =
+        new CoherenceRules() {
+          @Override
+          public boolean isChunkCurrent(boolean sameLease, boolean sameVersion) {
+            return sameLease;
+          }
+        };
+    assertThat(readFromAChunkAfterAWrite(mutant, INODE + 1, false)).isEqualTo("old");
+  }
+
   /** How often the kernel is told to drop, if it reads once more right after the first time. */
   private int dropsWhenSomebodyJoinsAfterTheFirst(CoherenceRules rules) throws Outcome {
     FakeCluster.Mount reader = mountWith(rules);

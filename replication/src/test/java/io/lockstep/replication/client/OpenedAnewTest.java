@@ -107,6 +107,20 @@ class OpenedAnewTest {
     assertThat(drops[0]).isEqualTo(1);
   }
 
+  @Test
+  void chunkWithBytesThatOthersLostIsNotUsed() throws Outcome {
+    write("lost bytes", false);
+    FileContent reader = cluster.mount().open(INODE);
+    for (int i = 0; i < 4; i++) {
+      assertThat(ClientCase.read(reader, 0, 4)).isEqualTo("lost");
+    }
+    assertThat(cluster.mounts.get(1).client.counters()).containsEntry("reads_from_chunks", 1L);
+    cluster.members.forEach(member -> member.object(INODE).bytes = new byte[10]);
+    cluster.openAnew();
+    cluster.time.pass(2 * SECOND_NS);
+    assertThat(ClientCase.read(reader, 0, 4)).isEqualTo("\0\0\0\0");
+  }
+
   /** Members received it after they had synced the write of the fsync. */
   @Test
   void fsyncDoesNotAnswerForWhatWasDoneWhileAnotherOneWasUnderWay() throws Outcome {
