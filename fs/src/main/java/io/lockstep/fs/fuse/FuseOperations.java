@@ -384,6 +384,10 @@ final class FuseOperations {
         node,
         t -> {
           int flags = FuseRequest.flags(fileInfo);
+          boolean mapped = t.memory().writesMappedPage();
+          if (mapped) {
+            t.keepWholeTime();
+          }
           if (t.memory().writeKillsPrivileges()) {
             vfs.dropPrivileges(inode(node));
           }
@@ -393,7 +397,7 @@ final class FuseOperations {
               node,
               handle,
               new Range(offset, offset + size),
-              !LinuxFlags.bypassesPages(flags) && !t.memory().writesMappedPage(),
+              !LinuxFlags.bypassesPages(flags) && !mapped,
               () -> write(handle, offset, bytes, flags),
               () -> t.replied(fuse.fuse_reply_write(request, size)));
           vfs.operations().onWritten(size);

@@ -111,6 +111,10 @@ final class FuseThread extends Thread {
     slot.begin(kind, inode, memory.pid(), nowNs);
   }
 
+  void keepWholeTime() {
+    slot.keepWholeTime();
+  }
+
   void onFailed(long nowNs) {
     slot.onFailed(nowNs);
   }

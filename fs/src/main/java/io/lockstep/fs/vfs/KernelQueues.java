@@ -7,11 +7,12 @@ import java.util.concurrent.TimeUnit;
 /**
  * Guesses which requests have waited in the kernel before the mount saw them (I10).
  *
- * <p>The kernel passes on one change of a directory at a time, and asks again for a page whose read
- * has failed. If each of these requests had the whole time of an operation, the fifth program in a
- * directory would wait for 150 s, deaf to signals. So a request counts as late from its start if it
- * follows one of the same inode that has just failed after a long wait. That ends after 30 s: the
- * requests may also come from a program that retries, and it needs the whole time again.
+ * <p>The kernel passes on one change of a directory or file at a time, and asks again for a page
+ * whose read has failed. If each of these requests had the whole time of an operation, the fifth
+ * program in a directory would wait for 150 s, deaf to signals. So a request counts as late from
+ * its start if it follows one of the same inode that has just failed after a long wait. That ends
+ * after 30 s: the requests may also come from a program that retries, and it needs the whole time
+ * again.
  *
  * <p>Any thread may call this class.
  */

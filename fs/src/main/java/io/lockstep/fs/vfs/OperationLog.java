@@ -83,13 +83,18 @@ public final class OperationLog {
       inode = ofInode;
       startNs = nowNs;
       phase = "vfs";
-      late = QUEUED.contains(begun) && queues.isLate(ofInode, nowNs);
+      late = QUEUED.contains(begun) && queues(begun).isLate(ofInode, nowNs);
       kind = begun;
+    }
+
+    /** No program waits for this operation, and none could repeat it: it must not count as late. */
+    public void keepWholeTime() {
+      late = false;
     }
 
     /** The operation has failed, and the kernel does not know that yet. */
     public void onFailed(long nowNs) {
-      queues.onFailed(inode, late, startNs, nowNs);
+      queues(kind).onFailed(inode, late, startNs, nowNs);
     }
 
     public void end(boolean ok, long nowNs) {
@@ -99,7 +104,7 @@ public final class OperationLog {
     }
   }
 
-  /** These may count as late ({@link KernelQueues}). Writes do not: their bytes could be lost. */
+  /** These may have waited for a lock in the kernel ({@link KernelQueues}). */
   private static final Set<Kind> QUEUED =
       EnumSet.of(
           Kind.LOOKUP,
@@ -112,13 +117,19 @@ public final class OperationLog {
           Kind.RENAME,
           Kind.UNLINK,
           Kind.RMDIR,
-          Kind.READ);
+          Kind.READ,
+          Kind.WRITE,
+          Kind.FLUSH,
+          Kind.FSYNC,
+          Kind.SETATTR,
+          Kind.FALLOCATE);
 
   private static final ThreadLocal<Slot> CURRENT = new ThreadLocal<>();
 
   private final List<Slot> slots = new CopyOnWriteArrayList<>();
 
-  private final KernelQueues queues = new KernelQueues();
+  private final KernelQueues pageQueues = new KernelQueues();
+  private final KernelQueues inodeQueues = new KernelQueues();
 
   /** Filled once, then only read. */
   private final Map<Kind, Tally> tallies = new EnumMap<>(Kind.class);
@@ -127,6 +138,11 @@ public final class OperationLog {
     for (Kind kind : Kind.values()) {
       tallies.put(kind, new Tally());
     }
+  }
+
+  /** A read waits for the lock of its pages, and holds up no write by failing. */
+  private KernelQueues queues(Kind kind) {
+    return kind == Kind.READ ? pageQueues : inodeQueues;
   }
 
   /** Adds a slot for the calling thread. {@link #phase} finds it from now on. */

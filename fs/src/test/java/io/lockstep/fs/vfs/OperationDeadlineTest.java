@@ -21,6 +21,7 @@ import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -217,11 +218,24 @@ class OperationDeadlineTest {
     assertThat(waitInVain(Kind.CREATE, root)).as("for a program that retries").isEqualTo(30);
   }
 
+  /** The kernel holds the lock of a file during a write, and needs it for fsync and close, too. */
+  @Test
+  void writersThatWaitedInTheKernelFailSoonAfterTheFirst() {
+    assertThat(waitInVain(Kind.WRITE, root + 1)).isEqualTo(30);
+    for (Kind kind : List.of(Kind.WRITE, Kind.FSYNC, Kind.SETATTR, Kind.FLUSH)) {
+      assertThat(waitInVain(kind, root + 1)).as("%s", kind).isEqualTo(1);
+    }
+    slot.begin(Kind.WRITE, root + 1, 1, time.nowNs());
+    slot.keepWholeTime();
+    assertThat(threads.waits().leftNs(OPERATION_MAX_NS)).isEqualTo(OPERATION_MAX_NS);
+    slot.end(true, time.nowNs());
+  }
+
   @Test
   void otherOperationsKeepTheirTimeAfterOneHasFailed() {
     assertThat(waitInVain(Kind.MKDIR, root)).isEqualTo(30);
     assertThat(waitInVain(Kind.READ, root + 1)).as("another inode").isEqualTo(30);
-    assertThat(waitInVain(Kind.WRITE, root + 1)).as("a write").isEqualTo(30);
+    assertThat(waitInVain(Kind.WRITE, root + 1)).as("a write after a read").isEqualTo(30);
     time.pass(TimeUnit.SECONDS.toNanos(1));
     assertThat(waitInVain(Kind.READ, root + 1)).as("after a pause").isEqualTo(30);
   }

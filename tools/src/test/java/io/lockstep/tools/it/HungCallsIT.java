@@ -3,6 +3,7 @@ package io.lockstep.tools.it;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
@@ -48,6 +49,7 @@ import org.junit.jupiter.api.Test;
 class HungCallsIT extends ClusterCase {
   private static final long CALL_MAX_MS = 35_000 + 5_000;
   private static final int UMOUNT_MAX_S = 30;
+  private static final int WRITERS = 4;
   private static final int BYTES = 256 << 10;
 
   private static final String KINDS = System.getProperty("hung.kinds", ".*");
@@ -171,6 +173,38 @@ class HungCallsIT extends ClusterCase {
     for (Future<Void> program : running) {
       program.get(180, SECONDS);
     }
+  }
+
+  @Test
+  void writersOfOneFileDoNotEachWaitTheWholeTime() throws Exception {
+    Path file = cluster.mount("mount-writers", VOLUME).resolve("queued");
+    List<Callable<Long>> writers = new ArrayList<>();
+    for (int i = 0; i < WRITERS; i++) {
+      int fd = Posix.open(file.toString(), Posix.O_RDWR | Posix.O_CREAT | Posix.O_SYNC);
+      Posix.pwrite(fd, new byte[1], 0);
+      writers.add(() -> msUntilAWriteFails(fd));
+    }
+    ExecutorService threads = Executors.newCachedThreadPool();
+    cluster.freeze(TestCluster.MASTER);
+    cluster.freeze(TestCluster.storage(1));
+    try {
+      for (Future<Long> writer : threads.invokeAll(writers)) {
+        System.out.println("hung writer: " + writer.get() + " ms");
+        assertThat(writer.get()).isLessThan(CALL_MAX_MS);
+      }
+    } finally {
+      threads.shutdown();
+      cluster.resume(TestCluster.MASTER);
+      cluster.resume(TestCluster.storage(1));
+    }
+  }
+
+  private static long msUntilAWriteFails(int fd) {
+    long startNs = System.nanoTime();
+    assertThatThrownBy(() -> Posix.pwrite(fd, new byte[1], 0)).isInstanceOf(Posix.Failed.class);
+    long ms = NANOSECONDS.toMillis(System.nanoTime() - startNs);
+    Posix.C.close(fd);
+    return ms;
   }
 
   @Test
