@@ -101,9 +101,13 @@ public final class MasterGroup implements RequestHandler {
     return division.getInfo().isLeaderReady();
   }
 
-  /** The address of the leader; empty if it is not known. */
+  /**
+   * The address of the leader. Empty if it is not known, or silent: it may hang, and clients would
+   * wait for it in vain.
+   */
   String leaderAddress() {
-    RaftPeerId leader = started ? division.getInfo().getLeaderId() : null;
+    boolean heard = started && transport.hearsLeader();
+    RaftPeerId leader = heard ? division.getInfo().getLeaderId() : null;
     return leader == null ? "" : addressOf(leader.toString());
   }
 

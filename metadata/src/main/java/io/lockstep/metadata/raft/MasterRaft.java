@@ -161,8 +161,7 @@ public final class MasterRaft implements ReplicatedLog {
 
   @Override
   public String leaderAddress() {
-    // A leader that is silent may hang, and clients would wait for it in vain.
-    return transport.hearsLeader() ? masters.leaderAddress() : "";
+    return masters.leaderAddress();
   }
 
   @Override

@@ -81,6 +81,15 @@ class GrowingGroupTest {
   }
 
   @Test
+  void followerDoesNotNameALeaderThatItDoesNotHear() {
+    // Without a vote it never stands for election, so Ratis keeps naming the leader.
+    MasterRaft second = masters.get("m2:1");
+    await().atMost(SOON).until(() -> second.leaderAddress().equals("m1:1"));
+    isCut = () -> true;
+    await().atMost(SOON).until(() -> second.leaderAddress().isEmpty());
+  }
+
+  @Test
   void masterThatHasLostItsVoteWaitsForItsLeader() throws Exception {
     start("m3");
     await().atMost(SOON).until(() -> Replies.isOk(join("m3").get()));
