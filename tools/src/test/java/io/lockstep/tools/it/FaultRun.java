@@ -21,15 +21,13 @@ final class FaultRun {
   private static final int PROGRESS_SECONDS = 30;
   private static final int READ_SECONDS = 60;
 
-  /** After this many further operations, the other processes are known to go on. */
-  private static final int PROGRESS = 60;
-
   private static final long LEASE_LIFE_MS = 10_000;
 
   private final FaultCluster faults;
   private final TestCluster cluster;
   private final LoadProcess load;
   private final List<String> report = new ArrayList<>();
+  private long longestStallMs;
 
   FaultRun(FaultCluster faults, LoadProcess load) {
     this.faults = faults;
@@ -39,6 +37,11 @@ final class FaultRun {
 
   List<String> report() {
     return report;
+  }
+
+  /** The longest operation around the losses of {@link Fault#LEADER_LOSSES}. */
+  long longestStallMs() {
+    return longestStallMs;
   }
 
   /** Records what one fault did, and checks that it had the effect that it must have. */
@@ -86,9 +89,7 @@ final class FaultRun {
 
     /** Waits until the load goes on in spite of the fault. */
     void awaitProgress() throws IOException {
-      long goal = load.status().done() + PROGRESS;
-      cluster.eventually(
-          step + ": the others go on", PROGRESS_SECONDS, () -> load.status().done() >= goal);
+      load.awaitProgress(cluster, step.toString());
     }
 
     /**
@@ -233,7 +234,9 @@ final class FaultRun {
 
   private void loseLeaders(Account account) throws Exception {
     account.begins();
-    account.note(new LeaderLosses(faults, load).run());
+    LeaderLosses losses = new LeaderLosses(faults, load);
+    account.note(losses.run());
+    longestStallMs = Math.max(longestStallMs, losses.longestMs());
     account.awaitProgress();
   }
 

@@ -55,7 +55,8 @@ class FaultRunIT {
   private void survives(FaultCluster faults, FaultPlan plan) throws Exception {
     cluster = faults.cluster();
     try (LoadProcess load = LoadProcess.start(faults, seed)) {
-      new FaultRun(faults, load).run(plan);
+      FaultRun run = new FaultRun(faults, load);
+      run.run(plan);
       load.end();
       for (int mount = 0; mount < FaultCluster.MOUNTS; mount++) {
         assertThat(load.readAll(mount)).as("all can be read on mount " + mount).isTrue();
@@ -69,6 +70,10 @@ class FaultRunIT {
       assertThat(planted)
           .contains("planted reader", "planted owner", "planted session", "token 1.0")
           .contains("planted opener");
+      // Last, so that a slow run still tells whether anything was lost.
+      assertThat(run.longestStallMs())
+          .as("the longest operation around a loss of the leader, in ms")
+          .isLessThanOrEqualTo(LeaderLosses.STALL_MS_MAX);
     }
   }
 

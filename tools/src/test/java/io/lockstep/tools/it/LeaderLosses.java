@@ -4,6 +4,7 @@ import io.lockstep.tools.it.TestCluster.Said;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
@@ -21,11 +22,11 @@ final class LeaderLosses {
   /** Also on a machine that is too slow for them in that time. */
   private static final int LOSSES_MIN = 3;
 
-  /** So many operations of the load show that it goes on. */
-  private static final int PROGRESS = 60;
+  /** A program should wait for this long at most. */
+  private static final long STALL_MS = TimeUnit.SECONDS.toMillis(5);
 
-  /** A program waits for 5 s at most. The rest is for a busy machine. */
-  private static final long STALL_MS_MAX = TimeUnit.SECONDS.toMillis(5 + 5);
+  /** The rest is for a busy machine. */
+  static final long STALL_MS_MAX = STALL_MS + TimeUnit.SECONDS.toMillis(5);
 
   private static final List<Fault> TURNS =
       List.of(Fault.MASTER_KILL, Fault.MASTER_CUT, Fault.MASTER_DAMAGE, Fault.MASTER_STOP);
@@ -41,7 +42,12 @@ final class LeaderLosses {
     this.load = load;
   }
 
-  /** Runs all losses, and returns what they cost. Fails if an operation took too long. */
+  /** The longest operation around any loss so far. */
+  long longestMs() {
+    return Collections.max(stallsMs);
+  }
+
+  /** Runs all losses, and returns what they cost. */
   String run() throws Exception {
     // The last loss ends in time, too.
     long endNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(SECONDS - EVERY_SECONDS);
@@ -55,18 +61,17 @@ final class LeaderLosses {
       long stallMs = load.longestMs();
       stallsMs.add(stallMs);
       System.out.println("  " + kind + " of " + leader + ": longest operation " + stallMs + " ms");
-      if (stallMs > STALL_MS_MAX) {
-        throw new AssertionError(kind + " of " + leader + ": an operation took " + stallMs + " ms");
-      }
     }
     checkThatStatesWereCopied();
     List<Long> sorted = stallsMs.stream().sorted().toList();
     return String.format(
         Locale.ROOT,
-        "leader lost %d times, longest operation around each: median %d ms, longest %d ms",
+        "leader lost %d times, longest operation around each: median %d ms, longest %d ms, %d over %d ms",
         sorted.size(),
         sorted.get(sorted.size() / 2),
-        sorted.get(sorted.size() - 1));
+        longestMs(),
+        sorted.stream().filter(ms -> ms > STALL_MS).count(),
+        STALL_MS);
   }
 
   /** Checks that masters which had been away copied the state of another one (E-C4). */
@@ -98,11 +103,7 @@ final class LeaderLosses {
         CHANGE_SECONDS,
         () -> !List.of(leader, "").contains(cluster.leaderOrNone()));
     // The two others must do without it. Its start would also take their CPU while they recover.
-    long goal = load.status().done() + PROGRESS;
-    cluster.eventually(
-        kind + " of " + leader + ": the load goes on",
-        CHANGE_SECONDS,
-        () -> load.status().done() >= goal);
+    load.awaitProgress(cluster, kind + " of " + leader);
     switch (kind) {
       case MASTER_STOP -> cluster.resume(leader);
       case MASTER_CUT -> mend(leader);
@@ -130,6 +131,8 @@ final class LeaderLosses {
     if (said.exitCode() != 0 || !said.out().contains("/damaged-")) {
       throw new AssertionError("master repair: " + said.out() + said.err());
     }
+    // In a long run, what it has put aside would fill the disk.
+    TestCluster.shell("rm -r \"$1\"/damaged-*", data);
   }
 
   private void mend(String leader) throws IOException {

@@ -36,6 +36,11 @@ final class LoadProcess implements Closeable {
     }
   }
 
+  /** After this many further operations, the load is known to go on. */
+  private static final int PROGRESS = 60;
+
+  private static final int PROGRESS_SECONDS = 30;
+
   private final Process process;
   private final BufferedReader answers;
   private final PrintStream requests;
@@ -114,6 +119,13 @@ final class LoadProcess implements Closeable {
       demand("end");
     }
     return status;
+  }
+
+  /** Waits until the load goes on in spite of this fault. */
+  void awaitProgress(TestCluster cluster, String fault) throws IOException {
+    long goal = status().done() + PROGRESS;
+    cluster.eventually(
+        fault + ": the load goes on", PROGRESS_SECONDS, () -> status().done() >= goal);
   }
 
   /** Returns the longest operation since the last call, also of those that are under way. */
