@@ -1,8 +1,11 @@
 package io.lockstep.tools.it;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.Token;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ObjectContext;
@@ -12,6 +15,7 @@ import io.lockstep.wire.message.ReadObject;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.SetXattr;
+import io.lockstep.wire.message.WriteObject;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
@@ -29,6 +33,11 @@ import java.util.concurrent.atomic.AtomicLong;
 final class Flood {
   static final int READ_BYTES = 64 << 10;
 
+  private static final Payload WRITTEN = Payload.of(new byte[READ_BYTES]);
+
+  /** No file has this number, so no lease is needed to write its object. */
+  private static final long UNUSED_INODE = 1L << 40;
+
   private static final int OPEN_MAX = 2000;
   private static final long CALL_NS = TimeUnit.SECONDS.toNanos(30);
 
@@ -39,7 +48,9 @@ final class Flood {
     /** The master's log. */
     CHANGES,
     /** One storage daemon. */
-    READS
+    READS,
+    /** One storage daemon, and its disk. */
+    WRITES
   }
 
   private final Semaphore room = new Semaphore(OPEN_MAX);
@@ -61,6 +72,7 @@ final class Flood {
           case LISTINGS -> new Flood().run(connection.master(), listing(directory), orders);
           case CHANGES -> new Flood().run(connection.master(), change(file), orders);
           case READS -> new Flood().run(storage, read(set, file), orders);
+          case WRITES -> new Flood().run(storage, write(set), orders);
         }
       }
     }
@@ -87,6 +99,17 @@ final class Flood {
         .build();
   }
 
+  private static Request write(SetConfigMessage set) {
+    ObjectContext.Builder object =
+        ObjectContext.newBuilder()
+            .setSet(set.getSet())
+            .setEpoch(set.getEpoch())
+            .setInode(UNUSED_INODE)
+            .setToken(Convert.message(new Token(1, 1)))
+            .setCycle(1);
+    return Request.newBuilder().setWriteObject(WriteObject.newBuilder().setContext(object)).build();
+  }
+
   /** Prints one line when the flood is at its height, and at its end how much was served. */
   private void run(Peer peer, Request request, BufferedReader orders) throws Exception {
     for (int i = 0; i < OPEN_MAX; i++) {
@@ -105,6 +128,7 @@ final class Flood {
     room.acquire();
     peer.call(
         request,
+        request.hasWriteObject() ? WRITTEN : Payload.EMPTY,
         CALL_NS,
         (reply, payload) -> {
           payload.release();
