@@ -3,6 +3,7 @@ package io.lockstep.metadata.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.SystemClock;
 import io.lockstep.wire.LocalPeer;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.JoinMasters;
@@ -57,7 +58,7 @@ class MasterGroupTest {
         new MasterGroup(
             fixed(RaftServer.class, Map.of("getId", self)),
             fixed(RaftServer.Division.class, Map.of("getRaftConf", group, "getInfo", info)),
-            null,
+            new PeerTransport("m1", address -> null, SystemClock.INSTANCE, 1),
             null,
             null,
             7);
