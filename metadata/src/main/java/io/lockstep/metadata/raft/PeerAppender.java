@@ -42,6 +42,9 @@ final class PeerAppender extends LogAppenderBase {
   private int refusals;
   private volatile boolean superseded;
 
+  /** The last entry of the checkpoint that the other master has reported. */
+  private long checkpointIndex = Long.MIN_VALUE;
+
   PeerAppender(RaftServer.Division server, LeaderState leader, FollowerInfo follower) {
     super(server, leader, follower);
   }
@@ -89,7 +92,7 @@ final class PeerAppender extends LogAppenderBase {
   private boolean trySend() throws IOException {
     try {
       TermIndex firstKept = shouldNotifyToInstallSnapshot();
-      boolean moved = firstKept == null ? append() : install(firstKept);
+      boolean moved = (firstKept == null || followsCheckpoint()) ? append() : install(firstKept);
       if (!reachable) {
         LOG.info("master {} answers again", getFollowerId());
         reachable = true;
@@ -104,6 +107,17 @@ final class PeerAppender extends LogAppenderBase {
       }
       return false;
     }
+  }
+
+  /**
+   * Whether the other master has a checkpoint that ends just before the first entry of this log.
+   * Ratis would ask it to install one, because the entry before that is gone here; it would answer
+   * that it has enough, and so on for ever. A checkpoint has only committed entries, so the logs
+   * need not be compared.
+   */
+  private boolean followsCheckpoint() {
+    long next = getFollower().getNextIndex();
+    return next == checkpointIndex + 1 && next == getRaftLog().getStartIndex();
   }
 
   private boolean append() throws IOException {
@@ -187,6 +201,7 @@ final class PeerAppender extends LogAppenderBase {
       case SNAPSHOT_INSTALLED, ALREADY_INSTALLED -> {
         long installed = reply.getSnapshotIndex();
         LOG.info("master {} has the checkpoint of entry {}", getFollowerId(), installed);
+        checkpointIndex = installed;
         getFollower().setSnapshotIndex(installed);
         getFollower().setAttemptedToInstallSnapshot();
         getLeaderState().onFollowerCommitIndex(getFollower(), installed);

@@ -13,6 +13,7 @@ import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.JoinMasters;
+import io.lockstep.wire.message.ListMasters;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.RaftMessage;
 import io.lockstep.wire.message.RemoveMaster;
@@ -47,6 +48,7 @@ class GrowingGroupTest {
   private final List<String> stopped = new CopyOnWriteArrayList<>();
   private volatile BooleanSupplier isCut = () -> false;
   private final AtomicBoolean losesAnswer = new AtomicBoolean();
+  private long snapshotEntries = RaftOptions.SNAPSHOT_ENTRIES;
   private MasterRaft first;
 
   @BeforeEach
@@ -78,6 +80,34 @@ class GrowingGroupTest {
         .during(SILENCE)
         .atMost(SILENCE.multipliedBy(5))
         .untilAsserted(() -> assertThat(stopped).isEmpty());
+  }
+
+  /** A new term begins a new file of the log, and only whole files are deleted. */
+  @Test
+  void masterCatchesUpIfItsCheckpointEndsWhereTheLeadersLogBegins() throws Exception {
+    snapshotEntries = 1;
+    masters.get("m2:1").close();
+    MasterRaft second = start("m2");
+    beginTerm();
+    await().atMost(SOON).until(() -> second.appliedIndex() == first.appliedIndex());
+    isCut = () -> true;
+    beginTerm();
+    assertThat(logStart()).isEqualTo(second.appliedIndex() + 1);
+    isCut = () -> false;
+    await().atMost(SOON).until(() -> second.appliedIndex() == first.appliedIndex());
+  }
+
+  /** Starts the leader again, and waits until it has deleted the entries of former terms. */
+  private void beginTerm() throws IOException {
+    long before = first.appliedIndex();
+    first.close();
+    first = start("m1");
+    await().atMost(SOON).until(() -> first.leads() && logStart() > before);
+  }
+
+  private long logStart() throws Exception {
+    Request list = Request.newBuilder().setListMasters(ListMasters.getDefaultInstance()).build();
+    return ask(list).get().getListMasters().getLogStart();
   }
 
   @Test
@@ -150,7 +180,7 @@ class GrowingGroupTest {
     MasterRaft master =
         MasterRaft.open(
             MasterDirectory.open(directory.resolve(name), 7, name),
-            new RaftOptions(RaftOptions.SNAPSHOT_ENTRIES, !name.equals("m1")),
+            new RaftOptions(snapshotEntries, !name.equals("m1")),
             this::peer,
             SystemClock.INSTANCE,
             new Stops(name, stopped));
