@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Any thread may call this class.
  */
 public final class ChunkCache {
-  /** A chunk begins at a multiple of this. Fetching it costs little more than fetching a block. */
+  /** A chunk begins at a multiple of this. */
   static final int CHUNK_BYTES = 128 << 10;
 
   /** 64 MiB. */
