@@ -200,12 +200,15 @@ final class PeerAppender extends LogAppenderBase {
     switch (reply.getResult()) {
       case SNAPSHOT_INSTALLED, ALREADY_INSTALLED -> {
         long installed = reply.getSnapshotIndex();
-        LOG.info("master {} has the checkpoint of entry {}", getFollowerId(), installed);
+        boolean moved = installed != checkpointIndex;
+        if (moved) {
+          LOG.info("master {} has the checkpoint of entry {}", getFollowerId(), installed);
+        }
         checkpointIndex = installed;
         getFollower().setSnapshotIndex(installed);
         getFollower().setAttemptedToInstallSnapshot();
         getLeaderState().onFollowerCommitIndex(getFollower(), installed);
-        return true;
+        return moved;
       }
       case SNAPSHOT_UNAVAILABLE -> {
         getFollower().setAttemptedToInstallSnapshot();
