@@ -1,5 +1,6 @@
 package io.lockstep.tools.it;
 
+import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -20,6 +21,8 @@ final class Workday implements AutoCloseable {
       Pattern.compile("workday ok rounds=(\\d+) probes=(\\d+) longest_stall_ms=(\\d+)");
 
   private static final Pattern STALL = Pattern.compile("workday probe longest_stall_ms=(\\d+)");
+  private static final Pattern ROUND = Pattern.compile("\\w+ round \\d+: \\d+ ms");
+  private static final Pattern PROGRESS = Pattern.compile(ROUND + "|" + STALL);
 
   /** The script never runs this long, because the test ends it earlier. */
   private static final int SECONDS_MAX = 900;
@@ -53,14 +56,19 @@ final class Workday implements AutoCloseable {
     return Files.readString(out, StandardCharsets.UTF_8);
   }
 
+  /** The output without the lines of progress. The summary of a gate shows only its beginning. */
+  private String complaints() throws IOException {
+    return output().lines().filter(PROGRESS.asMatchPredicate().negate()).collect(joining("\n"));
+  }
+
   private Path enough() {
     return out.resolveSibling(out.getFileName() + ".enough");
   }
 
   /** Returns how many rounds were finished by all lanes together. */
   long rounds() throws IOException {
-    assertThat(process.isAlive()).as("the workday goes on:%n%s", output()).isTrue();
-    return output().lines().filter(line -> line.contains(" round ")).count();
+    assertThat(process.isAlive()).as("the workday goes on: %s", complaints()).isTrue();
+    return ROUND.matcher(output()).results().count();
   }
 
   /** Returns the longest time so far that one small piece of work took, in ms. */
@@ -78,7 +86,7 @@ final class Workday implements AutoCloseable {
     Files.createFile(enough());
     assertThat(process.waitFor(seconds, TimeUnit.SECONDS)).as("it ends:%n%s", output()).isTrue();
     Matcher verdict = VERDICT.matcher(output());
-    assertThat(verdict.find()).as("verdict:%n%s", output()).isTrue();
+    assertThat(verdict.find()).as("verdict: %s", complaints()).isTrue();
     assertThat(process.exitValue()).isZero();
     System.out.println(verdict.group());
   }
