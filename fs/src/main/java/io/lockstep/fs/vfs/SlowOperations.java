@@ -6,7 +6,10 @@ import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadInfo;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -15,8 +18,12 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Watches the operations of a mount. Logs each one that lasts longer than 10 s, once, with the
- * place in the code where it waits. If threads of this process wait for each other in a circle, the
- * process fails: they would never end. Confined to a thread of its own, but for {@link #close}.
+ * place in the code where it waits.
+ *
+ * <p>The process fails if it is wedged: its threads wait for each other in a circle, or an
+ * operation lasts twice as long as it may. Programs then get an error, or a successor takes over.
+ *
+ * <p>Confined to a thread of its own, but for {@link #close}.
  */
 public final class SlowOperations implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(SlowOperations.class);
@@ -25,21 +32,30 @@ public final class SlowOperations implements AutoCloseable {
   /** An operation is slow after this time. */
   public static final long SLOW_NS = TimeUnit.SECONDS.toNanos(10);
 
+  /**
+   * An operation that stays slow for so many ticks has lasted 60 s. Ticks are counted, not time, so
+   * that a process that was stopped, or a machine that slept, goes on.
+   */
+  static final int WEDGED_TICKS = 50;
+
+  /** Names an operation, whose phase may change. */
+  private record Begun(Thread thread, long startNs) {}
+
   private final Vfs vfs;
-  private final AgentThread.FailureHandler onDeadlock;
+  private final AgentThread.FailureHandler onWedged;
   private final CountDownLatch closed = new CountDownLatch(1);
 
-  /** Those that are logged and have not ended. */
-  private List<InFlight> known = List.of();
+  /** For how many ticks each slow operation has been slow. */
+  private Map<Begun, Integer> ticks = Map.of();
 
-  SlowOperations(Vfs vfs, AgentThread.FailureHandler onDeadlock) {
+  SlowOperations(Vfs vfs, AgentThread.FailureHandler onWedged) {
     this.vfs = vfs;
-    this.onDeadlock = onDeadlock;
+    this.onWedged = onWedged;
   }
 
   /** Begins to watch. */
-  public static SlowOperations watch(Vfs vfs, AgentThread.FailureHandler onDeadlock) {
-    SlowOperations watch = new SlowOperations(vfs, onDeadlock);
+  public static SlowOperations watch(Vfs vfs, AgentThread.FailureHandler onWedged) {
+    SlowOperations watch = new SlowOperations(vfs, onWedged);
     Thread thread = new Thread(watch::run, "fuse-watch");
     thread.setDaemon(true);
     thread.start();
@@ -58,28 +74,33 @@ public final class SlowOperations implements AutoCloseable {
 
   /** Returns the operations that have become slow since the last tick. */
   List<InFlight> onTick(long nowNs) {
-    List<InFlight> slow =
-        vfs.operations().inFlight().stream()
-            .filter(operation -> nowNs - operation.startNs() > SLOW_NS)
-            .toList();
-    List<InFlight> fresh = new ArrayList<>(slow);
-    fresh.removeIf(operation -> known.stream().anyMatch(other -> isSame(operation, other)));
-    fresh.forEach(operation -> log(operation, nowNs));
+    List<InFlight> fresh = new ArrayList<>();
+    Map<Begun, Integer> next = new HashMap<>();
+    for (InFlight operation : vfs.operations().inFlight()) {
+      if (nowNs - operation.startNs() <= SLOW_NS) {
+        continue;
+      }
+      Begun begun = new Begun(operation.thread(), operation.startNs());
+      int count = ticks.getOrDefault(begun, 0) + 1;
+      next.put(begun, count);
+      if (count == 1) {
+        fresh.add(operation);
+        LOG.warn("{}", describe(operation, nowNs));
+      } else if (count == WEDGED_TICKS) {
+        fail("wedged: " + describe(operation, nowNs));
+      }
+    }
+    ticks = next;
     if (!fresh.isEmpty()) {
       failIfDeadlocked();
     }
-    known = slow;
     return fresh;
   }
 
-  /** The phase may have changed. */
-  private static boolean isSame(InFlight one, InFlight other) {
-    return one.thread() == other.thread() && one.startNs() == other.startNs();
-  }
-
-  private static void log(InFlight operation, long nowNs) {
-    LOG.warn(
-        "{} of inode {} for process {} has lasted {} s and waits in phase {}, at{}",
+  private static String describe(InFlight operation, long nowNs) {
+    return String.format(
+        Locale.ROOT,
+        "%s of inode %d for process %d has lasted %d s and waits in phase %s, at%s",
         operation.kind(),
         operation.inode(),
         operation.pid(),
@@ -94,9 +115,12 @@ public final class SlowOperations implements AutoCloseable {
     long[] threads = ManagementFactory.getThreadMXBean().findDeadlockedThreads();
     if (threads != null) {
       ThreadInfo[] infos = ManagementFactory.getThreadMXBean().getThreadInfo(threads, true, true);
-      onDeadlock.onFailure(
-          "mount", new IllegalStateException("deadlock: " + Arrays.toString(infos)));
+      fail("deadlock: " + Arrays.toString(infos));
     }
+  }
+
+  private void fail(String reason) {
+    onWedged.onFailure("mount", new IllegalStateException(reason));
   }
 
   @Override

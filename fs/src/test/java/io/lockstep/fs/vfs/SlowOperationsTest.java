@@ -7,6 +7,7 @@ import io.lockstep.fs.vfs.OperationLog.Kind;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -40,6 +41,20 @@ class SlowOperationsTest {
     assertThat(watch.onTick(3 * LATE_NS)).hasSize(1);
     slot.end(true, 3 * LATE_NS);
     assertThat(failures).isEmpty();
+  }
+
+  @Test
+  void operationThatNeverEndsEndsTheProcessButASleepDoesNot() {
+    long hourNs = TimeUnit.HOURS.toNanos(1);
+    slot.begin(Kind.READ, 5, 77, 0);
+    for (int tick = 1; tick < SlowOperations.WEDGED_TICKS; tick++) {
+      watch.onTick(hourNs + tick);
+    }
+    assertThat(failures).isEmpty();
+    watch.onTick(2 * hourNs);
+    slot.end(false, 2 * hourNs);
+    assertThat(failures).hasSize(1);
+    assertThat(failures.get(0)).hasMessageContainingAll("wedged", "inode 5");
   }
 
   @Test
