@@ -197,8 +197,10 @@ final class AttributeUpdate {
     if (asked.hasAtime() || asked.getAtimeNow()) {
       attributes.setAtime(asked.getAtimeNow() ? now : Timestamps.inRange(asked.getAtime()));
     }
-    if (asked.hasMtime() || asked.getMtimeNow()) {
-      attributes.setMtime(asked.getMtimeNow() ? now : Timestamps.inRange(asked.getMtime()));
+    if (asked.getMtimeNow()) {
+      inode.setMtime(now, Token.NONE);
+    } else if (asked.hasMtime()) {
+      inode.setMtime(Timestamps.inRange(asked.getMtime()), token());
     }
   }
 }

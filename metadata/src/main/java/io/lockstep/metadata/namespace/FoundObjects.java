@@ -42,8 +42,8 @@ final class FoundObjects {
   }
 
   private static void refresh(Inode inode, Item item) {
-    Attributes.Builder attributes =
-        inode.change().setSize(item.getSize()).setMtime(item.getMtime());
+    Attributes.Builder attributes = inode.change().setSize(item.getSize());
+    inode.setMtime(item.getMtime(), Token.NONE);
     Token token = Convert.token(item.getToken());
     if (inode.sizeToken().isOlderThan(token)) {
       attributes.setSizeToken(item.getToken());

@@ -161,8 +161,25 @@ final class Inode {
   }
 
   void modifiedAt(Timestamp now) {
-    change().setMtime(now);
+    setMtime(now, Token.NONE);
     changedAt(now);
+  }
+
+  /**
+   * @param chosenUnder the lease under which an application chose this time; NONE if it is the time
+   *     of a change
+   */
+  void setMtime(Timestamp time, Token chosenUnder) {
+    change().setMtime(time);
+    if (chosenUnder.equals(Token.NONE)) {
+      record.clearMtimeChosenUnder();
+    } else {
+      record.setMtimeChosenUnder(Convert.message(chosenUnder));
+    }
+  }
+
+  Token mtimeChosenUnder() {
+    return Convert.token(record.getMtimeChosenUnder());
   }
 
   /**

@@ -27,10 +27,32 @@ final class Refresh {
       Inode inode = change.inode(update.getInode());
       Token token = Convert.token(update.getToken());
       if (inode != null && inode.isRegular() && !token.isOlderThan(inode.sizeToken())) {
-        take(inode, update);
+        take(inode, outlivesCopy(inode, update) ? keepingTimes(inode, update) : update);
       }
     }
     return Replies.OK;
+  }
+
+  /**
+   * Whether an application chose the mtime after the last write to a settled copy, as tar and rsync
+   * do. The time of the copy cannot tell: its bytes may have come later, from the buffer or by a
+   * heal, and its member has a clock of its own. Another size shows a write that the master missed.
+   */
+  private static boolean outlivesCopy(Inode inode, Update update) {
+    Token chosenUnder = inode.mtimeChosenUnder();
+    return update.hasCopyWrittenUnder()
+        && update.getSize() == inode.size()
+        && !chosenUnder.equals(Token.NONE)
+        && !chosenUnder.isOlderThan(Convert.token(update.getCopyWrittenUnder()));
+  }
+
+  /** Chooses the mtime again under the token of the settling, which may leave marks of its own. */
+  private static Update keepingTimes(Inode inode, Update update) {
+    return update.toBuilder()
+        .setMtime(inode.attributes().getMtime())
+        .setMtimeChosen(true)
+        .clearCtime()
+        .build();
   }
 
   private static boolean isValid(Update update) {
@@ -47,7 +69,8 @@ final class Refresh {
         inode.change().setSizeToken(update.getToken()).setSize(update.getSize());
     inode.setAllocated(update.hasAllocated(), update.getAllocated());
     if (update.hasMtime()) {
-      attributes.setMtime(Timestamps.inRange(update.getMtime()));
+      Token chosenUnder = update.getMtimeChosen() ? Convert.token(update.getToken()) : Token.NONE;
+      inode.setMtime(Timestamps.inRange(update.getMtime()), chosenUnder);
     }
     if (update.hasAtime()) {
       attributes.setAtime(Timestamps.inRange(update.getAtime()));

@@ -269,8 +269,8 @@ final class ObjectSettling {
 
   /**
    * Updates the master's size if the settled copy has another. The time of the last write counts
-   * only if the master has not heard of the file since: an application may have set an older one,
-   * as rsync does after its last write.
+   * only if the master has not heard of the file since, and no application chose another one. The
+   * latter is decided in the log, because a mount may report its choice meanwhile.
    */
   private void refresh(ObjectState settled, Runnable next) {
     Attributes now = ports.read(state -> namespace.attributes(state, inode));
@@ -294,7 +294,9 @@ final class ObjectSettling {
       update.setAllocated(settled.getAllocated());
     }
     if (newer) {
+      Token writer = members.stream().map(this::dirtyToken).max(Token::compareTo).orElseThrow();
       update.setMtime(settled.getMtime()).setCtime(settled.getMtime());
+      update.setCopyWrittenUnder(Convert.message(writer));
     }
     ports.log(
         LogOperation.newBuilder()

@@ -18,6 +18,7 @@ import io.lockstep.wire.message.ObjectContext;
 import io.lockstep.wire.message.OpenInode;
 import io.lockstep.wire.message.PreOp;
 import io.lockstep.wire.message.Push;
+import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.RemoveEntry;
 import io.lockstep.wire.message.RenewSession;
 import io.lockstep.wire.message.Reply;
@@ -46,6 +47,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Execution(ExecutionMode.CONCURRENT)
 class ReplicaLifeTest {
   private static final Duration SOON = Duration.ofSeconds(20);
+  private static final Timestamp CHOSEN = Timestamp.newBuilder().setSeconds(1_000_000_000).build();
   private static final Token OLD = new Token(5, 1);
   private static final Token SEAL = new Token(5, 9);
 
@@ -329,11 +331,10 @@ class ReplicaLifeTest {
   void chosenTimesOutliveASettling() throws Exception {
     start();
     Attributes made = create("a", false);
-    Timestamp chosen = Timestamp.newBuilder().setSeconds(1_000_000_000).build();
     master.ok(
         master
             .mutation(session.getSession())
-            .setSetAttributes(SetAttributes.newBuilder().setInode(made.getInode()).setMtime(chosen))
+            .setSetAttributes(SetAttributes.newBuilder().setInode(made.getInode()).setMtime(CHOSEN))
             .build());
     daemon(2).dirty(set, made.getInode(), OLD, 3, 4096);
     daemon(2).written(set, made.getInode(), made.getCtime());
@@ -341,7 +342,56 @@ class ReplicaLifeTest {
     settle(made.getInode());
 
     assertThat(attributes(made.getInode()).getSize()).isEqualTo(4096);
-    assertThat(attributes(made.getInode()).getMtime()).isEqualTo(chosen);
+    assertThat(attributes(made.getInode()).getMtime()).isEqualTo(CHOSEN);
+  }
+
+  /** The bytes reached a member after the choice: from the buffer, or by a heal. */
+  @Test
+  void chosenMtimeOutlivesACopyThatIsNewer() throws Exception {
+    start();
+    long inode = create("a", false).getInode();
+    tell(inode, OLD, true);
+    daemon(2).dirty(set, inode, OLD, 3, 4096);
+
+    settle(inode);
+    assertThat(attributes(inode).getMtime()).isEqualTo(CHOSEN);
+
+    // A settling that is broken off may leave a mark with its own token.
+    daemon(2).dirty(set, inode, SEAL, 4, 4096);
+    settle(inode);
+    assertThat(attributes(inode).getMtime()).isEqualTo(CHOSEN);
+  }
+
+  @Test
+  void writeAfterTheChoiceOfAnMtimeCountsInASettling() throws Exception {
+    start();
+    long nextLease = create("a", false).getInode();
+    tell(nextLease, new Token(OLD.term() - 1, 1), true);
+    long sameLease = create("b", false).getInode();
+    tell(sameLease, OLD, true);
+    tell(sameLease, OLD, false);
+
+    for (long inode : List.of(nextLease, sameLease)) {
+      daemon(2).dirty(set, inode, OLD, 3, 4096);
+      settle(inode);
+      assertThat(attributes(inode).getMtime()).isEqualTo(daemon(2).state(set, inode).getMtime());
+    }
+  }
+
+  /** The holder of a lease reports 4,096 bytes and an old mtime. */
+  private void tell(long inode, Token token, boolean chosen) throws Exception {
+    RefreshInodes.Update.Builder update =
+        RefreshInodes.Update.newBuilder()
+            .setInode(inode)
+            .setToken(Convert.message(token))
+            .setSize(4096)
+            .setMtime(CHOSEN)
+            .setMtimeChosen(chosen);
+    master.ok(
+        master
+            .mutation(session.getSession())
+            .setRefreshInodes(RefreshInodes.newBuilder().addUpdates(update))
+            .build());
   }
 
   @Test

@@ -21,32 +21,58 @@ final class HeldTimes {
   private @Nullable Timestamp mtime;
   private @Nullable Timestamp atime;
 
+  /** Whether an application chose the mtime after the last write. Settling keeps such a time. */
+  private boolean mtimeChosen;
+
   /**
-   * The version of the buffer at which an application set times that only this mount knows; 0 = the
-   * master knows them.
+   * The version of the buffer at the last change of times that no member can tell the master; 0 =
+   * the master has been told.
    */
-  private long chosenAt;
+  private long untoldAt;
 
   /** The times of the master are right. */
   void clear() {
     changedAtNs = 0;
     mtime = null;
     atime = null;
-    chosenAt = 0;
+    untoldAt = 0;
+  }
+
+  /** The master has executed this change. */
+  void setByMaster(SetAttributes change) {
+    clear();
+    noteChoice(change);
+  }
+
+  private void noteChoice(SetAttributes change) {
+    if (change.hasMtime() || change.getMtimeNow() || change.hasSize()) {
+      mtimeChosen = change.hasMtime() && !change.getMtimeNow();
+    }
   }
 
   /** The master knows the times as they were at that version. */
   void told(long version) {
-    if (chosenAt <= version) {
-      chosenAt = 0;
+    if (untoldAt <= version) {
+      untoldAt = 0;
     }
   }
 
-  boolean areChosen() {
-    return chosenAt != 0;
+  boolean hasUntoldChoice() {
+    return mtimeChosen && needMaster();
   }
 
-  void written(long wallTimeNs) {
+  boolean needMaster() {
+    return untoldAt != 0;
+  }
+
+  /**
+   * @param version of the buffer after this write
+   */
+  void written(long wallTimeNs, long version) {
+    if (mtimeChosen) {
+      mtimeChosen = false;
+      untoldAt = version;
+    }
     changedAtNs = wallTimeNs;
     mtime = Convert.timestamp(wallTimeNs);
   }
@@ -59,7 +85,8 @@ final class HeldTimes {
   void set(SetAttributes times, long wallTimeNs, long version) {
     Timestamp now = Convert.timestamp(wallTimeNs);
     changedAtNs = wallTimeNs;
-    chosenAt = version;
+    untoldAt = version;
+    noteChoice(times);
     if (times.hasMtime() || times.getMtimeNow()) {
       mtime = times.getMtimeNow() ? now : times.getMtime();
     }
@@ -82,7 +109,7 @@ final class HeldTimes {
 
   void tell(RefreshInodes.Update.Builder update) {
     if (mtime != null) {
-      update.setMtime(mtime);
+      update.setMtime(mtime).setMtimeChosen(mtimeChosen);
     }
     if (atime != null) {
       update.setAtime(atime);

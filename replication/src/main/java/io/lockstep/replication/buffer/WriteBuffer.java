@@ -395,8 +395,8 @@ public final class WriteBuffer {
     try {
       size = newSize;
       blocks.reshape(newSize);
-      times.written(wallTimeNs);
       version++;
+      times.written(wallTimeNs, version);
     } finally {
       lock.unlock();
     }
@@ -448,11 +448,11 @@ public final class WriteBuffer {
   }
 
   /** The master has set size or times itself: its values hold until the next write. */
-  public void setByMaster(Attributes attributes) {
+  public void setByMaster(SetAttributes change, Attributes attributes) {
     lock.lock();
     try {
       size = attributes.getSize();
-      times.clear();
+      times.setByMaster(change);
       blocks.take(attributes);
       told = version;
     } finally {
@@ -460,11 +460,24 @@ public final class WriteBuffer {
     }
   }
 
-  /** Whether an application set times of which only this mount knows. */
-  public boolean hasChosenTimes() {
+  /** Whether an application chose an mtime that this mount has yet to tell the master. */
+  public boolean hasUntoldMtime() {
     lock.lock();
     try {
-      return times.areChosen();
+      return !sizeLeftToMembers && times.hasUntoldChoice();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Whether the times are durable only once the master has them. That is so for times that an
+   * application has set, and for the first write after it chose an mtime.
+   */
+  public boolean timesNeedMaster() {
+    lock.lock();
+    try {
+      return times.needMaster();
     } finally {
       lock.unlock();
     }
@@ -526,7 +539,7 @@ public final class WriteBuffer {
   private void onWritten(long from, long to, long wallTimeNs) {
     size = Math.max(size, to);
     blocks.write(from, to, size);
-    times.written(wallTimeNs);
     version++;
+    times.written(wallTimeNs, version);
   }
 }

@@ -82,8 +82,20 @@ public final class DirectWrite extends LockOp<Long> {
                 file.cycles().wrote(start.cycle(), done);
               }
               file.buffer().written(at, at + bytes.length, session.wallTimeNs());
-              result.complete(at);
-              file.lease().finish(this, Result.OK);
+              if (sync && file.buffer().timesNeedMaster()) {
+                file.tellMaster(told -> end(at, told));
+              } else {
+                end(at, true);
+              }
             });
+  }
+
+  private void end(long at, boolean done) {
+    if (done) {
+      result.complete(at);
+    } else {
+      fail(ErrorCode.TIMED_OUT);
+    }
+    file.lease().finish(this, Result.OK);
   }
 }

@@ -153,6 +153,9 @@ public final class FileWrites implements LeaseUser {
 
   @Override
   public void onUncleanEnd() {
+    if (buffer.hasUntoldMtime()) {
+      losses.add(ErrorCode.IO_ERROR);
+    }
     buffer.leaveSizeToMembers();
   }
 
@@ -213,14 +216,13 @@ public final class FileWrites implements LeaseUser {
 
   /**
    * Calls {@code then} with OK when all writes up to {@code write} are durable with their size and,
-   * if {@code times}, with their times. This needs no entry in the master's log. The members keep
-   * size and times beside the dirty mark until the master has them, and settling takes them from
-   * there. Only times that an application has set are sent to the master first, because no member
-   * knows them.
+   * if {@code times}, with their times. As a rule, this needs no entry in the master's log. The
+   * members keep size and times beside the dirty mark until the master has them, and settling takes
+   * them from there. For the exception, see {@link WriteBuffer#timesNeedMaster}.
    */
   public void sync(long write, boolean times, Consumer<ErrorCode> then) {
     Runnable members = () -> writeBack.flushDurably(write, times, () -> syncMembers(times, then));
-    if (!times || !buffer.hasChosenTimes()) {
+    if (!times || !buffer.timesNeedMaster()) {
       members.run();
       return;
     }

@@ -52,7 +52,7 @@ public final class SetTimes extends LockOp<Attributes> {
     ErrorCode code = Replies.code(reply);
     if (code.isOk()) {
       Attributes attributes = reply.getAttributes().getAttributes();
-      file.buffer().setByMaster(attributes);
+      file.buffer().setByMaster(request, attributes);
       result.complete(attributes);
     } else {
       fail(code, reply.getMessage());

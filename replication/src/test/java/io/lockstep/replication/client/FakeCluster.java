@@ -146,6 +146,8 @@ public final class FakeCluster implements PeerDirectory {
   final Set<Long> ended = new TreeSet<>();
   final Map<Request.BodyCase, Integer> requests = new EnumMap<>(Request.BodyCase.class);
   final List<ReportMember> reports = new ArrayList<>();
+  RefreshInodes.Update lastUpdate = RefreshInodes.Update.getDefaultInstance();
+
   private final Map<Long, Attributes> inodes = new TreeMap<>();
   SetConfig config;
 
@@ -359,6 +361,7 @@ public final class FakeCluster implements PeerDirectory {
   }
 
   private void refresh(RefreshInodes.Update update) {
+    lastUpdate = update;
     Attributes before = attributes(update.getInode());
     if (Convert.token(update.getToken()).isOlderThan(Convert.token(before.getSizeToken()))) {
       return;

@@ -147,6 +147,7 @@ class ReplicationClientTest extends ClientCase {
         .isTrue();
     file.fsync(descriptor, true);
     assertThat(cluster.attributes(INODE).getMtime()).isEqualTo(chosen);
+    assertThat(cluster.lastUpdate.getMtimeChosen()).isTrue();
     assertThat(cluster.member(1).object(INODE).timesSynced).isTrue();
   }
 
@@ -162,8 +163,49 @@ class ReplicationClientTest extends ClientCase {
     assertThat(file.hasUnsentWrites()).isFalse();
   }
 
+  /** Else a settling would keep the chosen time, though fsync has promised that of the write. */
   @Test
-  void fsyncsOfAFileThatIsWrittenAllTheTimeTellChosenTimesOnce() throws Outcome {
+  void fsyncTellsTheMasterOfTheFirstWriteAfterAChosenMtime() throws Outcome {
+    FileContent file = cluster.mount().open(INODE);
+    Descriptor descriptor = file.newDescriptor(false);
+    SetAttributes.Builder set = SetAttributes.newBuilder().setInode(INODE);
+    file.setAttributes(set.setMtime(Convert.timestamp(42)).build(), descriptor);
+
+    write(file, descriptor, 0, "hello");
+    file.fsync(descriptor, true);
+    assertThat(cluster.lastUpdate.hasMtime()).isTrue();
+    assertThat(cluster.lastUpdate.getMtimeChosen()).isFalse();
+  }
+
+  @Test
+  void chosenMtimeThatEndsWithItsLeaseIsALoss() throws Outcome {
+    FakeCluster.Mount mount = cluster.mount();
+    FileContent file = mount.open(INODE);
+    Descriptor descriptor = file.newDescriptor(false);
+    write(file, descriptor, 0, "hello");
+    file.flush(descriptor);
+    SetAttributes.Builder set = SetAttributes.newBuilder().setInode(INODE);
+    assertThat(file.trySetTimes(set.setMtime(Convert.timestamp(42)).build())).isTrue();
+
+    mount.client.onSessionEnded("test");
+    cluster.time.pass(SECOND_NS);
+    assertThat(file.losses()).isEqualTo(1);
+  }
+
+  @Test
+  void synchronousWriteAfterAChosenMtimeTellsTheMasterToo() throws Outcome {
+    FileContent file = cluster.mount().open(INODE);
+    Descriptor descriptor = file.newDescriptor(false);
+    SetAttributes.Builder set = SetAttributes.newBuilder().setInode(INODE);
+    file.setAttributes(set.setMtime(Convert.timestamp(42)).build(), descriptor);
+
+    file.write(0, ByteBuffer.allocate(5), /* sync= */ true, descriptor);
+    assertThat(cluster.lastUpdate.hasMtime()).isTrue();
+    assertThat(cluster.lastUpdate.getMtimeChosen()).isFalse();
+  }
+
+  @Test
+  void fsyncsOfAFileThatIsWrittenAllTheTimeTellOnlyTheChoiceAndTheNextWrite() throws Outcome {
     FileContent file = cluster.mount().open(INODE);
     Descriptor descriptor = file.newDescriptor(false);
     write(file, descriptor, 0, "hello");
@@ -178,7 +220,7 @@ class ReplicationClientTest extends ClientCase {
       file.fsync(descriptor, true);
       write(file, descriptor, 10, text);
     }
-    assertThat(cluster.requests).containsEntry(Request.BodyCase.REFRESH_INODES, 1);
+    assertThat(cluster.requests).containsEntry(Request.BodyCase.REFRESH_INODES, 2);
   }
 
   @Test

@@ -17,6 +17,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.FileTime;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
@@ -63,6 +64,8 @@ class LeaseHolderIT extends ClusterCase {
 
   /** No call of a writer takes longer than 3 s; plus 5 s. */
   private static final long WRITER_MS_MAX = 8_000;
+
+  private static final FileTime LONG_AGO = FileTime.from(1_000_000_000, TimeUnit.SECONDS);
 
   private static Path here;
   private static Path there;
@@ -464,6 +467,7 @@ class LeaseHolderIT extends ClusterCase {
     leaseDirectory();
     // The holder writes under its exclusive lease again, which leaves a mark on the members.
     Posix.pwrite(fd, marked("again"), 8192);
+    unpack(here.resolve(name + "-unpacked"));
     cluster.kill("mount-a");
     assertThatThrownBy(lock::close).isInstanceOf(IOException.class);
     C.close(fd);
@@ -474,10 +478,22 @@ class LeaseHolderIT extends ClusterCase {
     waited("creator of a file in its directory", changed.get(60, TimeUnit.SECONDS));
     assertThat(Posix.pread(other, base.length, 0)).isEqualTo(base);
     check("close", C.close(other));
+    Path unpacked = there.resolve(name + "-unpacked");
+    assertThat(unpacked).hasBinaryContent(base);
+    assertThat(Files.getLastModifiedTime(unpacked)).isEqualTo(LONG_AGO);
     // Before the check, which would recall a lease that its holder does not know of.
     provesNoStaleLease();
     provesEqual();
     here = cluster.mount("mount-a", VOLUME, IDLE);
     assertThat(Files.readAllBytes(here.resolve(name))).startsWith(base);
+  }
+
+  /** Writes a file as dpkg does. Its bytes reach the members after its mtime was set. */
+  private void unpack(Path file) throws Exception {
+    int fd = Posix.open(file.toString(), Posix.O_RDWR | Posix.O_CREAT);
+    Posix.pwrite(fd, marked("base"), 0);
+    Files.setLastModifiedTime(file, LONG_AGO);
+    check("fsync", C.fsync(fd));
+    check("close", C.close(fd));
   }
 }
