@@ -62,15 +62,11 @@ final class FileComparison {
   }
 
   private void compareSizes(long size, List<HashObjectReply> answers) {
-    boolean nowhere = answers.stream().noneMatch(HashObjectReply::getExists);
-    if (nowhere && size == 0) {
-      // The first write creates the object, so an empty file needs none.
-      return;
-    }
     for (int i = 0; i < answers.size(); i++) {
       HashObjectReply answer = answers.get(i);
-      if (!answer.getExists() && (size != 0 || !nowhere)) {
-        add(i, -1, 0, "the object is missing");
+      // An empty file needs no object. After a loss of power, some members may have an empty one.
+      if (!answer.getExists() && size != 0) {
+        add(i, -1, 0, "the object is missing, expected " + size + " bytes");
       } else if (answer.getSize() != size) {
         add(
             i,

@@ -159,7 +159,16 @@ class VolumeCheckTest {
     disks.get(2).remove(12L);
     assertThat(check().differences())
         .singleElement()
-        .hasToString("set 7: storage-3: /file12: the object is missing");
+        .hasToString("set 7: storage-3: /file12: the object is missing, expected 12288 bytes");
+  }
+
+  @Test
+  void emptyObjectEqualsNoObject() throws Exception {
+    disks.get(0).put(13L, new byte[0]);
+    assertThat(check().differences()).isEmpty();
+
+    disks.get(0).put(13L, new byte[1]);
+    assertThat(check().differences()).extracting(Difference::member).containsExactly(1);
   }
 
   @Test
