@@ -50,7 +50,10 @@ import org.slf4j.LoggerFactory;
 final class RestoredSets implements ReplicaSets.SettleAll {
   private static final Logger LOG = LoggerFactory.getLogger(RestoredSets.class);
   private static final int OBJECTS_PER_PAGE = 512;
-  private static final int MISSING_LOGGED_MAX = 100;
+  private static final int MISSING_LOGGED_MAX = 10_000;
+
+  /** Behind all inodes. */
+  private static final long END = Long.MAX_VALUE;
 
   private final MasterContext ports;
   private final Namespace namespace;
@@ -229,11 +232,11 @@ final class RestoredSets implements ReplicaSets.SettleAll {
         return;
       }
       ListMarksReply page = reply.getListMarks();
-      boolean end = page.getEnd() || page.getObjectsCount() == 0;
-      long last = end ? Long.MAX_VALUE : page.getObjects(page.getObjectsCount() - 1).getInode();
-      AdoptObjects adopt = compare(page.getObjectsList(), last);
-      cursor = end ? 0 : last;
-      if (end) {
+      ListSetInodesReply inodes = inodes(cursor);
+      long last = Math.min(last(page), last(inodes));
+      AdoptObjects adopt = compare(page.getObjectsList(), inodes.getRowsList(), last);
+      cursor = last == END ? 0 : last;
+      if (last == END) {
         left.remove();
       }
       if (adopt.getItemsCount() == 0) {
@@ -251,33 +254,38 @@ final class RestoredSets implements ReplicaSets.SettleAll {
           });
     }
 
-    /** Compares the inodes and objects after the cursor, up to {@code last}. */
-    private AdoptObjects compare(List<ObjectState> page, long last) {
+    private static long last(ListMarksReply page) {
+      int count = page.getObjectsCount();
+      return page.getEnd() || count == 0 ? END : page.getObjects(count - 1).getInode();
+    }
+
+    private static long last(ListSetInodesReply page) {
+      int count = page.getRowsCount();
+      return page.getEnd() || count == 0 ? END : page.getRows(count - 1).getAttributes().getInode();
+    }
+
+    /** Compares a page of objects with a page of inodes, up to {@code last}. */
+    private AdoptObjects compare(
+        List<ObjectState> page, List<ListSetInodesReply.Row> rows, long last) {
       Map<Long, ObjectState> objects = new TreeMap<>();
       page.stream()
+          .filter(object -> object.getInode() <= last)
           .filter(object -> object.getExists() || object.getTombstone())
           .forEach(object -> objects.put(object.getInode(), object));
       AdoptObjects.Builder adopt = AdoptObjects.newBuilder().setSet(config.set());
       // Clean copies are equal, and dirty ones will be settled: the first member speaks for all.
       boolean first = left.size() == members.size();
-      long after = cursor;
-      while (after < last) {
-        ListSetInodesReply inodes = inodes(after);
-        for (ListSetInodesReply.Row row : inodes.getRowsList()) {
-          after = row.getAttributes().getInode();
-          if (after > last) {
-            break;
-          }
-          ObjectState object = objects.remove(after);
-          if (first && (object == null || object.getTombstone())) {
-            onMissing(row);
-          } else if (first && hasChanged(row.getAttributes(), object)) {
-            changed++;
-            adopt.addItems(item(object));
-          }
-        }
-        if (inodes.getEnd()) {
+      for (ListSetInodesReply.Row row : rows) {
+        long inode = row.getAttributes().getInode();
+        if (inode > last) {
           break;
+        }
+        ObjectState object = objects.remove(inode);
+        if (first && (object == null || object.getTombstone())) {
+          onMissing(row, adopt);
+        } else if (first && hasChanged(row.getAttributes(), object)) {
+          changed++;
+          adopt.addItems(item(object));
         }
       }
       for (ObjectState object : objects.values()) {
@@ -314,15 +322,19 @@ final class RestoredSets implements ReplicaSets.SettleAll {
           || (modifiedNs > record.getRestoredNs() && modifiedNs > Convert.nanos(known.getMtime()));
     }
 
-    private void onMissing(ListSetInodesReply.Row row) {
-      long size = row.getAttributes().getSize();
+    /** Makes the file empty. With its old size, it would read as so many zeros. */
+    private void onMissing(ListSetInodesReply.Row row, AdoptObjects.Builder adopt) {
+      Attributes known = row.getAttributes();
+      long size = known.getSize();
       if (size == 0 || row.getPath().isEmpty()) {
         return;
       }
+      adopt.addItemsBuilder().setInode(known.getInode()).setSize(0).setMtime(known.getMtime());
       missing++;
       if (missing <= MISSING_LOGGED_MAX) {
         LOG.warn(
-            "restored set {}: no member has the {} bytes of {}: it was deleted after the backup",
+            "restored set {}: no member has the {} bytes of {}: it was deleted after the backup,"
+                + " and is empty now",
             config.set(),
             size,
             row.getPath().toStringUtf8());

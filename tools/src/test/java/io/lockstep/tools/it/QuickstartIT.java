@@ -1,6 +1,7 @@
 package io.lockstep.tools.it;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.lockstep.fs.fuse.MountTable;
@@ -16,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -27,6 +29,8 @@ import org.junit.jupiter.api.Test;
  * command.
  */
 class QuickstartIT {
+  private static final int FILES_OF_A_KIND = 600;
+
   /**
    * The bound from a built tree to a usable mount is 15 s; plus 5 s. The gate checks it without the
    * JVM's second compiler, and {@code --soak} with it.
@@ -211,9 +215,19 @@ class QuickstartIT {
   void lostMasterIsRestored() throws Exception {
     assertThat(quickstart().exitCode()).isZero();
     byte[] bytes = writeFile();
+    // More than a page each, so that the pages of names and of objects end at different files.
+    for (int i = 0; i < FILES_OF_A_KIND; i++) {
+      Files.writeString(mountPoint.resolve("kept-" + i), "kept");
+      Files.writeString(mountPoint.resolve("deleted-" + i), "only in the backup");
+    }
+    // The check takes the lease, so the master knows the size.
+    assertThat(lockstep(List.of("volume", "check", "demo")).exitCode()).isZero();
     Path backup = top.resolve("names.backup");
     Said saved = lockstep(List.of("metadata", "backup", backup.toString()));
     assertThat(saved.exitCode()).as(saved.err()).isZero();
+    TestCluster.shell("rm \"$1\"/deleted-*", mountPoint);
+    String search = "grep -rlsF 'only in the backup' \"$1\"/storage-*/ || true";
+    await().atMost(60, TimeUnit.SECONDS).until(() -> TestCluster.shell(search, top).isEmpty());
     Files.writeString(mountPoint.resolve("later"), "after the backup");
     assertThat(quickstart("stop").exitCode()).isZero();
     Files.move(top.resolve("master"), top.resolve("lost"));
@@ -225,6 +239,11 @@ class QuickstartIT {
     Said started = quickstart();
     assertThat(started.exitCode()).as(started.err()).isZero();
     assertThat(Files.readAllBytes(mountPoint.resolve("file"))).isEqualTo(bytes);
+    for (int i = 0; i < FILES_OF_A_KIND; i++) {
+      assertThat(mountPoint.resolve("kept-" + i)).hasContent("kept");
+      assertThat(mountPoint.resolve("deleted-" + i)).isEmptyFile();
+    }
+    assertThat(top.resolve("log/master.log")).content().contains("18 bytes of /deleted-0:");
     try (Stream<Path> found = Files.list(mountPoint.resolve("lost+found"))) {
       assertThat(found)
           .singleElement()
