@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  * <p>The kernel puts the bytes of a write into its pages before the mount receives the write, and
  * never again. If it drops those pages meanwhile, a later read brings them back. If that read
  * returned the bytes from before the write, the pages would stay outdated after the write has
- * returned. So a read waits for the writes of its pages that came before it.
+ * returned. So a read watches its pages. If a write of them was under way at any time during the
+ * read, it waits for that write and reads again.
  *
  * <p>Guarded by its own lock.
  */
@@ -31,9 +32,23 @@ public final class WritesUnderWay {
       this.from = offset - offset % PAGE;
       this.to = (offset + length + PAGE - 1) / PAGE * PAGE;
     }
+  }
 
-    private boolean shares(long offset, long length) {
-      return offset < to && offset + length > from;
+  /** Collects the writes that share a page with a read. Guarded by the lock of its writes. */
+  public static final class Watch {
+    private final long offset;
+    private final long length;
+    private final List<CompletableFuture<Void>> ends = new ArrayList<>();
+
+    private Watch(long offset, long length) {
+      this.offset = offset;
+      this.length = length;
+    }
+
+    private void see(Write write) {
+      if (offset < write.to && offset + length > write.from) {
+        ends.add(write.end);
+      }
     }
   }
 
@@ -42,15 +57,15 @@ public final class WritesUnderWay {
   @GuardedBy("lock")
   private final List<Write> writes = new ArrayList<>();
 
-  /** Lets reads skip the lock while there is no write. */
-  private volatile boolean any;
+  @GuardedBy("lock")
+  private final List<Watch> watches = new ArrayList<>();
 
   public Write begin(long offset, long length) {
     Write write = new Write(offset, length);
     lock.lock();
     try {
       writes.add(write);
-      any = true;
+      watches.forEach(watch -> watch.see(write));
     } finally {
       lock.unlock();
     }
@@ -62,31 +77,38 @@ public final class WritesUnderWay {
     lock.lock();
     try {
       writes.remove(write);
-      any = !writes.isEmpty();
     } finally {
       lock.unlock();
     }
     write.end.complete(null);
   }
 
-  /**
-   * Completes when all writes that share a page with these bytes have ended. Null if there are
-   * none.
-   */
-  public @Nullable CompletableFuture<Void> beside(long offset, long length) {
-    if (!any) {
-      return null;
-    }
+  /** A read of these bytes begins. {@link #unwatch} must follow. */
+  public Watch watch(long offset, long length) {
+    Watch watch = new Watch(offset, length);
     lock.lock();
     try {
-      CompletableFuture<?>[] ends =
-          writes.stream()
-              .filter(write -> write.shares(offset, length))
-              .map(write -> write.end)
-              .toArray(CompletableFuture<?>[]::new);
-      return ends.length == 0 ? null : CompletableFuture.allOf(ends);
+      writes.forEach(watch::see);
+      watches.add(watch);
     } finally {
       lock.unlock();
     }
+    return watch;
+  }
+
+  /**
+   * Returns null if no write of the watched pages was under way during the watch. Else the result
+   * completes when all of them have ended, which may be so already.
+   */
+  public @Nullable CompletableFuture<Void> unwatch(Watch watch) {
+    lock.lock();
+    try {
+      watches.remove(watch);
+    } finally {
+      lock.unlock();
+    }
+    return watch.ends.isEmpty()
+        ? null
+        : CompletableFuture.allOf(watch.ends.toArray(CompletableFuture<?>[]::new));
   }
 }

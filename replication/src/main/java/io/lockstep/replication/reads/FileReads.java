@@ -7,6 +7,7 @@ import io.lockstep.core.Range;
 import io.lockstep.replication.leases.LockOp;
 import io.lockstep.replication.pages.CoherenceRules;
 import io.lockstep.replication.pages.KernelPages;
+import io.lockstep.replication.pages.WritesUnderWay;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
 import java.nio.ByteBuffer;
@@ -51,13 +52,19 @@ public final class FileReads {
   }
 
   /**
-   * Reads. If earlier writes of the same pages were under way, waits for them and reads again: else
-   * the kernel would keep outdated pages.
+   * Reads. If writes of the same pages were under way meanwhile, waits for them and reads again:
+   * else the kernel would keep outdated pages.
    */
   private int readOnce(long offset, ByteBuffer target, int length) throws Outcome {
     long deadlineNs = session.operationDeadlineNs();
-    int count = readNow(offset, target.duplicate(), length, deadlineNs);
-    CompletableFuture<Void> writes = pages.writes().beside(offset, length);
+    WritesUnderWay.Watch watch = pages.writes().watch(offset, length);
+    int count;
+    CompletableFuture<Void> writes;
+    try {
+      count = readNow(offset, target.duplicate(), length, deadlineNs);
+    } finally {
+      writes = pages.writes().unwatch(watch);
+    }
     if (writes != null && rules.mustWaitForWrites()) {
       Object reader = new Object();
       pages.waiters().addRead(reader, new Range(offset, offset + length));

@@ -8,6 +8,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.replication.leases.EagerLockHooks;
 import io.lockstep.replication.pages.CoherenceRules;
 import io.lockstep.replication.pages.WaitingRequests;
+import io.lockstep.replication.pages.WritesUnderWay;
 import io.lockstep.replication.session.RealTime;
 import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.replication.writes.Descriptor;
@@ -47,7 +48,8 @@ class ReadBesideWriteTest {
     file.write(0, filled(1, 2 * PAGE), false, direct);
     time.execute(() -> cluster.members.forEach(member -> member.writesWaitFor = gate));
     write = threads.submit(() -> file.write(0, filled(2, 100), false, direct));
-    await().until(() -> file.file().pages().writes().beside(0, 1) != null);
+    WritesUnderWay writes = file.file().pages().writes();
+    await().until(() -> writes.unwatch(writes.watch(0, 1)) != null);
     return file;
   }
 
@@ -78,6 +80,37 @@ class ReadBesideWriteTest {
   }
 
   @Test
+  void readThatAWriteOvertakesIsRepeated() throws Exception {
+    CompletableFuture<Void> fetched = new CompletableFuture<>();
+    CompletableFuture<Void> written = new CompletableFuture<>();
+    CoherenceRules slow =
+        new CoherenceRules() {
+          @Override
+          public boolean mayAnswer(long begun, long now) {
+            fetched.complete(null);
+            written.join();
+            return super.mayAnswer(begun, now);
+          }
+        };
+    InodeContent file = beingWritten(hooks(slow));
+    Future<Integer> read = threads.submit(() -> byteAt(file, 10));
+    fetched.get();
+    gate.complete(null);
+    write.get();
+    written.complete(null);
+    assertThat(read.get()).isEqualTo(2);
+  }
+
+  private static EagerLockHooks hooks(CoherenceRules rules) {
+    return new EagerLockHooks() {
+      @Override
+      public CoherenceRules coherence() {
+        return rules;
+      }
+    };
+  }
+
+  @Test
   void readOfAnotherPageDoesNotWait() throws Exception {
     InodeContent file = beingWritten(EagerLockHooks.PRODUCTION);
     assertThat(byteAt(file, PAGE)).isEqualTo(1);
@@ -94,14 +127,7 @@ class ReadBesideWriteTest {
             return false;
           }
         };
-    InodeContent file =
-        beingWritten(
-            new EagerLockHooks() {
-              @Override
-              public CoherenceRules coherence() {
-                return hasty;
-              }
-            });
+    InodeContent file = beingWritten(hooks(hasty));
     assertThat(byteAt(file, 10)).isEqualTo(1);
     assertThat(write.isDone()).isFalse();
   }

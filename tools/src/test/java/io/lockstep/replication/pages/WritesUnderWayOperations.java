@@ -26,6 +26,6 @@ public class WritesUnderWayOperations {
 
   @Operation
   public boolean beside(@Param(name = "page") int page) {
-    return writes.beside(page * PAGE, PAGE) != null;
+    return writes.unwatch(writes.watch(page * PAGE, PAGE)) != null;
   }
 }
