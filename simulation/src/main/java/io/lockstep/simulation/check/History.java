@@ -104,6 +104,14 @@ public final class History {
     reads.add(new Read(who, file, cell, value, startNs, endNs));
   }
 
+  /** Whether a write of this client that has returned was in this cell between these times. */
+  public boolean wasWriting(String who, String file, int cell, long fromNs, long toNs) {
+    return writes.stream()
+        .filter(write -> write.who.equals(who) && write.file.equals(file))
+        .filter(write -> write.firstCell <= cell && cell < write.firstCell + write.cells)
+        .anyMatch(write -> write.isDone() && write.startNs <= toNs && fromNs <= write.endNs());
+  }
+
   /** A cell held what nobody wrote. */
   public void torn(String who, String file, int cell, long nowNs) {
     torn.add(

@@ -34,6 +34,9 @@ final class FaultHistory {
 
   private record Cell(String file, int cell) {}
 
+  /** A read that found no single value in a cell. */
+  private record Mix(String client, Cell cell, long startNs, long endNs) {}
+
   /**
    * A file lock that was granted.
    *
@@ -59,6 +62,11 @@ final class FaultHistory {
   private final Map<Integer, String> underWay = new HashMap<>();
 
   private int early;
+
+  /** Judged at the end, when all writes have returned. */
+  private final List<Mix> mixes = new ArrayList<>();
+
+  private int besideWrites;
 
   /** The leases that lockd has listed. */
   private final Map<Lease, Hold> leases = new HashMap<>();
@@ -113,7 +121,7 @@ final class FaultHistory {
       String client, String file, int first, int[] values, long startNs, long endNs) {
     for (int i = 0; i < values.length; i++) {
       if (values[i] < 0) {
-        history.torn(client, file, first + i, endNs);
+        mixes.add(new Mix(client, new Cell(file, first + i), startNs, endNs));
       } else if (client.equals(underWay.get(values[i]))) {
         early++;
       } else {
@@ -331,13 +339,15 @@ final class FaultHistory {
 
   /**
    * Plants one fault for each checker, to show that the checkers work: a read finds nothing where
-   * there was a value; a lock has two owners; a lease is granted with an old token; the first
-   * number of a counter comes back; a file that was written and closed is opened and found empty.
+   * there was a value; another one finds a mix; a lock has two owners; a lease is granted with an
+   * old token; the first number of a counter comes back; a file that was written and closed is
+   * opened and found empty.
    */
   synchronized void plant() {
     long nowNs = System.nanoTime();
     history.read(
         "planted reader", lastSeen.file, lastSeen.cell, RegisterHistory.INITIAL, nowNs, nowNs);
+    mixes.add(new Mix("planted mixer", lastSeen, nowNs, nowNs));
     // The planted fault has an owner of its own, because the real one may have had many successors.
     Hold owned = history.locks().granted("an owner", lastLocked, true, Fence.NONE, nowNs);
     history.locks().held(owned, nowNs + 1);
@@ -348,7 +358,19 @@ final class FaultHistory {
   }
 
   synchronized List<Violation> violations() {
+    mixes.forEach(this::judge);
+    mixes.clear();
     return history.violations();
+  }
+
+  /** As on a local filesystem, Linux may copy a page for a read while it copies a write into it. */
+  private void judge(Mix mix) {
+    Cell cell = mix.cell;
+    if (history.wasWriting(mix.client, cell.file, cell.cell, mix.startNs, mix.endNs)) {
+      besideWrites++;
+    } else {
+      history.torn(mix.client, cell.file, cell.cell, mix.endNs);
+    }
   }
 
   /**
@@ -383,6 +405,8 @@ final class FaultHistory {
         + " reads of cells, "
         + early
         + " more saw a write of their mount that had not returned, "
+        + besideWrites
+        + " a part of one, "
         + history.appends().appends()
         + " appends, "
         + history.names().creations()

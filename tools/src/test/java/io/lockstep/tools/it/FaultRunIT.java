@@ -69,7 +69,7 @@ class FaultRunIT {
       String planted = String.join("\n", load.judge());
       assertThat(planted)
           .contains("planted reader", "planted owner", "planted session", "token 1.0")
-          .contains("planted opener");
+          .contains("planted opener", "planted mixer");
       // Last, so that a slow run still tells whether anything was lost.
       assertThat(run.longestStallMs())
           .as("the longest operation around a loss of the leader, in ms")
