@@ -1,12 +1,17 @@
 package io.lockstep.tools.it;
 
+import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.cluster.ClusterAddress;
+import io.lockstep.tools.cluster.MasterStates;
 import io.lockstep.tools.it.TestCluster.Said;
+import io.lockstep.wire.message.MasterRow;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
+import java.util.LongSummaryStatistics;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -54,6 +59,7 @@ final class LeaderLosses {
     load.longestMs();
     while (System.nanoTime() - endNs < 0 || stallsMs.size() < LOSSES_MIN) {
       Fault kind = TURNS.get(stallsMs.size() % TURNS.size());
+      awaitCaughtUp();
       long nextNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(EVERY_SECONDS);
       String leader = lose(kind);
       cluster.eventually(
@@ -72,6 +78,34 @@ final class LeaderLosses {
         longestMs(),
         sorted.stream().filter(ms -> ms > STALL_MS).count(),
         STALL_MS);
+  }
+
+  /**
+   * Waits until every master has what the leader has now. While one of them still copies the state,
+   * a loss of the leader leaves no majority, and no bound on time holds.
+   */
+  private void awaitCaughtUp() throws Exception {
+    List<String> addresses = new ArrayList<>();
+    for (String master : cluster.directory().masters()) {
+      addresses.add(cluster.ready(master).address());
+    }
+    ClusterAddress all = new ClusterAddress(addresses, cluster.directory().secretFile());
+    try (AdminConnection connection = AdminConnection.open(all)) {
+      long goal = applied(connection, addresses).getMax();
+      cluster.eventually(
+          "all masters have caught up",
+          CHANGE_SECONDS,
+          () -> applied(connection, addresses).getMin() >= goal);
+    }
+  }
+
+  /** The last entry that each master has executed; 0 if it does not answer. */
+  private static LongSummaryStatistics applied(AdminConnection connection, List<String> addresses) {
+    List<MasterRow> rows =
+        addresses.stream().map(each -> MasterRow.newBuilder().setAddress(each).build()).toList();
+    return MasterStates.ask(connection, rows).stream()
+        .mapToLong(state -> state.self().getApplied())
+        .summaryStatistics();
   }
 
   /** Checks that masters which had been away copied the state of another one (E-C4). */
