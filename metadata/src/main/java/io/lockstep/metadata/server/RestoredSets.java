@@ -270,7 +270,6 @@ final class RestoredSets implements ReplicaSets.SettleAll {
       Map<Long, ObjectState> objects = new TreeMap<>();
       page.stream()
           .filter(object -> object.getInode() <= last)
-          .filter(object -> object.getExists() || object.getTombstone())
           .forEach(object -> objects.put(object.getInode(), object));
       AdoptObjects.Builder adopt = AdoptObjects.newBuilder().setSet(config.set());
       // Clean copies are equal, and dirty ones will be settled: the first member speaks for all.
@@ -283,7 +282,8 @@ final class RestoredSets implements ReplicaSets.SettleAll {
         ObjectState object = objects.remove(inode);
         if (first && (object == null || object.getTombstone())) {
           onMissing(row, adopt);
-        } else if (first && hasChanged(row.getAttributes(), object)) {
+        } else if (first && object.getExists() && hasChanged(row.getAttributes(), object)) {
+          // A record without a file says nothing: the other members may have the bytes.
           changed++;
           adopt.addItems(item(object));
         }
@@ -292,7 +292,7 @@ final class RestoredSets implements ReplicaSets.SettleAll {
         boolean dead =
             Boolean.TRUE.equals(
                 ports.catalogue(catalogue -> catalogue.isDead(config.set(), object.getInode())));
-        if (!dead) {
+        if (!dead && (object.getExists() || object.getTombstone())) {
           nameless += object.getTombstone() ? 0 : 1;
           adopt.addItems(item(object));
         }
