@@ -4,6 +4,7 @@ import static io.lockstep.storage.server.TestCluster.SET;
 import static io.lockstep.storage.server.TestCluster.ok;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.DurableFiles;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Token;
@@ -11,6 +12,7 @@ import io.lockstep.storage.server.TestCluster.Answer;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.message.AllocateObject;
 import io.lockstep.wire.message.DaemonHeartbeatReply;
+import io.lockstep.wire.message.DeleteReplica;
 import io.lockstep.wire.message.EnsureReplica;
 import io.lockstep.wire.message.HashObject;
 import io.lockstep.wire.message.ListObjects;
@@ -20,14 +22,18 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.StatObject;
 import io.lockstep.wire.message.TruncateObject;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.Random;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Tests the requests to one storage daemon, and what it keeps on its disk. */
 class OneDaemonTest extends StorageCase {
@@ -139,27 +145,53 @@ class OneDaemonTest extends StorageCase {
     }
   }
 
-  @Test
-  void plantedDirectoriesDoNotKeepAReplicaFromBeingMade() throws Exception {
-    for (int kind = 0; kind < 4; kind++) {
-      Path base = root.resolve("kind" + kind);
-      Path planted = base.resolve("daemon1/replicas/0000000000000007");
-      try (TestCluster cluster = new TestCluster(base, 1)) {
-        cluster.startDaemon(1);
-        switch (kind) {
-          case 0 -> Files.createDirectories(planted);
-          case 1 -> Files.createFile(planted);
-          case 2 -> Files.createDirectories(planted.resolve("objects/aa"));
-          default -> {
-            Files.createDirectories(planted.resolve("objects"));
-            Files.write(planted.resolve("replica"), new byte[50]);
-          }
+  /** What is in the place of a replica that is to be made. */
+  private enum Leftover {
+    FILE,
+    EMPTY,
+    PARTIAL,
+    TORN,
+    VALID,
+    OF_AN_EARLIER_EPOCH;
+
+    /**
+     * @param valid the content of the replica's own file
+     */
+    void plant(Path directory, byte[] valid) throws IOException {
+      switch (this) {
+        case FILE -> Files.createFile(directory);
+        case EMPTY -> Files.createDirectory(directory);
+        case PARTIAL -> Files.createDirectories(directory.resolve("objects/01"));
+        case TORN, VALID -> {
+          PARTIAL.plant(directory, valid);
+          Files.write(
+              directory.resolve("replica"), this == TORN ? Arrays.copyOf(valid, 20) : valid);
         }
-        cluster.makeSet();
-        cluster.writeAll(1, LEASE, 1, 0, filled(1, 10));
-        assertThat(ok(cluster.read(1, 1, 0, 10)).bytes()).isEqualTo(filled(1, 10));
-        assertThat(cluster.daemon(1).counters().get("quarantined")).isZero();
+        case OF_AN_EARLIER_EPOCH -> {
+          VALID.plant(directory, valid);
+          Files.write(directory.resolve("objects/01/0000000000000001.0"), filled(9, 10_000));
+        }
       }
+    }
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void leftoverDoesNotKeepAReplicaFromBeingMade(Leftover leftover) throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 1).start()) {
+      Path replica = cluster.directory(1).resolve("replicas/0000000000000007");
+      byte[] valid = Files.readAllBytes(replica.resolve("replica"));
+      ok(
+          cluster.call(
+              1, Request.newBuilder().setDeleteReplica(DeleteReplica.newBuilder().setSet(SET))));
+      leftover.plant(replica, valid);
+
+      cluster.makeSet();
+      cluster.writeAll(1, LEASE, 1, 0, filled(1, 10));
+      assertThat(ok(cluster.read(1, 1, 0, 10_000)).bytes()).isEqualTo(filled(1, 10));
+      assertThat(DurableFiles.list(cluster.directory(1).resolve("quarantine")))
+          .as("what was put aside, and its reason")
+          .hasSize(leftover == Leftover.VALID ? 0 : 2);
     }
   }
 
