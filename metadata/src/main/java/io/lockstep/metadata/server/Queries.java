@@ -31,6 +31,7 @@ import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 /**
  * Answers queries, each from one pinned state of the store.
@@ -119,6 +120,9 @@ final class Queries {
     }
     if (reply.hasReadDirectory()) {
       reply = withoutHeld(request.getSession(), reply);
+      if (applied.get() != before) {
+        reply = withoutChanged(reply, read(request));
+      }
     }
     reply = withGrant(reply, grant);
     long inode = work.settled ? 0 : sizeOwned(reply);
@@ -161,19 +165,27 @@ final class Queries {
   }
 
   /** Removes the attributes of files that other sessions are changing from a directory listing. */
-  private Reply withoutHeld(long session, Reply reply) {
-    ReadDirectoryReply page = reply.getReadDirectory();
+  private Reply withoutHeld(long session, Reply listing) {
+    return withoutAttributes(listing, file -> lockd.isHeldElsewhere(session, file.getInode()));
+  }
+
+  /** The same for files whose holders have reported and released since the listing was read. */
+  private static Reply withoutChanged(Reply listing, Reply again) {
+    Set<DirectoryEntry> same = Set.copyOf(again.getReadDirectory().getEntriesList());
+    return withoutAttributes(listing, file -> !same.contains(file));
+  }
+
+  private static Reply withoutAttributes(Reply listing, Predicate<DirectoryEntry> ofFile) {
+    ReadDirectoryReply page = listing.getReadDirectory();
     ReadDirectoryReply.Builder told = null;
     for (int i = 0; i < page.getEntriesCount(); i++) {
       DirectoryEntry entry = page.getEntries(i);
-      if (entry.hasAttributes()
-          && entry.getType() == FileType.REGULAR
-          && lockd.isHeldElsewhere(session, entry.getInode())) {
+      if (entry.hasAttributes() && entry.getType() == FileType.REGULAR && ofFile.test(entry)) {
         told = told == null ? page.toBuilder() : told;
         told.getEntriesBuilder(i).clearAttributes();
       }
     }
-    return told == null ? reply : reply.toBuilder().setReadDirectory(told).build();
+    return told == null ? listing : listing.toBuilder().setReadDirectory(told).build();
   }
 
   /** See {@link Master#readForLease}. */

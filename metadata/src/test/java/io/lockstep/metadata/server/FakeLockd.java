@@ -32,6 +32,9 @@ final class FakeLockd implements Lockd {
   /** The snapshot that each thaw named. */
   final Queue<Long> thaws = new ConcurrentLinkedQueue<>();
 
+  /** Each runs once, before the next look whether a file is held. */
+  final Queue<Runnable> beforeLooks = new ConcurrentLinkedQueue<>();
+
   private final BlockingQueue<Term> terms = new LinkedBlockingQueue<>();
   private final AtomicLong lastToken = new AtomicLong(1_000_000);
 
@@ -78,6 +81,10 @@ final class FakeLockd implements Lockd {
 
   @Override
   public boolean isHeldElsewhere(long session, long inode) {
+    Runnable once = beforeLooks.poll();
+    if (once != null) {
+      once.run();
+    }
     return false;
   }
 

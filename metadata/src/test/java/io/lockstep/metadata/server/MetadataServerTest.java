@@ -16,11 +16,13 @@ import io.lockstep.wire.message.CloseSession;
 import io.lockstep.wire.message.ClusterStatus;
 import io.lockstep.wire.message.CreateVolume;
 import io.lockstep.wire.message.DeleteVolume;
+import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.GetAttributes;
 import io.lockstep.wire.message.GetVolume;
 import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.ReadDirectory;
 import io.lockstep.wire.message.ReadDirectoryReply;
+import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionReply;
@@ -98,6 +100,32 @@ class MetadataServerTest {
       assertThat(master.ok(walk(session, "a")).getWalk().getFound(0))
           .isEqualTo(first.getCreateInode().getAttributes());
       assertThat(master.set("demo").getOpen()).isTrue();
+    }
+  }
+
+  @Test
+  void listingHasNoSizeThatItsHolderHasReplacedMeanwhile() throws Exception {
+    try (MasterFixture master = new MasterFixture(directory, 1)) {
+      master.createVolume("demo", 1);
+      SessionReply reader = master.openSession("demo");
+      long writer = master.openSession("demo").getSession();
+      Reply made = master.ok(master.create(writer, reader.getRoot(), "written", false));
+      master.ok(master.create(writer, reader.getRoot(), "untouched", false));
+      RefreshInodes.Builder refresh = RefreshInodes.newBuilder();
+      long inode = made.getCreateInode().getAttributes().getInode();
+      refresh.addUpdatesBuilder().setInode(inode).setSize(5);
+      master.lockd.beforeLooks.add(
+          () -> master.ok(master.mutation(writer).setRefreshInodes(refresh).build()));
+
+      Request.Builder list = Request.newBuilder().setSession(reader.getSession());
+      list.getReadDirectoryBuilder()
+          .setInode(reader.getRoot())
+          .setEntriesMax(10)
+          .setWithAttributes(true);
+      assertThat(master.ok(list.build()).getReadDirectory().getEntriesList())
+          .filteredOn(entry -> entry.getType() == FileType.REGULAR && entry.hasAttributes())
+          .map(entry -> entry.getName().toStringUtf8())
+          .containsExactly("untouched");
     }
   }
 
