@@ -332,7 +332,23 @@ public final class Vfs implements AutoCloseable {
     Attributes linked = reply.getAttributes().getAttributes();
     names.cache().onMade(change, newParent, newName, linked, reply.getNames());
     names.release();
-    return contents.overlay(reply.getAttributes().getAttributes());
+    return shown(reply);
+  }
+
+  /**
+   * The attributes in the answer to a change. The kernel cuts its pages to their size, so this asks
+   * again if the master did not know that.
+   */
+  private Attributes shown(Reply reply) {
+    Attributes after = reply.getAttributes().getAttributes();
+    if (reply.getNames().getHeldElsewhere()) {
+      try {
+        return attributes(after.getInode());
+      } catch (Outcome e) {
+        // The change is made, and must not fail now.
+      }
+    }
+    return contents.overlay(after);
   }
 
   /**
@@ -375,16 +391,16 @@ public final class Vfs implements AutoCloseable {
         return changeContent(now, set.build(), handle);
       }
     }
-    return contents.overlay(changeAtMaster(inode, set));
+    return shown(changeAtMaster(inode, set));
   }
 
-  private Attributes changeAtMaster(long inode, SetAttributes.Builder set) throws Outcome {
+  private Reply changeAtMaster(long inode, SetAttributes.Builder set) throws Outcome {
     PendingMutation change = names.change(false, inode);
     Reply reply = names.send(master, change, Request.newBuilder().setSetAttributes(set));
     Attributes after = reply.getAttributes().getAttributes();
     names.cache().onChanged(change, after, reply.getNames());
     names.release();
-    return after;
+    return reply;
   }
 
   private Attributes changeContent(Attributes now, SetAttributes set, long handle) throws Outcome {

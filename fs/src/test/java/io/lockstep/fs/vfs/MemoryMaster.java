@@ -11,6 +11,7 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.AttributesReply;
 import io.lockstep.wire.message.ListSnapshotsReply;
+import io.lockstep.wire.message.NamesGrant;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
@@ -47,6 +48,7 @@ final class MemoryMaster implements MasterPort {
   private final Map<Long, Long> kept = new HashMap<>();
 
   private Runnable beforeAnswer = () -> {};
+  private boolean heldElsewhere;
 
   MemoryMaster() {
     try (KvStore.Batch batch = store.begin()) {
@@ -70,6 +72,11 @@ final class MemoryMaster implements MasterPort {
   /** Does something once, after the next request is executed and before it is answered. */
   synchronized void beforeNextAnswer(Runnable once) {
     beforeAnswer = once;
+  }
+
+  /** From now on, answers say that another session is writing their file. */
+  synchronized void holdElsewhere() {
+    heldElsewhere = true;
   }
 
   /** Another master leads, which counts as open what it is sent. */
@@ -113,6 +120,9 @@ final class MemoryMaster implements MasterPort {
     Runnable once = beforeAnswer;
     beforeAnswer = () -> {};
     once.run();
+    if (heldElsewhere) {
+      reply = reply.toBuilder().setNames(NamesGrant.newBuilder().setHeldElsewhere(true)).build();
+    }
     return Replies.orThrow(reply);
   }
 

@@ -1,6 +1,7 @@
 package io.lockstep.fs.vfs;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import com.google.protobuf.ByteString;
@@ -12,6 +13,8 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.LockAction;
+import io.lockstep.wire.message.RefreshInodes;
+import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -75,6 +78,24 @@ class VfsTest {
         .extracting(Attributes::getInode)
         .containsExactly(a.getInode(), b.getInode(), a.getInode());
     assertThat(master.asked(BodyCase.WALK)).isEqualTo(before + 1);
+  }
+
+  @Test
+  void chmodAndLinkShowTheSizeThatAnotherSessionHolds() throws Outcome {
+    long inode = vfs.makeNode(ROOT, root, name("f"), FileType.REGULAR, 0644, 0).getInode();
+    master.holdElsewhere();
+    master.beforeNextAnswer(() -> reportSize(inode, 5));
+    assertThat(vfs.setAttributes(ROOT, inode, new AttributeChange().mode(0600)).getSize())
+        .isEqualTo(5);
+    master.beforeNextAnswer(() -> reportSize(inode, 9));
+    assertThat(vfs.link(ROOT, inode, root, name("g")).getSize()).isEqualTo(9);
+  }
+
+  private void reportSize(long inode, long size) {
+    RefreshInodes.Builder refresh = RefreshInodes.newBuilder();
+    refresh.addUpdatesBuilder().setInode(inode).setSize(size);
+    assertThatCode(() -> master.mutate(Request.newBuilder().setRefreshInodes(refresh), 0))
+        .doesNotThrowAnyException();
   }
 
   @Test
