@@ -269,8 +269,8 @@ final class ObjectSettling {
 
   /**
    * Updates the master's size if the settled copy has another. The time of the last write counts
-   * only if the master has not heard of the file since, and no application chose another one. The
-   * latter is decided in the log, because a mount may report its choice meanwhile.
+   * only if the master knows of no later write, and no application chose another one. The latter is
+   * decided in the log, because a mount may report its choice meanwhile.
    */
   private void refresh(ObjectState settled, Runnable next) {
     Attributes now = ports.read(state -> namespace.attributes(state, inode));
@@ -279,8 +279,9 @@ final class ObjectSettling {
       then.accept(Result.SETTLED);
       return;
     }
-    boolean newer =
-        settled.hasMtime() && Convert.nanos(settled.getMtime()) > Convert.nanos(now.getCtime());
+    // A chmod or rename raises the ctime alone, and an application may choose a future mtime.
+    long knownNs = Math.min(Convert.nanos(now.getMtime()), Convert.nanos(now.getCtime()));
+    boolean newer = settled.hasMtime() && Convert.nanos(settled.getMtime()) > knownNs;
     if (now.getSize() == settled.getSize() && !newer) {
       next.run();
       return;
