@@ -134,7 +134,10 @@ final class Requests implements Journal {
 
   @Override
   public void onWritten() {
-    CURRENT.get().leaveFile();
+    Turn turn = CURRENT.get();
+    turn.leaveFile();
+    // Before the answer: the write may yet drop pages, and wait for those that a read has locked.
+    inheritedWrites.remove(turn);
   }
 
   /** A slot while a thread has it. Confined to that thread. */
