@@ -11,6 +11,7 @@ import io.lockstep.tools.records.ReadyFile;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
@@ -66,10 +67,19 @@ final class MountUpgradeCommand implements Callable<Integer> {
     if (mounts.isEmpty()) {
       out.println("no mount of this user has -o handover");
     }
+    List<String> failures = new ArrayList<>();
     for (ReadyFile mount : mounts) {
-      long pid = upgrade(mount);
-      out.printf(
-          "%s: process %d has taken over from %d%n", mount.address(), pid, mount.process().pid());
+      try {
+        out.printf(
+            "%s: process %d has taken over from %d%n",
+            mount.address(), upgrade(mount), mount.process().pid());
+      } catch (UserError e) {
+        // One mount that is too busy must not keep the others at the old version.
+        failures.add(e.getMessage());
+      }
+    }
+    if (!failures.isEmpty()) {
+      throw UserError.failed("%s", String.join("; ", failures));
     }
     return 0;
   }
