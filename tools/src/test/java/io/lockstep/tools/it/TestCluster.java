@@ -541,7 +541,7 @@ final class TestCluster implements AutoCloseable {
     List<String> mounts = new ArrayList<>();
     List<String> others = new ArrayList<>();
     for (String role : directory.records().processes().keySet()) {
-      signalQuietly(role);
+      resumeIfAlive(role);
       (role.startsWith(MOUNT) ? mounts : others).add(role);
     }
     try {
@@ -572,10 +572,9 @@ final class TestCluster implements AutoCloseable {
     }
   }
 
-  private void signalQuietly(String role) throws IOException {
-    if (cluster.live(role).isPresent()) {
-      resume(role);
-    }
+  /** As {@link #resume}, for a process that may end at any moment. */
+  private void resumeIfAlive(String role) throws IOException {
+    cluster.live(role).ifPresent(process -> Posix.C.kill((int) process.pid(), Posix.SIGCONT));
   }
 
   private void clearMounts() throws IOException, UserError {
