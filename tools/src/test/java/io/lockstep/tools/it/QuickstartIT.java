@@ -229,8 +229,17 @@ class QuickstartIT {
     String search = "grep -rlsF 'only in the backup' \"$1\"/storage-*/ || true";
     await().atMost(60, TimeUnit.SECONDS).until(() -> TestCluster.shell(search, top).isEmpty());
     Files.writeString(mountPoint.resolve("later"), "after the backup");
+    List<Long> inodes = new ArrayList<>();
+    for (int i = 0; i < ClusterDirectory.STORAGES.size(); i++) {
+      inodes.add((Long) Files.getAttribute(mountPoint.resolve("kept-" + i), "unix:ino"));
+    }
     assertThat(quickstart("stop").exitCode()).isZero();
     Files.move(top.resolve("master"), top.resolve("lost"));
+    // Whichever member the master asks first, it lacks a file that the others have.
+    for (int i = 0; i < inodes.size(); i++) {
+      String objects = TestCluster.storage(i + 1) + "/replicas/*/objects/*/";
+      TestCluster.shell("rm \"$1\"/$2", top, objects + "%016x.0".formatted(inodes.get(i)));
+    }
 
     List<String> restore =
         List.of("metadata", "restore", backup.toString(), "--data=" + top.resolve("master"));
@@ -251,6 +260,8 @@ class QuickstartIT {
     }
     Files.writeString(mountPoint.resolve("new"), "after the restore");
     assertThat(mountPoint.resolve("new")).hasContent("after the restore");
+    Said scrub = lockstep(List.of("scrub", "demo"));
+    assertThat(scrub.exitCode()).as(scrub.out() + scrub.err()).isZero();
     Said check = lockstep(List.of("volume", "check", "demo"));
     assertThat(check.exitCode()).as(check.out() + check.err()).isZero();
   }
