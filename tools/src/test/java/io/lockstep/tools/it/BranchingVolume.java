@@ -60,7 +60,14 @@ final class BranchingVolume {
     this.name = name;
     this.model = Files.createDirectories(cluster.top().resolve("model-" + name));
     succeeds("volume", "create", name, "--replicas=2", "--min-replicas=1");
-    top = cluster.mount(role(), name);
+    mount();
+  }
+
+  /** One at a time: eight JVMs that start together on two cores need up to a minute. */
+  private void mount() throws Exception {
+    synchronized (cluster) {
+      top = cluster.mount(role(), name);
+    }
   }
 
   private String role() {
@@ -130,7 +137,7 @@ final class BranchingVolume {
     assertThat(cluster.ask("snapshot", "revert", name, snapshot).err()).contains("is mounted on");
     cluster.stop(role());
     succeeds("snapshot", "revert", name, snapshot);
-    top = cluster.mount(role(), name);
+    mount();
     Expected expected = snapshots.get(snapshot);
     assertShows(top, expected);
     TestCluster.removeTree(model);
