@@ -8,17 +8,16 @@ import io.lockstep.fs.fuse.Posix;
 import io.lockstep.tools.it.TestCluster.Said;
 import io.lockstep.tools.process.MountPoint;
 import io.lockstep.tools.records.ProcessIdentity;
-import io.lockstep.tools.records.ReadyFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
-import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
@@ -36,42 +35,21 @@ class HandoverIT extends ClusterCase {
   private static final int KILLS = Integer.getInteger("handover.kills", 2);
   private static final int REPLICAS = Integer.getInteger("handover.replicas", 1);
   private static final int TRIES_MAX = 5;
-  private static final Pattern UNDER_WAY = Pattern.compile("taking over ([2-9]|\\d\\d+) requests");
   private static final int LOCK_EX = 2;
   private static final int LOCK_UN = 8;
 
+  private static KeptMount mount;
+  private static KeptMount other;
   private static Path here;
   private static Path there;
 
   @BeforeAll
   static void start() throws Exception {
     start("handover", REPLICAS);
-    here = cluster.mount(HERE, VOLUME, "handover");
-    there = cluster.mount(THERE, VOLUME, "handover");
-    recordKeeper(HERE);
-    recordKeeper(THERE);
-  }
-
-  private static void recordKeeper(String role) throws Exception {
-    cluster.directory().records().started(keeper(role), cluster.ready(role).keeper());
-  }
-
-  /** Kills the keeper of the first mount, and waits until the mount has started another one. */
-  private static void replaceKeeper() throws Exception {
-    cluster.kill(keeper(HERE));
-    cluster.eventually("another keeper", 20, () -> cluster.ready(HERE).liveKeeper().isPresent());
-    recordKeeper(HERE);
-  }
-
-  private static String keeper(String role) {
-    return role + "-keeper";
-  }
-
-  /** Waits for the next process of the first mount, and records it in place of the last one. */
-  private static void awaitSuccessor() throws Exception {
-    Path file = cluster.directory().readyFile(HERE);
-    cluster.eventually("a successor serves", 35, () -> ReadyFile.readLive(file).isPresent());
-    cluster.directory().records().started(HERE, ReadyFile.readLive(file).orElseThrow().process());
+    mount = new KeptMount(cluster, HERE, "handover");
+    other = new KeptMount(cluster, THERE, "handover");
+    here = mount.point();
+    there = other.point();
   }
 
   private static int open(Path file) throws Posix.Failed {
@@ -91,8 +69,10 @@ class HandoverIT extends ClusterCase {
   @Test
   @Order(1)
   void openFilesAndLocksSurviveAndUnsentWritesAreReportedOnce() throws Exception {
-    replaceKeeper();
+    mount.replaceKeeper();
     Files.writeString(there.resolve("cached"), "old");
+    FileTime old =
+        Files.getLastModifiedTime(Files.writeString(there.resolve("overwritten"), "old"));
     assertThat(cluster.ask("snapshot", "create", VOLUME, "before").exitCode()).isZero();
     int inSnapshot = Posix.open(here + "/.snapshots/before/cached", Posix.O_RDONLY);
     int nameless = open(here.resolve("nameless"));
@@ -102,6 +82,7 @@ class HandoverIT extends ClusterCase {
     int rival = open(there.resolve("cached"));
     int holder = open(there.resolve("awaited"));
     int waiter = open(here.resolve("awaited"));
+    int overwritten = open(here.resolve("overwritten"));
     try (DirectoryStream<Path> listing = Files.newDirectoryStream(here)) {
       Files.delete(here.resolve("nameless"));
       write(nameless, "one ");
@@ -113,19 +94,24 @@ class HandoverIT extends ClusterCase {
       cluster.eventually("two hold and one waits", 20, () -> fileLocks() == 3);
       assertThat(read(cached, 3)).isEqualTo("old");
 
+      // The master hears of the chmod, but not of the write before it.
+      write(overwritten, "new");
+      assertThat(Posix.C.fsync(overwritten)).isZero();
+      Files.setAttribute(here.resolve("overwritten"), "unix:mode", 0600);
+
       // The next write needs no member only while the lease is there, and an idle one ends.
       write(unsent, "safe ");
       assertThat(Posix.C.fsync(unsent)).isZero();
       cluster.freeze(STORAGE);
       try {
         write(unsent, "doubtful");
-        cluster.kill(HERE);
+        mount.kill();
       } finally {
         cluster.resume(STORAGE);
       }
       write(rival, "new");
       assertThat(read(cached, 3)).as("the kernel's pages went before the lease").isEqualTo("new");
-      awaitSuccessor();
+      mount.awaitSuccessor();
 
       for (int fd : List.of(unsent, beside)) {
         assertThatThrownBy(() -> Posix.check("fsync", Posix.C.fsync(fd)))
@@ -134,6 +120,7 @@ class HandoverIT extends ClusterCase {
       }
       write(nameless, "two");
       assertThat(read(nameless, 7)).isEqualTo("one two");
+      assertThat(Files.getLastModifiedTime(there.resolve("overwritten"))).isGreaterThan(old);
       assertThat(read(inSnapshot, 3)).isEqualTo("old");
       assertThat(listing).contains(here.resolve("cached"));
       assertThat(Posix.C.flock(rival, Posix.LOCK_EX_NB)).isNegative();
@@ -141,7 +128,7 @@ class HandoverIT extends ClusterCase {
       assertThat(Posix.C.flock(holder, LOCK_UN)).isZero();
       assertThat(waiting.get(30, TimeUnit.SECONDS)).isZero();
     } finally {
-      List.of(inSnapshot, nameless, unsent, beside, cached, rival, holder, waiter)
+      List.of(inSnapshot, nameless, unsent, beside, cached, rival, holder, waiter, overwritten)
           .forEach(Posix.C::close);
     }
     cluster.eventually("inherited locks end with their files", 20, () -> fileLocks() == 0);
@@ -153,7 +140,7 @@ class HandoverIT extends ClusterCase {
 
   @Test
   @Order(2)
-  @Timeout(value = 3, unit = TimeUnit.HOURS)
+  @Timeout(value = 4, unit = TimeUnit.HOURS)
   void programsGoOnThroughAnUpgradeAndKills() throws Exception {
     try (HandoverLoad load =
         new HandoverLoad(here, there, Files.createDirectory(cluster.top().resolve("tar")))) {
@@ -164,51 +151,33 @@ class HandoverIT extends ClusterCase {
         assertThat(kills)
             .as("kills until one hits requests, else INCONCLUSIVE")
             .isLessThan(KILLS + TRIES_MAX);
-        // Without upgrades between them, the keeper would take the kills for a crash loop.
-        if (kills % 2 == 0) {
-          upgrade(load);
+        if (kills % KeptMount.KILLS_IN_A_ROW == 0) {
+          long before = load.errors();
+          mount.upgrade(load::progress);
+          assertThat(load.errors()).as("errors after an upgrade").isEqualTo(before);
         }
         if (kills == 1) {
           // This time it is the parent of the mount's process.
-          replaceKeeper();
+          mount.replaceKeeper();
         }
-        long hits = takeoversWithRequests();
+        long hits = mount.takeoversWithRequests();
         long errors = load.errors();
-        cluster.kill(HERE);
+        mount.kill();
         longestMs =
             Math.max(longestMs, cluster.eventually("all programs go on", 60, load.progress()));
-        awaitSuccessor();
+        mount.awaitSuccessor();
         assertThat(load.errors() - errors).as("errors after one kill").isLessThanOrEqualTo(1);
-        hit |= takeoversWithRequests() > hits;
+        hit |= mount.takeoversWithRequests() > hits;
       }
       load.finish();
       System.out.printf(
           "%d kills, %d with EIO; all went on after %d ms at most%n",
           kills, load.errors(), longestMs);
+      assertThat(longestMs).isLessThanOrEqualTo(KeptMount.WAIT_MS_MAX);
     }
     if (REPLICAS > 1) {
       provesEqual();
     }
-  }
-
-  private static long takeoversWithRequests() throws IOException {
-    return UNDER_WAY.matcher(Files.readString(cluster.directory().logFile(HERE))).results().count();
-  }
-
-  /** Tries again if the mount refuses, as it may on a busy machine. */
-  private static void upgrade(HandoverLoad load) throws Exception {
-    long errors = load.errors();
-    ProcessIdentity before = cluster.process(HERE);
-    Said said;
-    int tries = 0;
-    do {
-      said = TestCluster.run(Map.of(), List.of("mount", "upgrade", here.toString()));
-      awaitSuccessor();
-      cluster.eventually("all programs go on", 60, load.progress());
-    } while (said.exitCode() != 0 && ++tries < TRIES_MAX);
-    assertThat(said.exitCode()).as(said.err()).isZero();
-    assertThat(before.isAlive()).isFalse();
-    assertThat(load.errors()).as("errors after an upgrade").isEqualTo(errors);
   }
 
   @Test
@@ -216,8 +185,7 @@ class HandoverIT extends ClusterCase {
   void forcedUnmountEndsTheKeeperToo() throws Exception {
     Said said = TestCluster.run(Map.of(), List.of("umount", "--force", here.toString()));
     assertThat(said.exitCode()).as(said.err()).isZero();
-    assertThat(cluster.directory().records().live(keeper(HERE))).isEmpty();
-    assertThat(cluster.directory().records().live(HERE)).isEmpty();
+    assertThat(mount.hasEnded()).isTrue();
     assertThat(new MountPoint(here).isThere()).isFalse();
   }
 
@@ -225,21 +193,37 @@ class HandoverIT extends ClusterCase {
   @Test
   @Order(4)
   void stoppingTheKeeperEndsTheMount() throws Exception {
-    cluster.mount(HERE, VOLUME, "handover");
-    recordKeeper(HERE);
-    cluster.stop(keeper(HERE));
-    assertThat(cluster.directory().records().live(HERE)).isEmpty();
+    mount = new KeptMount(cluster, HERE, "handover");
+    cluster.stop(mount.keeper());
+    assertThat(mount.hasEnded()).isTrue();
     assertThat(new MountPoint(here).isThere()).isFalse();
   }
 
   @Test
   @Order(5)
+  void lazilyUnmountedMountEndsWithItsLastUser() throws Exception {
+    mount = new KeptMount(cluster, HERE, "handover");
+    int fd = open(here.resolve("late"));
+    try {
+      Said said = TestCluster.run(Map.of(), List.of("umount", "--lazy", here.toString()));
+      assertThat(said.exitCode()).as(said.err()).isZero();
+      assertThat(new MountPoint(here).isThere()).isFalse();
+      write(fd, "after the unmount");
+    } finally {
+      Posix.C.close(fd);
+    }
+    cluster.eventually("the mount and its keeper end", 35, mount::hasEnded);
+    assertThat(there.resolve("late")).hasContent("after the unmount");
+  }
+
+  @Test
+  @Order(6)
   void programsGetErrorsIfNoSuccessorComes() throws Exception {
-    ProcessIdentity keeper = cluster.process(keeper(THERE));
+    ProcessIdentity keeper = cluster.process(other.keeper());
     ProcessHandle parent = ProcessHandle.of(keeper.pid()).orElseThrow();
     // Without it, no successor can serve before it is killed.
     Files.delete(cluster.directory().secretFile());
-    cluster.kill(THERE);
+    other.kill();
     cluster.eventually(
         "the keeper gives up",
         40,

@@ -25,7 +25,7 @@ final class Workday implements AutoCloseable {
   private static final Pattern PROGRESS = Pattern.compile(ROUND + "|" + STALL);
 
   /** The script never runs this long, because the test ends it earlier. */
-  private static final int SECONDS_MAX = 900;
+  private static final int SECONDS_MAX = 5 * 3600;
 
   private final Process process;
   private final Path out;
@@ -52,6 +52,17 @@ final class Workday implements AutoCloseable {
     process = builder.start();
   }
 
+  /** Makes a repository of the sources of one module, for the lane that clones. */
+  static Path smallRepository(TestCluster cluster) throws IOException {
+    Path small = cluster.top().resolve("repository");
+    TestCluster.shell(
+        "cp -r \"$1\" \"$2\"; cd \"$2\"; git init -q; git add .;"
+            + " git -c user.name=test -c user.email=test@localhost commit -q --no-gpg-sign -m all",
+        TestCluster.launcher().resolveSibling("core/src"),
+        small);
+    return small;
+  }
+
   String output() throws IOException {
     return Files.readString(out, StandardCharsets.UTF_8);
   }
@@ -65,9 +76,15 @@ final class Workday implements AutoCloseable {
     return out.resolveSibling(out.getFileName() + ".enough");
   }
 
+  /** Fails if a program has seen an error so far, or if the script has ended. */
+  void checkAlive() throws IOException {
+    assertThat(complaints()).doesNotContain(" failed in round ");
+    assertThat(process.isAlive()).as("the workday goes on: %s", complaints()).isTrue();
+  }
+
   /** Returns how many rounds were finished by all lanes together. */
   long rounds() throws IOException {
-    assertThat(process.isAlive()).as("the workday goes on: %s", complaints()).isTrue();
+    checkAlive();
     return ROUND.matcher(output()).results().count();
   }
 

@@ -56,17 +56,7 @@ class WorkdayIT extends ClusterCase {
   }
 
   private static Path repository() throws Exception {
-    Path project = TestCluster.launcher().getParent();
-    if (WHOLE) {
-      return project;
-    }
-    Path small = cluster.top().resolve("repository");
-    TestCluster.shell(
-        "cp -r \"$1\" \"$2\"; cd \"$2\"; git init -q; git add .;"
-            + " git -c user.name=test -c user.email=test@localhost commit -q --no-gpg-sign -m all",
-        project.resolve("core/src"),
-        small);
-    return small;
+    return WHOLE ? TestCluster.launcher().getParent() : Workday.smallRepository(cluster);
   }
 
   private void freezeForAWhile(Workday day, int member) throws Exception {
