@@ -331,11 +331,9 @@ class ReplicaLifeTest {
   void chosenTimesOutliveASettling() throws Exception {
     start();
     Attributes made = create("a", false);
-    master.ok(
-        master
-            .mutation(session.getSession())
-            .setSetAttributes(SetAttributes.newBuilder().setInode(made.getInode()).setMtime(CHOSEN))
-            .build());
+    // A mount reports its writes before it sets times.
+    tell(made.getInode(), OLD, false);
+    change(made, SetAttributes.newBuilder().setMtime(CHOSEN).setToken(Convert.message(OLD)));
     daemon(2).dirty(set, made.getInode(), OLD, 3, 4096);
     daemon(2).written(set, made.getInode(), made.getCtime());
 
@@ -343,6 +341,27 @@ class ReplicaLifeTest {
 
     assertThat(attributes(made.getInode()).getSize()).isEqualTo(4096);
     assertThat(attributes(made.getInode()).getMtime()).isEqualTo(CHOSEN);
+  }
+
+  @Test
+  void writeBeforeAChmodCountsInASettling() throws Exception {
+    start();
+    Attributes made = create("a", false);
+    tell(made.getInode(), OLD, false);
+    daemon(2).dirty(set, made.getInode(), OLD, 3, 4096);
+    daemon(2).written(set, made.getInode(), made.getCtime());
+    change(made, SetAttributes.newBuilder().setMode(0600));
+    Attributes changed = attributes(made.getInode());
+
+    settle(made.getInode());
+
+    assertThat(attributes(made.getInode()).getMtime()).isEqualTo(made.getCtime());
+    assertThat(attributes(made.getInode()).getCtime()).isEqualTo(changed.getCtime());
+  }
+
+  private void change(Attributes file, SetAttributes.Builder change) {
+    change.setInode(file.getInode());
+    master.ok(master.mutation(session.getSession()).setSetAttributes(change).build());
   }
 
   /** The bytes reached a member after the choice: from the buffer, or by a heal. */
