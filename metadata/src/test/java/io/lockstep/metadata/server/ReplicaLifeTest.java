@@ -339,8 +339,22 @@ class ReplicaLifeTest {
 
     settle(made.getInode());
 
-    assertThat(attributes(made.getInode()).getSize()).isEqualTo(4096);
     assertThat(attributes(made.getInode()).getMtime()).isEqualTo(CHOSEN);
+  }
+
+  /** The time was chosen for other content. */
+  @Test
+  void chosenMtimeGoesWithBytesThatAreLost() throws Exception {
+    start();
+    Attributes made = create("a", false);
+    tell(made.getInode(), OLD, true);
+    daemon(2).dirty(set, made.getInode(), OLD, 3, 1000);
+    daemon(2).written(set, made.getInode(), made.getCtime());
+
+    settle(made.getInode());
+
+    assertThat(attributes(made.getInode()).getSize()).isEqualTo(1000);
+    assertThat(attributes(made.getInode()).getMtime()).isEqualTo(made.getCtime());
   }
 
   @Test
