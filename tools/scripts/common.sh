@@ -189,7 +189,7 @@ build_simulation() {
     say "building the simulator"
     find_java || die "no Java 17 or newer found"
     local stamp; stamp=$(mktemp "$top/target/stamp.XXXXXX")
-    (cd "$top" && mvn -q -B -o -Pfast -pl simulation -am compile) || die "the simulator cannot be built"
+    (cd "$top" && mvn -q -B -Pfast -pl simulation -am package -DskipTests) || die "the simulator cannot be built"
     # Sources that changed meanwhile are newer than what was made.
     mv "$stamp" "$top/simulation/target/built"
   fi

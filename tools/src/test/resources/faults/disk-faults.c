@@ -125,3 +125,13 @@ int fdatasync(int fd) {
   REAL(int, fdatasync, int);
   return hit(fd, SYNC) ? sync_result() : real(fd);
 }
+
+/* It syncs all files at once, so any rule about syncs makes it fail. The daemon then syncs each file alone. */
+int syncfs(int fd) {
+  REAL(int, syncfs, int);
+  if (control != NULL && (control->calls & SYNC) != 0) {
+    errno = EIO;
+    return -1;
+  }
+  return real(fd);
+}

@@ -39,6 +39,7 @@ public final class Simulate {
           kinds(Fault.usual()),
           "  --all           all of the faults named, not some of them",
           "  --snapshots     some applications make snapshots",
+          "  --trees         the applications build trees, and the mounts write names behind",
           "  --keep-going    do not stop at the first violation",
           "  --trace         tell everything that happens",
           "",
@@ -61,6 +62,7 @@ public final class Simulate {
   private boolean keepGoing;
   private boolean all;
   private boolean snapshots;
+  private boolean trees;
   private long minutes;
   private final List<Long> violated = new ArrayList<>();
   private Set<Fault> possible = Fault.usual();
@@ -126,6 +128,9 @@ public final class Simulate {
         all
             ? new Simulation(seed, operations, Variants.production(), Set.of(), possible)
             : new Simulation(seed, operations, Variants.production(), possible);
+    if (trees) {
+      simulation.withTrees();
+    }
     return snapshots ? simulation.withSnapshots() : simulation;
   }
 
@@ -206,6 +211,7 @@ public final class Simulate {
         case "--trace" -> trace = true;
         case "--all" -> all = true;
         case "--snapshots" -> snapshots = true;
+        case "--trees" -> trees = true;
         case "--minutes" -> minutes = number(args, ++i);
         case "--keep-going" -> keepGoing = true;
         case "--seeds" -> seeds = (int) number(args, ++i);

@@ -56,7 +56,10 @@ public final class Simulation {
   private final List<Violation> violations = new ArrayList<>();
   private final InvariantWatch watch;
   private final Cluster cluster;
+  private final Variants variants;
+  private final DelegationWatch delegations = new DelegationWatch();
   private boolean snapshots;
+  private boolean trees;
   private Workload workload;
   private Faults faults;
 
@@ -72,6 +75,7 @@ public final class Simulation {
       long seed, int operations, Variants variants, Set<Fault> possible, Set<Fault> surely) {
     this.seed = seed;
     this.operations = operations;
+    this.variants = variants;
     this.random = new Random(seed);
     this.kinds = Faults.swarm(new Random(random.nextLong()), possible);
     this.kinds.addAll(surely);
@@ -93,6 +97,23 @@ public final class Simulation {
     return this;
   }
 
+  /**
+   * The mounts write names behind (P18), and the applications build trees instead of their usual
+   * work.
+   */
+  public Simulation withTrees() {
+    trees = true;
+    variants
+        .withNamesBehind()
+        .withPeers((role, peers) -> role.equals("mount") ? delegations.watching(peers) : peers);
+    return this;
+  }
+
+  /** How many changes the mounts have answered themselves. */
+  public int changesBehind() {
+    return delegations.changes();
+  }
+
   /** The number of snapshots at the end. */
   public int snapshots() {
     return workload == null ? 0 : workload.snapshots();
@@ -109,6 +130,8 @@ public final class Simulation {
       liveness();
       violations.addAll(watch.violations());
       violations.addAll(history.violations());
+      violations.addAll(delegations.violations());
+      violations.addAll(workload.violations());
       violations.forEach(violation -> problems.add(violation.toString()));
       problems.addAll(new Convergence(cluster).problems());
     } catch (RuntimeException | Error e) {
@@ -135,6 +158,9 @@ public final class Simulation {
     workload = new Workload(new Random(random.nextLong()), history, operations);
     if (snapshots) {
       workload.makeSnapshots(cluster);
+    }
+    if (trees) {
+      workload.buildTrees();
     }
     workload.prepare(cluster);
     faults = new Faults(cluster, new Random(random.nextLong()), history, workload, kinds);

@@ -1,6 +1,7 @@
 package io.lockstep.simulation;
 
 import io.lockstep.simulation.check.History;
+import io.lockstep.simulation.check.Violation;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MountNode;
 import java.util.ArrayList;
@@ -22,6 +23,9 @@ final class Workload {
   /** Null = no snapshots are made. */
   private SnapshotWork.@Nullable Board snapshots;
 
+  /** Null = the applications do their usual work. */
+  private TreeWork.@Nullable Board trees;
+
   private int running;
   private int applications;
 
@@ -34,6 +38,15 @@ final class Workload {
   /** Lets one more application on each mount make snapshots. */
   void makeSnapshots(Cluster cluster) {
     snapshots = new SnapshotWork.Board(cluster);
+  }
+
+  void buildTrees() {
+    trees = new TreeWork.Board();
+  }
+
+  /** What the applications have seen that the history does not judge. */
+  List<Violation> violations() {
+    return trees == null ? List.of() : trees.violations();
   }
 
   /** The number of snapshots that were made and read, and are still there. */
@@ -61,6 +74,9 @@ final class Workload {
           if (snapshots != null) {
             new SnapshotWork(app, snapshots).prepare();
           }
+          if (trees != null) {
+            new TreeWork(app, trees).prepare();
+          }
           done[0] = true;
         });
     cluster.await("the names to be made", 30, () -> done[0]);
@@ -77,6 +93,9 @@ final class Workload {
           new NameWork(app, names).readAll();
           if (snapshots != null) {
             new SnapshotWork(app, snapshots).readAll();
+          }
+          if (trees != null) {
+            new TreeWork(app, trees).readAll();
           }
           done[0] = true;
         });
@@ -95,6 +114,9 @@ final class Workload {
   }
 
   private Application.Work[] works(Application app) {
+    if (trees != null) {
+      return new Application.Work[] {new TreeWork(app, trees)};
+    }
     List<Application.Work> works = new ArrayList<>();
     // Cells twice: there most can go wrong.
     CellWork cells = new CellWork(app);

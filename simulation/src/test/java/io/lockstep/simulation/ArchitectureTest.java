@@ -39,6 +39,7 @@ class ArchitectureTest {
   /** Exactly these packages. A subpackage such as {@code ...store} may use the disk. */
   static final Set<String> PURE_PACKAGES =
       Set.of(
+          "io.lockstep.wire.posix",
           "io.lockstep.replication.eagerlock",
           "io.lockstep.replication.transaction",
           "io.lockstep.storage.marks",

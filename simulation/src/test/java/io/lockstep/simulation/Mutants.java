@@ -188,6 +188,11 @@ final class Mutants {
   static final List<ByTest> BY_TEST =
       List.of(
           new ByTest(
+              "P18",
+              "a query is answered while another session holds its directory",
+              "simulation/src/test/java/io/lockstep/simulation/TreesTest.java",
+              "answeringQueriesWithoutARecallIsCaught"),
+          new ByTest(
               "I2",
               "AFR before its fix: a lock that nobody owns and no timer watches",
               replication("eagerlock/EagerLockTest"),
@@ -527,6 +532,31 @@ final class Mutants {
 
     @Override
     public void close() {}
+  }
+
+  /** A log whose readers see no delegation. */
+  static ReplicatedLog hidingDelegations(ReplicatedLog log) {
+    return new OtherLog(log, Undelegated::new, reply -> reply);
+  }
+
+  /** A state without the table of delegations. Immutable. */
+  private record Undelegated(KvStore.Snapshot state) implements KvStore.Snapshot {
+    private static final byte TABLE = (byte) 0x90;
+
+    @Override
+    public byte[] get(byte[] key) {
+      return key[0] == TABLE ? null : state.get(key);
+    }
+
+    @Override
+    public void scan(byte[] from, byte[] to, KvReader.Visitor visitor) {
+      state.scan(from, to, visitor);
+    }
+
+    @Override
+    public void close() {
+      state.close();
+    }
   }
 
   /** A state that is released after the first read. Immutable. */

@@ -75,7 +75,7 @@ class ProtocolMutantsTest {
     for (int rule = 1; rule <= 16; rule++) {
       assertThat(rules).contains("P" + rule);
     }
-    assertThat(rules).contains("I1", "I2", "I3", "I4", "I5", "I6", "I7", "I8", "I9", "I12");
+    assertThat(rules).contains("I1", "I2", "I3", "I4", "I5", "I6", "I7", "I8", "I9", "I12", "P18");
   }
 
   @Test

@@ -70,6 +70,20 @@ final class Tamper {
                 });
   }
 
+  /** Makes processes of this role get other answers. */
+  static Variants hears(String role, UnaryOperator<Reply> change) {
+    return peers(
+        role,
+        to ->
+            peer ->
+                (request, payload, timeoutNs, onReply) ->
+                    peer.call(
+                        request,
+                        payload,
+                        timeoutNs,
+                        (reply, bytes) -> onReply.onReply(change.apply(reply), bytes)));
+  }
+
   private static Variants peers(String role, Function<String, UnaryOperator<Peer>> change) {
     return Variants.production()
         .withPeers((of, peers) -> of.equals(role) ? wrap(peers, change) : peers);

@@ -541,9 +541,15 @@ final class FuseOperations {
         });
   }
 
-  /** Does nothing: a change of names is durable when its call returns. */
   void fsyncdir(long request, long node, int dataOnly, long fileInfo) {
-    serve(Kind.FSYNCDIR, request, node, this::ok);
+    serve(
+        Kind.FSYNCDIR,
+        request,
+        node,
+        t -> {
+          vfs.fsyncDirectory(inode(node));
+          ok(t);
+        });
   }
 
   // ---- replies

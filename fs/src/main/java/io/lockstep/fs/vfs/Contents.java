@@ -1,10 +1,12 @@
 package io.lockstep.fs.vfs;
 
+import io.lockstep.core.Check;
 import io.lockstep.core.Outcome;
 import io.lockstep.replication.client.FileContent;
 import io.lockstep.replication.client.ReplicationClient;
 import io.lockstep.replication.leases.LeaseProposal;
 import io.lockstep.replication.members.FileId;
+import io.lockstep.replication.writes.NewFile;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.LeaseGrant;
 import io.lockstep.wire.message.LeaseMode;
@@ -42,6 +44,11 @@ public interface Contents {
       }
 
       @Override
+      public void onCreated(NewFile file) {
+        client.onCreated(file);
+      }
+
+      @Override
       public int readObject(FileId object, long offset, ByteBuffer target) throws Outcome {
         return client.readObject(object, offset, target);
       }
@@ -65,6 +72,11 @@ public interface Contents {
   /** As {@link #open(Attributes)}, with the lease that the master's answer granted, if it did. */
   default FileContent open(Attributes attributes, LeaseProposal proposal, LeaseGrant grant) {
     return open(attributes);
+  }
+
+  /** Lets a file be opened before the master knows of it (P18). Ends its proposal. */
+  default void onCreated(NewFile file) {
+    throw Check.unreachable("no lease was proposed for inode %d", file.attributes().getInode());
   }
 
   /** Opens the content of a regular file. Each call needs one {@link FileContent#close}. */

@@ -97,6 +97,10 @@ public final class Directories {
     if (cursor < 0) {
       throw new Outcome(ErrorCode.INVALID_ARGUMENT, "cursor " + cursor);
     }
+    if (withAttributes) {
+      // Those of a subdirectory depend on the changes in it.
+      lookups.awaitChanges();
+    }
     // A listing from the start asks the master again, because the last page may be old.
     Page page = cursor == 0 ? fetch(directory, 0, null) : directory.page;
     if (page == null) {

@@ -60,6 +60,7 @@ public final class Files {
   private final Contents contents;
   private final Lookups lookups;
   private final Names names;
+  private final WriteBehind behind;
   private final OpenInodes openInodes;
   private final boolean readOnly;
 
@@ -82,6 +83,7 @@ public final class Files {
     this.contents = contents;
     this.names = names;
     this.lookups = lookups;
+    this.behind = new WriteBehind(master, contents, names);
     this.openInodes = openInodes;
     this.readOnly = options.readOnly();
     this.handles = new HandleTable<>(options);
@@ -94,6 +96,7 @@ public final class Files {
       checkWritable();
       SnapshotTree.checkChange(inode);
     }
+    behind.checkNotLost(inode);
     handles.reserve();
     try {
       OpenFile file = enter(inode, mode);
@@ -115,21 +118,48 @@ public final class Files {
     checkWritable();
     Lookups.checkName(name);
     lookups.snapshots().checkName(parent, name);
+    behind.checkNotLost(parent);
+    CreateInode create =
+        CreateInode.newBuilder()
+            .setParent(parent)
+            .setName(name)
+            .setType(FileType.REGULAR)
+            .setMode(permissions)
+            .setCaller(caller)
+            .setOpen(true)
+            .build();
     handles.reserve();
     try {
       long pauseNs = TAKEN_PAUSE_MIN_NS;
-      Created created = tryCreate(caller, parent, name, permissions, mode);
+      Created answered = tryCreateBehind(create, mode);
+      Created created = answered == null ? tryCreate(create, mode) : answered;
       while (created == null) {
         checkTaker(parent, name, pauseNs);
         master.threads().pause(pauseNs);
         pauseNs *= 2;
-        created = tryCreate(caller, parent, name, permissions, mode);
+        created = tryCreate(create, mode);
       }
       return created;
     } catch (Throwable e) {
       handles.cancel();
       throw e;
     }
+  }
+
+  /** Null if the master has to be asked. */
+  private @Nullable Created tryCreateBehind(CreateInode create, OpenMode mode) throws Outcome {
+    long reports = openInodes.reports();
+    Attributes made = behind.tryCreate(create);
+    if (made == null) {
+      return null;
+    }
+    OpenFile file =
+        openInodes.enterCreated(made.getInode(), reports)
+            ? openContent(Opening.of(made), mode)
+            : enter(made.getInode(), mode);
+    OpenFile.Creation creation =
+        new OpenFile.Creation(made, create.getParent(), master.clock().nowNs());
+    return new Created(made, handles.add(file.createdAs(creation)));
   }
 
   /**
@@ -157,11 +187,10 @@ public final class Files {
   /**
    * Null if the name belongs to something that is no regular file, and the mode is not exclusive.
    */
-  private @Nullable Created tryCreate(
-      Caller caller, long parent, ByteString name, int permissions, OpenMode mode) throws Outcome {
+  private @Nullable Created tryCreate(CreateInode create, OpenMode mode) throws Outcome {
     LeaseProposal proposal = contents.propose(0, LeaseMode.EXCLUSIVE);
     long reports = openInodes.reports();
-    Reply reply = createInode(caller, parent, name, permissions, mode, proposal);
+    Reply reply = createInode(create, mode, proposal);
     if (reply == null) {
       return null;
     }
@@ -176,7 +205,7 @@ public final class Files {
     }
     withdraw(proposal);
     try {
-      OpenFile file = enterExisting(caller, attributes, mode);
+      OpenFile file = enterExisting(create.getCaller(), attributes, mode);
       return new Created(contents.overlay(attributes), handles.add(file));
     } catch (Outcome e) {
       openInodes.disown(attributes.getInode());
@@ -186,29 +215,22 @@ public final class Files {
 
   /** Null as {@link #tryCreate}. */
   private @Nullable Reply createInode(
-      Caller caller,
-      long parent,
-      ByteString name,
-      int permissions,
-      OpenMode mode,
-      @Nullable LeaseProposal proposal)
-      throws Outcome {
-    CreateInode.Builder create =
-        CreateInode.newBuilder()
-            .setParent(parent)
-            .setName(name)
-            .setType(FileType.REGULAR)
-            .setMode(permissions)
-            .setCaller(caller)
-            .setOpen(true)
-            .setExistingOk(!mode.exclusive());
+      CreateInode create, OpenMode mode, @Nullable LeaseProposal proposal) throws Outcome {
     try {
-      PendingMutation change = names.change(false, parent);
-      Request.Builder request = proposing(proposal).setCreateInode(create);
+      PendingMutation change = names.change(false, create.getParent());
+      Request.Builder request =
+          proposing(proposal).setCreateInode(create.toBuilder().setExistingOk(!mode.exclusive()));
       Reply reply = names.send(master, change, request);
       CreateInodeReply created = reply.getCreateInode();
       if (created.getCreated()) {
-        names.cache().onMade(change, parent, name, created.getAttributes(), reply.getNames());
+        names
+            .cache()
+            .onMade(
+                change,
+                create.getParent(),
+                create.getName(),
+                created.getAttributes(),
+                reply.getNames());
         names.release();
       } else {
         names.cache().onRefused(change);
@@ -250,6 +272,7 @@ public final class Files {
     if (file.mode().truncate()) {
       boolean cut = false;
       try {
+        master.awaitChanges(true);
         OperationLog.phase("content");
         file.content().truncate(0, caller);
         cut = true;
@@ -265,7 +288,7 @@ public final class Files {
   private OpenFile enter(long inode, OpenMode mode) throws Outcome {
     if (SnapshotTree.contains(inode)) {
       FileContent content = lookups.snapshots().open(inode);
-      return new OpenFile(inode, 0, content, content.newDescriptor(mode.direct()), mode);
+      return new OpenFile(inode, 0, content, content.newDescriptor(mode.direct()), mode, null);
     }
     return openContent(register(inode, mode), mode);
   }
@@ -326,7 +349,8 @@ public final class Files {
               attributes.getSet(),
               content,
               content.newDescriptor(mode.direct()),
-              mode);
+              mode,
+              null);
       return file;
     } finally {
       if (file == null) {
@@ -459,14 +483,18 @@ public final class Files {
   public void flush(long handle) throws Outcome {
     OpenFile file = handles.get(handle);
     OperationLog.phase("content");
-    file.content().flush(file.descriptor());
+    if (!behind.tryCloseEarly(file)) {
+      file.content().flush(file.descriptor());
+    }
   }
 
   /** fsync(2), or without {@code times} fdatasync(2). */
   public void fsync(long handle, boolean times) throws Outcome {
     OpenFile file = handles.get(handle);
+    master.awaitChanges(true);
     OperationLog.phase("content");
     file.content().fsync(file.descriptor(), times);
+    behind.checkNotLostAtFsync(file.inode());
   }
 
   public void release(long handle) throws Outcome {
@@ -523,9 +551,12 @@ public final class Files {
   private Attributes setAttributes(
       Attributes of, SetAttributes change, FileContent content, Descriptor descriptor)
       throws Outcome {
-    return holdsTimes && content.trySetTimes(change)
-        ? contents.overlay(of)
-        : content.setAttributes(change, descriptor);
+    if (holdsTimes && content.trySetTimes(change)) {
+      return contents.overlay(of);
+    }
+    master.awaitChanges(true);
+    OperationLog.phase("content");
+    return content.setAttributes(change, descriptor);
   }
 
   /**
@@ -546,6 +577,7 @@ public final class Files {
 
   /** Writes back what every open file holds and makes it durable. Begins no file too late. */
   void fsyncAll(long deadlineNs) {
+    behind.awaitAllBriefly();
     for (OpenFile file : handles.all()) {
       if (master.clock().nowNs() - deadlineNs >= 0) {
         LOG.warn("gave up writing back: the time is over");

@@ -33,6 +33,10 @@ final class LeasedNames {
     private Directory(long inode) {
       this.inode = inode;
     }
+
+    boolean isEmpty() {
+      return complete && entries.values().stream().allMatch(entry -> entry == ABSENT);
+    }
   }
 
   /** A file below a directory. Its attributes are null if the master has to be asked. */

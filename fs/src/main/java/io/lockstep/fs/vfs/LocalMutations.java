@@ -83,13 +83,19 @@ final class LocalMutations {
    * @return whether no other change of the inode was under way meanwhile
    */
   boolean end(long inode, long moment) {
+    boolean alone = isAlone(inode, moment);
     Mark mark = marks.get(inode);
-    Check.that(mark != null && mark.open > 0, "inode %d is not being changed", inode);
-    boolean alone = !mark.overlapped && mark.ended < moment;
     mark.open--;
     mark.overlapped &= mark.open > 0;
     mark.ended = next();
     return alone;
+  }
+
+  /** Whether no other change of the inode has met the one that began at {@code moment}. */
+  boolean isAlone(long inode, long moment) {
+    Mark mark = marks.get(inode);
+    Check.that(mark != null && mark.open > 0, "inode %d is not being changed", inode);
+    return !mark.overlapped && mark.ended < moment;
   }
 
   /** The outcome of a change is unknown: the master may still execute it. */

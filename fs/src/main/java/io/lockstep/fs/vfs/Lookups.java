@@ -42,6 +42,11 @@ final class Lookups {
     return snapshots;
   }
 
+  /** Waits until the master has the changes that this mount has answered itself (P18). */
+  void awaitChanges() throws Outcome {
+    master.awaitChanges(false);
+  }
+
   static void checkName(ByteString name) throws Outcome {
     if (name.size() > Limits.NAME_BYTES_MAX) {
       throw new Outcome(ErrorCode.NAME_TOO_LONG, "name of " + name.size() + " bytes");

@@ -3,15 +3,19 @@ package io.lockstep.fs.vfs;
 import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.behind.ChangeQueue;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends requests to the master, with the deadline of one operation. A request that met another
  * change, or a closed replica set, was not executed. It is sent again as a new request, with
- * growing pauses, until the deadline. The {@link MasterPort} repeats after other failures.
+ * growing pauses, until the deadline. The {@link MasterPort} repeats after other failures. A
+ * question first waits until the master has the changes that this mount has answered itself (P18).
  * Immutable.
  */
 final class MasterCalls {
@@ -22,18 +26,28 @@ final class MasterCalls {
   private final Threads threads;
   private final long operationNs;
 
-  MasterCalls(MasterPort master, Threads threads, long operationNs) {
+  /** Null if the mount answers no change itself. */
+  private final @Nullable ChangeQueue queue;
+
+  MasterCalls(MasterPort master, Threads threads, long operationNs, @Nullable ChangeQueue queue) {
+    this.queue = queue;
     this.master = master;
     this.threads = threads;
     this.operationNs = operationNs;
   }
 
   Reply ask(Request request) throws Outcome {
+    awaitChanges(false);
     return call(timeoutNs -> master.ask(request, timeoutNs));
   }
 
   /** Like {@link #ask}, but a final refusal is returned as a reply, not thrown. */
   Reply askAny(Request request) throws Outcome {
+    if (queue != null && request.hasReadDirectory()) {
+      await(queue.beforeListing(request.getReadDirectory().getInode()));
+    } else {
+      awaitChanges(false);
+    }
     return call(
         timeoutNs -> {
           Reply reply = master.askAny(request, timeoutNs);
@@ -41,6 +55,26 @@ final class MasterCalls {
         });
   }
 
+  /**
+   * Waits until the master has the changes that this mount has answered so far.
+   *
+   * @param relies whether the caller builds on them, so that it fails if they are lost
+   */
+  void awaitChanges(boolean relies) throws Outcome {
+    if (queue != null && !await(queue.beforeRequest(relies)) && relies) {
+      throw new Outcome(ErrorCode.IO_ERROR, "earlier changes are lost");
+    }
+  }
+
+  private boolean await(CompletableFuture<Boolean> changes) throws Outcome {
+    OperationLog.phase("master");
+    if (!changes.isDone() && !threads.waits().await(changes, leftNs())) {
+      throw new Outcome(ErrorCode.TIMED_OUT, "the master has not taken earlier changes yet");
+    }
+    return changes.join();
+  }
+
+  /** Does not wait for earlier changes: see {@link #awaitChanges}. */
   Reply mutate(Request.Builder request) throws Outcome {
     return call(timeoutNs -> master.mutate(request, timeoutNs));
   }

@@ -112,6 +112,28 @@ final class NameCache {
     }
   }
 
+  /** Whether the directory is known to have no entries. */
+  boolean isEmpty(long inode) {
+    lock.lock();
+    try {
+      Directory directory = names.directory(inode);
+      return directory != null && directory.isEmpty();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The leased directory that the inode is, or that covers it; 0 = none. */
+  long covering(long inode) {
+    lock.lock();
+    try {
+      Directory directory = names.covering(inode);
+      return directory == null ? 0 : directory.inode;
+    } finally {
+      lock.unlock();
+    }
+  }
+
   int entries() {
     lock.lock();
     try {
@@ -370,6 +392,21 @@ final class NameCache {
     }
   }
 
+  /** Whether no other change of its inodes, or of their directory, has met this open one. */
+  boolean isAlone(PendingMutation change, long directory) {
+    lock.lock();
+    try {
+      boolean alone =
+          change.inodes[0] == directory || changes.isQuietSince(directory, change.ask.moment);
+      for (long inode : change.inodes) {
+        alone &= changes.isAlone(inode, change.ask.moment);
+      }
+      return alone;
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** The change was refused, and has changed nothing. */
   void onRefused(PendingMutation change) {
     lock.lock();
@@ -399,7 +436,8 @@ final class NameCache {
       PendingMutation change, long parent, ByteString name, Attributes made, NamesGrant grant) {
     lock.lock();
     try {
-      boolean alone = close(change);
+      // The question ends last: until then, a recall of the new directory is remembered.
+      boolean alone = endChange(change);
       boolean covered = touchFound(change, made, grant);
       Directory directory = changed(change, parent, alone);
       if (directory != null) {
@@ -409,6 +447,7 @@ final class NameCache {
         noteNew(change, made, grant);
       }
       noteOwn(change, alone, grant);
+      end(change.ask);
     } finally {
       lock.unlock();
     }
@@ -524,11 +563,17 @@ final class NameCache {
   /** Ends a change. True if no other change of its inodes was under way meanwhile. */
   @GuardedBy("lock")
   private boolean close(PendingMutation change) {
+    boolean alone = endChange(change);
+    end(change.ask);
+    return alone;
+  }
+
+  @GuardedBy("lock")
+  private boolean endChange(PendingMutation change) {
     boolean alone = true;
     for (long inode : change.inodes) {
       alone &= changes.end(inode, change.ask.moment);
     }
-    end(change.ask);
     return alone;
   }
 
@@ -602,6 +647,17 @@ final class NameCache {
   }
 
   // ---- leases
+
+  /** Forgets what is known of a directory, and what open questions bring about it. */
+  void distrust(long directory) {
+    lock.lock();
+    try {
+      changes.touch(directory);
+      names.forget(directory);
+    } finally {
+      lock.unlock();
+    }
+  }
 
   /** Drops what is known of the directory under this lease and older ones. */
   void onRecall(long inode, long lease) {

@@ -5,6 +5,7 @@ import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
+import io.lockstep.fs.behind.ChangeQueue;
 import io.lockstep.wire.SessionEvents;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Push;
@@ -41,6 +42,7 @@ public final class Names implements SessionEvents {
   private final Clock clock;
   private final long holderLifeNs;
   private final Consumer<Request> tell;
+  private final @Nullable ChangeQueue queue;
   private volatile LongConsumer kernel = inode -> {};
   private volatile boolean counting;
   private volatile long leaseUntilNs;
@@ -48,21 +50,46 @@ public final class Names implements SessionEvents {
 
   /**
    * @param tell sends to lockd without waiting; lockd asks again for what gets lost
+   * @param queue takes the changes that the mount answers itself (P18); null = it answers none
    */
-  public Names(Clock clock, Times times, Consumer<Request> tell) {
-    this(clock, times, tell, new NameCache(ENTRIES_MAX));
+  public Names(Clock clock, Times times, Consumer<Request> tell, @Nullable ChangeQueue queue) {
+    this(clock, times, tell, queue, new NameCache(ENTRIES_MAX));
   }
 
-  Names(Clock clock, Times times, Consumer<Request> tell, NameCache cache) {
+  Names(
+      Clock clock,
+      Times times,
+      Consumer<Request> tell,
+      @Nullable ChangeQueue queue,
+      NameCache cache) {
     this.cache = cache;
     this.clock = clock;
     this.holderLifeNs = times.holderLifeNs();
     this.tell = tell;
+    this.queue = queue;
+    if (queue != null) {
+      queue.listen(new QueueListener());
+    }
+  }
+
+  /** Drops from the cache what the master has not confirmed. Immutable. */
+  private final class QueueListener implements ChangeQueue.Listener {
+    @Override
+    public void onNotLeased(long directory, long lease) {
+      cache.onRecall(directory, lease);
+      cache.dropOutdated(kernel);
+    }
+
+    @Override
+    public void onLost() {
+      cache.clear(false);
+      cache.dropOutdated(kernel);
+    }
   }
 
   /** Names without a session: they keep nothing and ask for no lease. */
   static Names none(Clock clock) {
-    return new Names(clock, Times.DEFAULT, request -> {});
+    return new Names(clock, Times.DEFAULT, request -> {}, null);
   }
 
   /** How many names and directories are kept. */
@@ -79,7 +106,17 @@ public final class Names implements SessionEvents {
     cache.dropOutdated(kernel);
   }
 
-  private boolean isValid() {
+  @Nullable ChangeQueue queue() {
+    return queue;
+  }
+
+  /** Whether all cached leases are of this lockd. */
+  boolean isTerm(long lockdTerm) {
+    return term == lockdTerm;
+  }
+
+  /** Whether the mount may rely on its session (P13). */
+  boolean isValid() {
     return counting && leaseUntilNs - clock.nowNs() > 0;
   }
 
@@ -173,6 +210,12 @@ public final class Names implements SessionEvents {
    */
   Reply send(MasterCalls master, PendingMutation change, Request.Builder request) throws Outcome {
     try {
+      master.awaitChanges(true);
+    } catch (Outcome e) {
+      cache.onRefused(change);
+      throw e;
+    }
+    try {
       return master.mutate(request.setFoundNamesLease(change.ask.foundLease));
     } catch (Outcome e) {
       failed(change, e.code());
@@ -217,7 +260,9 @@ public final class Names implements SessionEvents {
 
   @Override
   public void onPush(Push push) {
-    if (push.hasRecallNames()) {
+    if (push.hasRecallDelegation() && queue != null) {
+      queue.giveBack(push.getRecallDelegation());
+    } else if (push.hasRecallNames()) {
       long directory = push.getRecallNames().getDirectory();
       long lease = push.getRecallNames().getLease();
       cache.onRecall(directory, lease);
@@ -234,5 +279,8 @@ public final class Names implements SessionEvents {
     counting = false;
     cache.clear(true);
     cache.dropOutdated(kernel);
+    if (queue != null) {
+      queue.onSessionEnded();
+    }
   }
 }

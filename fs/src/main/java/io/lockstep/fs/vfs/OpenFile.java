@@ -4,14 +4,29 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.replication.client.FileContent;
 import io.lockstep.replication.writes.Descriptor;
+import io.lockstep.wire.message.Attributes;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a handle of a regular file stands for. Immutable.
  *
  * @param set the replica set of the file; 0 in a snapshot
+ * @param creation null unless this handle has created the file without the master (P18)
  */
 public record OpenFile(
-    long inode, long set, FileContent content, Descriptor descriptor, OpenMode mode) {
+    long inode,
+    long set,
+    FileContent content,
+    Descriptor descriptor,
+    OpenMode mode,
+    @Nullable Creation creation) {
+  /** Where and when a file was created. */
+  public record Creation(Attributes attributes, long directory, long atNs) {}
+
+  OpenFile createdAs(Creation created) {
+    return new OpenFile(inode, set, content, descriptor, mode, created);
+  }
+
   /** Asks for the content of a file. */
   interface Question<T> {
     T ask() throws Outcome;

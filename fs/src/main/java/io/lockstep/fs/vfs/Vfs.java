@@ -54,6 +54,7 @@ public final class Vfs implements AutoCloseable {
   private final Directories directories;
   private final Names names;
   private final Lookups lookups;
+  private final WriteBehind behind;
   private final Locks locks;
   private final NoSetuidCache unprivileged = new NoSetuidCache();
   private final OperationLog operations = new OperationLog();
@@ -77,12 +78,13 @@ public final class Vfs implements AutoCloseable {
       Threads threads,
       Names names) {
     this.options = options;
-    this.master = new MasterCalls(master, threads, options.operationNs());
+    this.master = new MasterCalls(master, threads, options.operationNs(), names.queue());
     this.contents = contents;
     OpenInodes openInodes = new OpenInodes(threads);
     this.closer = new OpenInodeCloser(openInodes, this.master);
     this.names = names;
     this.lookups = new Lookups(this.master, contents, names, options.root());
+    this.behind = new WriteBehind(this.master, contents, names);
     this.files = new Files(this.master, contents, lookups, names, openInodes, options);
     this.directories = new Directories(lookups, contents, options);
     this.locks = new Locks(fileLocks, files, this.master);
@@ -251,6 +253,10 @@ public final class Vfs implements AutoCloseable {
       throws Outcome {
     checkEntry(parent, name);
     create.setCaller(caller).setParent(parent).setName(name).setType(type);
+    Attributes answered = behind.tryMake(create.build());
+    if (answered != null) {
+      return answered;
+    }
     PendingMutation change = names.change(type == FileType.DIRECTORY, parent);
     Reply reply = names.send(master, change, Request.newBuilder().setCreateInode(create));
     Attributes made = reply.getCreateInode().getAttributes();
@@ -276,6 +282,9 @@ public final class Vfs implements AutoCloseable {
             .setName(name)
             .setDirectory(directory)
             .setCaller(caller);
+    if (behind.tryRemove(remove.build())) {
+      return;
+    }
     PendingMutation change = names.change(false, parent);
     Reply reply = names.send(master, change, Request.newBuilder().setRemoveEntry(remove));
     Attributes removed = reply.getRemoveEntry().getAttributes();
@@ -297,8 +306,13 @@ public final class Vfs implements AutoCloseable {
       ByteString newName,
       RenameMode mode)
       throws Outcome {
+    // A file that replaces another one must have its bytes.
+    behind.awaitAll();
     checkEntry(parent, name);
     checkEntry(newParent, newName);
+    if (behind.hasLosses()) {
+      behind.checkNotLost(lookup(parent, name).getInode());
+    }
     RenameEntry.Builder rename =
         RenameEntry.newBuilder()
             .setParent(parent)
@@ -320,6 +334,8 @@ public final class Vfs implements AutoCloseable {
   public Attributes link(Caller caller, long inode, long newParent, ByteString newName)
       throws Outcome {
     checkWritable(inode);
+    behind.awaitAll();
+    behind.checkNotLost(inode);
     checkEntry(newParent, newName);
     LinkInode.Builder link =
         LinkInode.newBuilder()
@@ -327,7 +343,7 @@ public final class Vfs implements AutoCloseable {
             .setNewParent(newParent)
             .setNewName(newName)
             .setCaller(caller);
-    PendingMutation change = names.change(false, newParent);
+    PendingMutation change = names.change(false, newParent, inode);
     Reply reply = names.send(master, change, Request.newBuilder().setLinkInode(link));
     Attributes linked = reply.getAttributes().getAttributes();
     names.cache().onMade(change, newParent, newName, linked, reply.getNames());
@@ -391,7 +407,8 @@ public final class Vfs implements AutoCloseable {
         return changeContent(now, set.build(), handle);
       }
     }
-    return shown(changeAtMaster(inode, set));
+    Attributes answered = set.hasSize() ? null : behind.trySetAttributes(set.build());
+    return answered == null ? shown(changeAtMaster(inode, set)) : contents.overlay(answered);
   }
 
   private Reply changeAtMaster(long inode, SetAttributes.Builder set) throws Outcome {
@@ -471,6 +488,12 @@ public final class Vfs implements AutoCloseable {
     names.release();
   }
 
+  /** fsync(2) of a directory: all changes of names that this mount has answered are durable. */
+  public void fsyncDirectory(long inode) throws Outcome {
+    behind.awaitAll();
+    behind.checkNotLostAtFsync(inode);
+  }
+
   /**
    * Writes back what every open file holds and makes it durable. Returns false after the timeout.
    * Another thread does the work, because one file alone may take the whole time of an operation.
@@ -515,6 +538,7 @@ public final class Vfs implements AutoCloseable {
     checkWritable(parent);
     Lookups.checkName(name);
     lookups.snapshots().checkName(parent, name);
+    behind.checkNotLost(parent);
   }
 
   private void checkWritable(long inode) throws Outcome {

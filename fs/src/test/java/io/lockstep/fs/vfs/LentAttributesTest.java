@@ -38,7 +38,7 @@ class LentAttributesTest {
   }
 
   private void lendBoth(NameCache cache) {
-    names = new Names(time, Times.DEFAULT, request -> told.add(RELEASE), cache);
+    names = new Names(time, Times.DEFAULT, request -> told.add(RELEASE), null, cache);
     names.onOutdated(told::add);
     names.onRenewed(time.nowNs(), TERM, List.of());
     cache.onWalked(

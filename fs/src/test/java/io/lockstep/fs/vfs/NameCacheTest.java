@@ -110,6 +110,14 @@ class NameCacheTest {
   }
 
   @Test
+  void newDirectoryWhoseRecallCameFirstIsNotKept() {
+    PendingMutation mkdir = cache.change(true, D);
+    cache.onRecall(E, mkdir.ask.foundLease);
+    cache.onMade(mkdir, D, X, directory(E, 2), FOUND.toBuilder().setFoundEmpty(true).build());
+    assertThat(cache.lookup(E, Y)).isNull();
+  }
+
+  @Test
   void grantThatARecallHasOvertakenIsVoid() {
     assertThat(knowsAfterOvertakingRecall(NameCacheRules.PRODUCTION)).isFalse();
   }

@@ -85,7 +85,7 @@ class OpenFilesFuzzTest {
       ManualAgent time = new ManualAgent();
       Threads threads = Threads.of(time, time::await, (name, loop) -> {});
       VfsOptions options = VfsOptions.of(MemoryMaster.VOLUME, master.root());
-      MasterCalls calls = new MasterCalls(this, threads, options.operationNs());
+      MasterCalls calls = new MasterCalls(this, threads, options.operationNs(), null);
       Names names = Names.none(time);
       Lookups lookups = new Lookups(calls, this, names, options.root());
       this.openInodes = new OpenInodes(threads);

@@ -174,7 +174,8 @@ class SnapshotTreeTest {
   private String readWhileTheFileIsWritten(boolean mutant) throws Outcome {
     MemoryContents contents = new MemoryContents(master);
     MasterCalls calls =
-        new MasterCalls(master, Threads.of(SystemClock.INSTANCE), Times.DEFAULT.operationNs());
+        new MasterCalls(
+            master, Threads.of(SystemClock.INSTANCE), Times.DEFAULT.operationNs(), null);
     SnapshotTree tree = new SnapshotTree(calls, contents, root);
     Attributes file = vfs.makeNode(ROOT, root, name("f" + mutant), FileType.REGULAR, 0644, 0);
     Attributes copy = vfs.makeNode(ROOT, root, name("c" + mutant), FileType.REGULAR, 0644, 0);

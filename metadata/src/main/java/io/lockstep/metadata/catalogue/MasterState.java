@@ -17,6 +17,7 @@ import io.lockstep.wire.message.CollectInodes;
 import io.lockstep.wire.message.ConfirmDead;
 import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.DeadRecord;
+import io.lockstep.wire.message.Delegation;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.OpenSession;
@@ -50,6 +51,7 @@ public final class MasterState {
   private final RevertOperations reverts;
   private final CloneOperations clones;
   private final IdentityOperations identities;
+  private final DelegationOperations delegations;
   private final SuccessorRules successors;
 
   public MasterState(Namespace namespace) {
@@ -60,6 +62,7 @@ public final class MasterState {
     this.successors = successors;
     this.namespace = namespace;
     this.identities = new IdentityOperations(rules);
+    this.delegations = new DelegationOperations(namespace);
     this.volumes = new VolumeOperations(namespace);
     this.snapshots = new SnapshotOperations(namespace);
     this.reverts = new RevertOperations(namespace);
@@ -91,7 +94,10 @@ public final class MasterState {
     }
     long volume = new Catalogue(state).session(session).getVolume();
     Reply reply = execute(state, operation, volume, index);
-    Answers.remember(state, session, sequence, operation.getLowWater(), reply);
+    if (reply.getInTheWayCount() == 0) {
+      // Otherwise the leader recalls the delegations, and proposes the operation again.
+      Answers.remember(state, session, sequence, operation.getLowWater(), reply);
+    }
     return reply;
   }
 
@@ -155,6 +161,16 @@ public final class MasterState {
         return Replies.failure(
             ErrorCode.CROSS_DEVICE, "inode " + inode + " is not of the volume of the session");
       }
+    }
+    if (request.hasDelegate()) {
+      return delegations.delegate(state, operation);
+    }
+    if (request.hasApplyChanges()) {
+      return delegations.apply(snapshots.keeping(state, changed), operation);
+    }
+    List<Delegation> inTheWay = delegations.inTheWay(state, operation.getSession(), request);
+    if (!inTheWay.isEmpty()) {
+      return Delegations.inTheWay(inTheWay);
     }
     return namespace.apply(
         snapshots.keeping(state, changed),
@@ -260,6 +276,7 @@ public final class MasterState {
   private static Reply endSession(KvTransaction state, long session) {
     state.delete(Keys.of(Tables.SESSION, session));
     Answers.forget(state, session);
+    Delegations.forget(state, session);
     return Replies.OK;
   }
 

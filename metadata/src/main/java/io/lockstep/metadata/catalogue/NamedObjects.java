@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * What a mount's request to a master names by number. Names in a directory lead to inodes of the
- * same volume, so they are left out. So are the session's own leases and locks. Immutable.
+ * same volume, so they are left out. So are the session's own leases, locks and delegations.
+ * Immutable.
  *
  * @param sets replica sets; 0 = none
  * @param volume 0 = none
@@ -49,6 +50,7 @@ public record NamedObjects(List<Long> inodes, List<Long> sets, long volume) {
                   .map(RefreshInodes.Update::getInode)
                   .toList());
       case SET_XATTR -> inode(r.getSetXattr().getInode());
+      case DELEGATE -> inode(r.getDelegate().getDirectory());
       case REMOVE_XATTR -> inode(r.getRemoveXattr().getInode());
 
       case ACQUIRE_LEASE ->
@@ -69,6 +71,7 @@ public record NamedObjects(List<Long> inodes, List<Long> sets, long volume) {
 
       case CLOSE_SESSION,
           CLOSE_INODES,
+          APPLY_CHANGES,
           RELEASE_LEASE,
           RELEASE_LEASES,
           RECALL_NOT_MINE,

@@ -57,6 +57,7 @@ public final class Restoring {
       // Its mount has seen a later state of the cluster, and must begin anew.
       state.delete(Keys.of(Tables.SESSION, session.getSession()));
       Answers.forget(state, session.getSession());
+      Delegations.forget(state, session.getSession());
     }
     for (TokenRecord token : new Identities(state).tokens()) {
       // It may have been used since the backup.

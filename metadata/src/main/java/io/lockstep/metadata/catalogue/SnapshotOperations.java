@@ -151,6 +151,10 @@ public final class SnapshotOperations {
     if (refusal != null) {
       return refusal;
     }
+    if (!Delegations.inVolume(state, cut.getVolume()).isEmpty()) {
+      return Replies.failure(ErrorCode.CONFLICT, "a mount has yet to send its changes");
+    }
+    Delegations.forgetInVolume(state, cut.getVolume());
     int slot = nextSlot(all);
     SnapshotRecord snapshot =
         SnapshotRecord.newBuilder()

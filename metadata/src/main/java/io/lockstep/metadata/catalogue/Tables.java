@@ -3,8 +3,8 @@ package io.lockstep.metadata.catalogue;
 import io.lockstep.metadata.kv.Keys;
 
 /**
- * The tables of the catalogue in the store: first bytes of {@link Keys}. The catalogue has 0x81 to
- * 0x8e, the namespace has what is below 0x80, and the log has 0x8f. Immutable.
+ * The tables of the catalogue in the store: first bytes of {@link Keys}. The catalogue has what is
+ * above 0x80, and the namespace what is below. The log has the key of the one byte 0x8f. Immutable.
  */
 final class Tables {
   static final byte VOLUME = (byte) 0x81; // volume -> VolumeRecord
@@ -22,6 +22,10 @@ final class Tables {
   static final byte IDENTITY = (byte) 0x8d; // name -> IdentityRecord
   static final byte HEAL_RATE = (byte) 0x8e; // -> u64, bytes in a second
   static final byte SNAPSHOTS = (byte) 0x8f; // volume -> VolumeSnapshotsRecord
+
+  static final byte DELEGATION = (byte) 0x90; // directory -> session, id
+  static final byte DELEGATED_TO = (byte) 0x91; // session, directory -> id
+  static final byte DELEGATE = (byte) 0x92; // session -> delegations, next inode, end of its inodes
 
   private Tables() {}
 }

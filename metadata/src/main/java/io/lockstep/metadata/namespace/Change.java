@@ -1,13 +1,13 @@
 package io.lockstep.metadata.namespace;
 
 import com.google.protobuf.ByteString;
-import io.lockstep.core.Limits;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.InodeRecord;
 import io.lockstep.wire.message.Timestamp;
+import io.lockstep.wire.posix.Inodes;
 import java.util.Map;
 import java.util.TreeMap;
 
@@ -17,16 +17,22 @@ import java.util.TreeMap;
  * so a mutation must pass all its checks before the first of them. Confined to one mutation.
  */
 final class Change {
-  /** The size of every directory in stat: one block. */
-  private static final int DIRECTORY_SIZE = Limits.BLOCK_BYTES;
-
   private final KvTransaction transaction;
   private final Rows rows;
   private final Timestamp now;
+  private final long loggedNs;
   private final Map<Long, Inode> inodes = new TreeMap<>();
   private final Map<Long, Long> bytesBefore = new TreeMap<>();
 
   Change(KvTransaction transaction, Timestamp now) {
+    this(transaction, now, Convert.nanos(now));
+  }
+
+  /**
+   * @param loggedNs by the leader's clock, which decides when an orphan may be deleted
+   */
+  Change(KvTransaction transaction, Timestamp now, long loggedNs) {
+    this.loggedNs = loggedNs;
     this.transaction = transaction;
     this.rows = new Rows(transaction);
     this.now = now;
@@ -72,17 +78,12 @@ final class Change {
 
   /** As {@link #create(long, FileType)}, for an object that has the number of its inode already. */
   Inode create(long id, long volume, FileType type) {
-    Inode inode = new Inode(InodeRecord.newBuilder().setFormat(KeyLayout.FORMAT));
-    inode
-        .change()
-        .setInode(id)
-        .setVolume(volume)
-        .setType(type)
-        .setNlink(type == FileType.DIRECTORY ? 2 : 1)
-        .setSize(type == FileType.DIRECTORY ? DIRECTORY_SIZE : 0)
-        .setAtime(now)
-        .setMtime(now)
-        .setCtime(now);
+    Inode inode =
+        new Inode(
+            InodeRecord.newBuilder()
+                .setFormat(KeyLayout.FORMAT)
+                .setAttributes(Inodes.empty(id, volume, type, now)));
+    inode.change();
     inodes.put(id, inode);
     return inode;
   }
@@ -104,10 +105,7 @@ final class Change {
 
   private void countEntry(Inode directory, Dentry dentry, int by) {
     directory.addEntries(by);
-    directory.modifiedAt(now);
-    if (dentry.isDirectory()) {
-      directory.setNlink(directory.nlink() + by);
-    }
+    Inodes.countEntry(directory.change(), dentry.type(), by, now);
   }
 
   /** Called after a name of {@code inode} was removed. Without names it becomes an orphan. */
@@ -125,8 +123,7 @@ final class Change {
     inode.setNlink(nlink);
     inode.changedAt(now);
     if (inode.isDead()) {
-      transaction.put(
-          KeyLayout.orphan(inode.id()), Keys.numbers(Convert.nanos(now), inode.usageBytes()));
+      transaction.put(KeyLayout.orphan(inode.id()), Keys.numbers(loggedNs, inode.usageBytes()));
     }
   }
 

@@ -3,28 +3,24 @@ package io.lockstep.metadata.namespace;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
-import io.lockstep.wire.message.Attributes;
-import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.CreateInode;
 import io.lockstep.wire.message.CreateInodeReply;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.LinkInode;
 import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.posix.EntryNames;
+import io.lockstep.wire.posix.Inodes;
+import io.lockstep.wire.posix.Rights;
 
 /** Creates inodes, and hard links to existing ones. Confined to one mutation. */
 final class Creation {
-  /** As on Linux, mkdir(2) ignores setuid and setgid. setgid is inherited from the parent. */
-  private static final int DIRECTORY_MODE_MASK = 01777;
-
-  private static final int SYMLINK_MODE = 0777;
-
   private final Change change;
 
   Creation(Change change) {
     this.change = change;
   }
 
-  Reply create(CreateInode asked, long set) {
+  Reply create(CreateInode asked, Stamp stamp) {
     FileType type = asked.getType();
     if (type == FileType.FILE_TYPE_UNKNOWN || type == FileType.UNRECOGNIZED) {
       return CommonReplies.refused(ErrorCode.BAD_REQUEST, "no file type " + asked.getTypeValue());
@@ -40,7 +36,7 @@ final class Creation {
       return existing(change.dentry(parent, name));
     }
     if (code.isOk()) {
-      code = checkMayMake(asked, set);
+      code = checkMayMake(asked, stamp.set());
     }
     long position = code.isOk() ? parent.nextPosition() : 0;
     if (code.isOk() && position == 0) {
@@ -49,7 +45,7 @@ final class Creation {
     if (!code.isOk()) {
       return CommonReplies.refused(code);
     }
-    Inode made = make(asked, parent, set);
+    Inode made = make(asked, parent, stamp.set(), stamp.inode());
     change.addEntry(parent, name, made, position);
     return answer(made, true);
   }
@@ -137,47 +133,24 @@ final class Creation {
         : CommonReplies.refused(ErrorCode.EXISTS);
   }
 
-  /** The new inode, without a name yet. */
-  Inode make(CreateInode asked, Inode parent, long set) {
-    Caller caller = asked.getCaller();
+  /**
+   * The new inode, without a name yet.
+   *
+   * @param number 0 = the next one
+   */
+  Inode make(CreateInode asked, Inode parent, long set, long number) {
     FileType type = asked.getType();
-    boolean inherits = (parent.mode() & Inode.SETGID) != 0;
-    Inode made = change.create(parent.volume(), type);
-    Attributes.Builder attributes =
-        made.change()
-            .setUid(caller.getUid())
-            .setGid(inherits ? parent.gid() : caller.getGid())
-            .setMode(modeOf(asked, parent, inherits));
-    switch (type) {
-      case DIRECTORY -> {}
-      case SYMLINK -> made.setSymlinkTarget(asked.getSymlinkTarget());
-      case REGULAR -> {
-        attributes.setSet(set);
-        change.transaction().put(KeyLayout.setIndex(set, made.id()), KeyLayout.NOTHING);
-      }
-      default -> attributes.setRdev(isDevice(type) ? asked.getRdev() : 0);
+    Inode made =
+        number == 0
+            ? change.create(parent.volume(), type)
+            : change.create(number, parent.volume(), type);
+    Inodes.fill(made.change(), asked, parent.attributes(), set);
+    if (type == FileType.SYMLINK) {
+      made.setSymlinkTarget(asked.getSymlinkTarget());
+    } else if (type == FileType.REGULAR) {
+      change.transaction().put(KeyLayout.setIndex(set, made.id()), KeyLayout.NOTHING);
     }
     return made;
-  }
-
-  private static int modeOf(CreateInode asked, Inode parent, boolean inherits) {
-    switch (asked.getType()) {
-      case SYMLINK -> {
-        return SYMLINK_MODE;
-      }
-      case DIRECTORY -> {
-        return (asked.getMode() & DIRECTORY_MODE_MASK) | (inherits ? Inode.SETGID : 0);
-      }
-      default -> {
-        int mode = asked.getMode() & Inode.MODE_MASK;
-        int both = Inode.SETGID | Inode.GROUP_EXECUTE;
-        boolean foreign =
-            inherits
-                && !Rights.isRoot(asked.getCaller())
-                && !Rights.isInGroup(asked.getCaller(), parent.gid());
-        return foreign && (mode & both) == both ? mode & ~Inode.SETGID : mode;
-      }
-    }
   }
 
   private static Reply answer(Inode inode, boolean created) {

@@ -3,21 +3,19 @@ package io.lockstep.metadata.namespace;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.lockstep.core.Check;
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Token;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.InodeRecord;
+import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
+import io.lockstep.wire.posix.AttributeUpdate;
+import io.lockstep.wire.posix.Inodes;
 
 /** An inode record that was read or is being created. Confined to one query or {@link Change}. */
 final class Inode {
-  static final int SETUID = 04000;
-  static final int SETGID = 02000;
-  static final int STICKY = 01000;
-  static final int GROUP_EXECUTE = 010;
-  static final int MODE_MASK = 07777;
-
   private InodeRecord.Builder record;
   private Attributes.Builder attributes;
   private boolean changed;
@@ -141,13 +139,22 @@ final class Inode {
     return attributes;
   }
 
-  /**
-   * Sets ctime to now. ctime never goes back, even if the mount that changed the inode before has a
-   * clock ahead of the master's. So programs that compare ctimes notice the change.
-   */
   void changedAt(Timestamp now) {
-    long before = Convert.nanos(attributes.getCtime());
-    change().setCtime(Convert.nanos(now) >= before ? now : Convert.timestamp(before + 1));
+    Inodes.changedAt(change(), now);
+  }
+
+  /** Executes chmod, chown, utimens and truncate. */
+  ErrorCode update(SetAttributes asked, Timestamp now) {
+    AttributeUpdate update = new AttributeUpdate(attributes, asked);
+    ErrorCode code = update.check();
+    if (code.isOk() && update.apply(now)) {
+      changed = true;
+      if (asked.hasMtime() || asked.getMtimeNow() || asked.hasSize()) {
+        setMtime(
+            attributes.getMtime(), asked.hasMtime() ? Convert.token(asked.getToken()) : Token.NONE);
+      }
+    }
+    return code;
   }
 
   /**
@@ -158,11 +165,6 @@ final class Inode {
     if (Convert.nanos(time) > Convert.nanos(attributes.getCtime())) {
       change().setCtime(time);
     }
-  }
-
-  void modifiedAt(Timestamp now) {
-    setMtime(now, Token.NONE);
-    changedAt(now);
   }
 
   /**
@@ -200,7 +202,6 @@ final class Inode {
 
   void setSymlinkTarget(ByteString target) {
     record.setSymlinkTarget(target);
-    change().setSize(target.size());
   }
 
   void setNlink(int nlink) {
@@ -236,19 +237,6 @@ final class Inode {
     record
         .setXattrNameBytes(record.getXattrNameBytes() + nameBytes)
         .setXattrBytes(record.getXattrBytes() + bytes);
-  }
-
-  /** Clears setuid, and setgid if the group may execute: due on a write, a truncate or a chown. */
-  void clearSetuid() {
-    int cleared = withoutSetuid(mode());
-    if (cleared != mode()) {
-      change().setMode(cleared);
-    }
-  }
-
-  static int withoutSetuid(int mode) {
-    int cleared = mode & ~SETUID;
-    return (cleared & GROUP_EXECUTE) != 0 ? cleared & ~SETGID : cleared;
   }
 
   /** Takes over everything from another inode but its number. */

@@ -12,8 +12,11 @@ import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.KeepObjectReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.VolumeSnapshotsRecord;
+import io.lockstep.wire.posix.Inodes;
+import io.lockstep.wire.posix.Timestamps;
 import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.List;
@@ -99,7 +102,8 @@ public final class Namespace {
   }
 
   public Reply apply(KvTransaction transaction, Request request, Stamp stamp) {
-    Change change = new Change(transaction, Timestamps.ofWall(stamp.wallTimeNs()));
+    Change change =
+        new Change(transaction, Timestamps.ofWall(stamp.wallTimeNs()), stamp.loggedNs());
     Reply reply = mutate(change, request, stamp);
     if (reply.getCode() == ErrorCode.OK.number()) {
       change.save();
@@ -109,17 +113,22 @@ public final class Namespace {
 
   private static Reply mutate(Change change, Request request, Stamp stamp) {
     return switch (request.getBodyCase()) {
-      case CREATE_INODE -> new Creation(change).create(request.getCreateInode(), stamp.set());
+      case CREATE_INODE -> new Creation(change).create(request.getCreateInode(), stamp);
       case LINK_INODE -> new Creation(change).link(request.getLinkInode());
       case REMOVE_ENTRY -> Removal.remove(change, request.getRemoveEntry());
       case RENAME_ENTRY -> new Renaming(change, request.getRenameEntry()).rename();
-      case SET_ATTRIBUTES ->
-          new AttributeUpdate(change, request.getSetAttributes()).setAttributes();
+      case SET_ATTRIBUTES -> setAttributes(change, request.getSetAttributes());
       case REFRESH_INODES -> Refresh.refresh(change, request.getRefreshInodes());
       case SET_XATTR -> Xattrs.set(change, request.getSetXattr());
       case REMOVE_XATTR -> Xattrs.remove(change, request.getRemoveXattr());
       default -> notServed(request);
     };
+  }
+
+  private static Reply setAttributes(Change change, SetAttributes asked) {
+    Inode inode = change.inode(asked.getInode());
+    ErrorCode code = inode == null ? ErrorCode.NOT_FOUND : inode.update(asked, change.now());
+    return code.isOk() ? CommonReplies.attributes(inode) : CommonReplies.refused(code);
   }
 
   private static Reply notServed(Request request) {
@@ -144,7 +153,7 @@ public final class Namespace {
     transaction.put(KeyLayout.version(), KeyLayout.versionValue());
     Change change = new Change(transaction, Timestamps.ofWall(stamp.wallTimeNs()));
     Inode root = change.create(volume, FileType.DIRECTORY);
-    root.change().setUid(uid).setGid(gid).setMode(mode & Inode.MODE_MASK);
+    root.change().setUid(uid).setGid(gid).setMode(mode & Inodes.MODE_MASK);
     root.becomeVolumeRoot();
     change.save();
     return root.id();
@@ -163,6 +172,11 @@ public final class Namespace {
    */
   public Set<Long> touched(KvReader after, Request mutation, Reply reply) {
     return AffectedDirectories.by(after, mutation, reply);
+  }
+
+  /** The directories that a mutation would read or change, if it were executed now (P18). */
+  public Touched touching(KvReader before, Request mutation) {
+    return Touched.by(before, mutation);
   }
 
   /** The directory whose lease covers the attributes of this inode; empty if none does. */

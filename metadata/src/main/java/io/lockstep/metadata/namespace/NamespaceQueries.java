@@ -19,6 +19,7 @@ import io.lockstep.wire.message.ReadLinkReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Walk;
 import io.lockstep.wire.message.WalkReply;
+import io.lockstep.wire.posix.EntryNames;
 
 /** Executes lookups and listings. Confined to one query. */
 final class NamespaceQueries {

@@ -9,6 +9,8 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.RefreshInodes.Update;
 import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.posix.Inodes;
+import io.lockstep.wire.posix.Timestamps;
 
 /** Stores the sizes and times that holders of exclusive leases report. Immutable. */
 final class Refresh {
@@ -79,7 +81,7 @@ final class Refresh {
       inode.wasChangedAt(Timestamps.inRange(update.getCtime()));
     }
     if (update.getClearSetuid()) {
-      inode.clearSetuid();
+      Inodes.clearSetuid(inode.change());
     }
   }
 }

@@ -5,6 +5,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.wire.message.RemoveEntry;
 import io.lockstep.wire.message.RemoveEntryReply;
 import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.posix.EntryNames;
 
 /** Executes unlink(2) and rmdir(2). Immutable. */
 final class Removal {

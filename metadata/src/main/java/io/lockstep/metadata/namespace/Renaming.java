@@ -7,6 +7,7 @@ import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.RenameEntry;
 import io.lockstep.wire.message.RenameEntryReply;
 import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.posix.EntryNames;
 
 /**
  * Executes rename(2) and renameat2(2), with the checks in the order of Linux.
@@ -156,7 +157,7 @@ final class Renaming {
     change.addEntry(newParent, asked.getNewName(), source, position);
     source.changedAt(change.now());
     if (asked.getWhiteout()) {
-      whiteout = new Creation(change).make(newWhiteout(), oldParent, 0);
+      whiteout = new Creation(change).make(newWhiteout(), oldParent, 0, 0);
       change.addEntry(oldParent, asked.getName(), whiteout, oldDentry.position());
     }
   }

@@ -12,6 +12,9 @@ import io.lockstep.wire.message.ListXattrReply;
 import io.lockstep.wire.message.RemoveXattr;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SetXattr;
+import io.lockstep.wire.posix.EntryNames;
+import io.lockstep.wire.posix.Inodes;
+import io.lockstep.wire.posix.Rights;
 
 /**
  * Reads and changes extended attributes: {@code user.} on files and directories, {@code trusted.}
@@ -131,9 +134,9 @@ final class Xattrs {
     if (!name.startsWith(USER)) {
       return Rights.isRoot(caller) ? ErrorCode.OK : ErrorCode.NOT_PERMITTED;
     }
-    boolean sticky = inode.isDirectory() && (inode.mode() & Inode.STICKY) != 0;
+    boolean sticky = inode.isDirectory() && (inode.mode() & Inodes.STICKY) != 0;
     boolean carriesUser = inode.isRegular() || inode.isDirectory();
-    boolean allowed = carriesUser && (!sticky || Rights.isOwner(caller, inode));
+    boolean allowed = carriesUser && (!sticky || Rights.isOwner(caller, inode.attributes()));
     return allowed ? ErrorCode.OK : ErrorCode.NOT_PERMITTED;
   }
 }

@@ -2,7 +2,6 @@ package io.lockstep.metadata.server;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.metadata.catalogue.NamedObjects;
-import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Replies;
@@ -124,7 +123,7 @@ final class ClientGate implements RequestHandler {
   }
 
   private static boolean isChange(Request request) {
-    return Namespace.isMutation(request)
+    return MasterRequests.MUTATIONS.contains(request.getBodyCase())
         || request.hasReportMember()
         || request.getAcquireLease().getMode() == LeaseMode.EXCLUSIVE
         || request.getFileLeaseMode() == LeaseMode.EXCLUSIVE

@@ -52,6 +52,7 @@ final class Control {
   private final Reaper reaper;
   private final Placement placement;
   private final Status status;
+  private final DelegationRecalls delegations;
   private final LockdHost lockd;
   private final Snapshots snapshots;
   private final SnapshotScheduler scheduler;
@@ -90,6 +91,7 @@ final class Control {
     this.reaper = parts.reaper();
     this.placement = parts.placement();
     this.status = parts.status();
+    this.delegations = parts.delegations();
     this.lockd = lockd;
     this.snapshots = snapshots;
     this.scheduler = new SnapshotScheduler(ports, snapshots);
@@ -132,6 +134,7 @@ final class Control {
     reaper.begin();
     placement.begin();
     snapshots.begin(List.of());
+    delegations.end();
     reverts.begin();
     clones.begin();
   }
@@ -156,6 +159,12 @@ final class Control {
         () -> {
           if (started == run) {
             sessions.expired(ports.nowNs()).forEach(this::expire);
+            delegations
+                .stubborn()
+                .forEach(
+                    session ->
+                        lockd.endSession(
+                            session, false, "a delegation was recalled in vain", reply -> {}));
             board.tick();
             reaper.tick();
             placement.tick();

@@ -79,6 +79,16 @@ final class MasterContext {
     commit.submit(operation, reply -> enter(() -> then.accept(reply)));
   }
 
+  /** By any thread. Submits an operation of a session. {@code done} runs on any thread. */
+  void submit(LogOperation.Builder operation, GroupCommit.Done done) {
+    commit.submit(operation, done);
+  }
+
+  /** By any thread. The current state, which the caller closes; null once the master is closed. */
+  KvStore.Snapshot pin() {
+    return state.snapshot();
+  }
+
   /** Reads the current state. Returns null once the master is closed. */
   <T> T read(Function<KvReader, T> reader) {
     try (KvStore.Snapshot pinned = state.snapshot()) {

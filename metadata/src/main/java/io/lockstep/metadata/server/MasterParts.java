@@ -11,4 +11,5 @@ record MasterParts(
     Volumes volumes,
     Reaper reaper,
     Placement placement,
-    Status status) {}
+    Status status,
+    DelegationRecalls delegations) {}

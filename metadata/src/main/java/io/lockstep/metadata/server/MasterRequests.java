@@ -31,7 +31,9 @@ final class MasterRequests {
           BodyCase.SET_ATTRIBUTES,
           BodyCase.REFRESH_INODES,
           BodyCase.SET_XATTR,
-          BodyCase.REMOVE_XATTR);
+          BodyCase.REMOVE_XATTR,
+          BodyCase.DELEGATE,
+          BodyCase.APPLY_CHANGES);
 
   private static final Set<BodyCase> CONTROL =
       EnumSet.of(

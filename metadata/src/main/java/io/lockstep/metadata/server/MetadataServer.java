@@ -225,8 +225,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
             sessions,
             new RestoredSets(ports, namespace, settler::settleAll));
     settler.wire(board);
-    queries = new Queries(raft, namespace, openTable, lockd, applied, threads);
-    mutations = new Mutations(commit, raft, namespace, sessions, openTable, lockd);
+    Status status = new Status(ports, namespace, daemons, sessions, openTable, board);
     MasterParts parts =
         new MasterParts(
             daemons,
@@ -238,7 +237,10 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
             new Volumes(ports, daemons),
             new Reaper(ports, namespace, openTable, board, daemons, lockd),
             new Placement(ports, daemons, board),
-            new Status(ports, namespace, daemons, sessions, openTable, board));
+            status,
+            new DelegationRecalls(ports, sessions, status::hasRoom));
+    queries = new Queries(raft, namespace, parts, lockd, applied, threads);
+    mutations = new Mutations(ports, namespace, parts, lockd, () -> lockdTerm);
     lockdHost = new LockdHost(ports, lockd, this::isLeading, parts, queries);
     Control.MasterName name =
         new Control.MasterName(
@@ -247,7 +249,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
     Snapshots snapshots =
         new Snapshots(
             ports,
-            board,
+            parts,
             new DirtySync(ports, board, settler),
             lockd,
             () -> lockdTerm,

@@ -3,14 +3,15 @@ package io.lockstep.metadata.server;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.lockd.server.Lockd;
+import io.lockstep.metadata.catalogue.Delegations;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.namespace.Namespace;
-import io.lockstep.metadata.raft.GroupCommit;
-import io.lockstep.metadata.raft.ReplicatedLog;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.Responder;
+import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.CreateInodeReply;
+import io.lockstep.wire.message.DelegateReply;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.LogOperation;
@@ -27,6 +28,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongSupplier;
 
 /**
  * Takes changes of the namespace from the request through the log to the answer.
@@ -34,6 +36,9 @@ import java.util.concurrent.locks.ReentrantLock;
  * <p>A change is executed first. Then other sessions give back their leases on its directories.
  * Then it is answered (P14). A repeat of the request waits for the same answer. It is not submitted
  * again, because its directories would then be read from a later state.
+ *
+ * <p>The log refuses a change in a directory that is delegated to another session. The delegation
+ * is then recalled, and the change submitted again (P18).
  *
  * <p>Guarded by its own lock, but for {@link #touched}, which is confined to the log's updater
  * thread.
@@ -46,33 +51,38 @@ final class Mutations {
 
   record Id(long session, long sequence) {}
 
-  private final GroupCommit commit;
-  private final ReplicatedLog raft;
+  private final MasterContext ports;
   private final Namespace namespace;
   private final Sessions sessions;
   private final OpenTable openTable;
+  private final DelegationRecalls delegations;
   private final Lockd lockd;
+  private final LongSupplier lockdTerm;
   private final ReentrantLock lock = new ReentrantLock();
 
   @GuardedBy("lock")
   private final Map<Id, List<Responder>> answering = new HashMap<>();
 
+  /** By directory: how many executed changes have yet to recall its leases. */
+  @GuardedBy("lock")
+  private final Map<Long, Integer> unrecalled = new HashMap<>();
+
   /** The directories that each mutation of the last executed entry touched. */
   private Map<Id, Set<Long>> touched = Map.of();
 
   Mutations(
-      GroupCommit commit,
-      ReplicatedLog raft,
+      MasterContext ports,
       Namespace namespace,
-      Sessions sessions,
-      OpenTable openTable,
-      Lockd lockd) {
-    this.commit = commit;
-    this.raft = raft;
+      MasterParts parts,
+      Lockd lockd,
+      LongSupplier lockdTerm) {
+    this.ports = ports;
     this.namespace = namespace;
-    this.sessions = sessions;
-    this.openTable = openTable;
+    this.sessions = parts.sessions();
+    this.openTable = parts.openTable();
+    this.delegations = parts.delegations();
     this.lockd = lockd;
+    this.lockdTerm = lockdTerm;
   }
 
   /** Called on any thread. */
@@ -85,6 +95,23 @@ final class Mutations {
     if (isRepeat(id, responder)) {
       return;
     }
+    if (!request.hasDelegate()) {
+      submit(id, request);
+      return;
+    }
+    delegations.mayHold(
+        id.session,
+        request.getDelegate().getDirectory(),
+        may -> {
+          if (may) {
+            submit(id, request);
+          } else {
+            answer(id, Replies.failure(ErrorCode.RESOURCE_BUSY, "it is not delegated now"));
+          }
+        });
+  }
+
+  private void submit(Id id, Request request) {
     LogOperation.Builder operation =
         LogOperation.newBuilder()
             .setSession(id.session)
@@ -101,10 +128,10 @@ final class Mutations {
                     .clearFoundNamesLease()
                     .clearFileLease()
                     .clearFileLeaseMode());
-    if (request.hasCreateInode()) {
+    if (request.hasCreateInode() || request.hasDelegate() || request.hasApplyChanges()) {
       operation.setSet(sessions.set(id.session));
     }
-    commit.submit(operation, reply -> onDone(id, request, reply));
+    ports.submit(operation, reply -> onDone(id, request, reply));
   }
 
   private boolean isRepeat(Id id, Responder responder) {
@@ -135,7 +162,7 @@ final class Mutations {
   void onApplied(LogEntry entry, List<Reply> replies) {
     touched = Map.of();
     Map<Id, Set<Long>> found = new HashMap<>();
-    try (KvStore.Snapshot after = raft.snapshot()) {
+    try (KvStore.Snapshot after = ports.pin()) {
       for (int i = 0; i < replies.size() && after != null; i++) {
         LogOperation operation = entry.getOperations(i);
         if (operation.hasMutation() && Replies.isOk(replies.get(i))) {
@@ -211,10 +238,80 @@ final class Mutations {
 
   /** Called on the updater thread if the mutation was executed. */
   private void onDone(Id id, Request request, Reply reply) {
-    if (!Replies.isOk(reply)) {
+    if (reply.getInTheWayCount() > 0) {
+      delegations.recall(reply.getInTheWayList(), NAMES_NS, code -> onRecalled(id, request, code));
+    } else if (!Replies.isOk(reply)) {
       answer(id, reply);
+    } else if (request.hasDelegate()) {
+      onDelegated(id, request.getDelegate().getDirectory(), reply.getDelegate().toBuilder());
+    } else if (request.hasApplyChanges()) {
+      onChangesApplied(id, request.getApplyChanges(), reply.getApplyChanges().getMadeList());
+    } else {
+      onChanged(id, request, reply);
+    }
+  }
+
+  private void onRecalled(Id id, Request request, ErrorCode code) {
+    if (code.isOk()) {
+      submit(id, request);
+    } else {
+      answer(id, Replies.failure(code, "another mount has yet to send its changes"));
+    }
+  }
+
+  /**
+   * Other sessions drop what they know of the directory before its holder changes it. The holder's
+   * own cache may miss a change whose recall is still under way, or was lost with a former lockd.
+   */
+  private void onDelegated(Id id, long directory, DelegateReply.Builder granted) {
+    lock.lock();
+    try {
+      granted.setRecallPending(unrecalled.containsKey(directory));
+    } finally {
+      lock.unlock();
+    }
+    lockd.recallNames(
+        id.session,
+        Set.of(directory),
+        NAMES_NS,
+        code -> {
+          granted.setLockdTerm(lockdTerm.getAsLong());
+          answer(id, unlessLeased(code, Reply.newBuilder().setDelegate(granted).build()));
+        });
+  }
+
+  /** No other session has used these directories, so there is nothing to recall. */
+  private void onChangesApplied(Id id, ApplyChanges changes, List<Long> made) {
+    if (!made.equals(Delegations.made(changes))) {
+      // The log has repeated an answer, and checked nothing of this request.
+      answer(id, Replies.failure(ErrorCode.BAD_REQUEST, "its sequence is that of another request"));
       return;
     }
+    for (ApplyChanges.Change change : changes.getChangesList()) {
+      if (change.getCreateInode().getOpen()) {
+        openTable.open(id.session, change.getInode());
+      }
+    }
+    if (changes.getChangesList().stream()
+        .anyMatch(change -> change.hasGiveBack() || change.getRemoveEntry().getDirectory())) {
+      delegations.onGivenBack();
+    }
+    ChangeLeases.ask(
+        lockd,
+        id.session,
+        sessions.set(id.session),
+        changes,
+        leases ->
+            delegations.mayHold(
+                id.session,
+                0,
+                may ->
+                    answer(
+                        id,
+                        Reply.newBuilder().setApplyChanges(leases.setGiveAllBack(!may)).build())));
+  }
+
+  private void onChanged(Id id, Request request, Reply reply) {
     CreateInodeReply created = reply.getCreateInode();
     if (request.getCreateInode().getOpen()
         && openTable.open(id.session, created.getAttributes().getInode())
@@ -227,6 +324,7 @@ final class Mutations {
       return;
     }
     Set<Long> directories = touched.getOrDefault(id, Set.of());
+    countUnrecalled(directories, 1);
     Attributes made =
         created.getCreated() ? created.getAttributes() : Attributes.getDefaultInstance();
     Reply full = withNames(request, reply);
@@ -240,8 +338,28 @@ final class Mutations {
               id.session,
               directories,
               NAMES_NS,
-              code -> answer(id, code.isOk() ? last : Replies.failure(code, "names are leased")));
+              code -> {
+                // BUSY has recalled nothing. After other failures the session or the term ends.
+                countUnrecalled(directories, code == ErrorCode.BUSY ? 0 : -1);
+                answer(id, unlessLeased(code, last));
+              });
         });
+  }
+
+  private static Reply unlessLeased(ErrorCode recall, Reply reply) {
+    return recall.isOk() ? reply : Replies.failure(recall, "names are leased");
+  }
+
+  private void countUnrecalled(Set<Long> directories, int more) {
+    lock.lock();
+    try {
+      for (long directory : directories) {
+        unrecalled.merge(
+            directory, more, (before, added) -> before + added == 0 ? null : before + added);
+      }
+    } finally {
+      lock.unlock();
+    }
   }
 
   private void answer(Id id, Reply reply) {
@@ -266,7 +384,7 @@ final class Mutations {
             : 0;
     grant.setFound(lockd.tryGrantNames(request.getSession(), made, request.getFoundNamesLease()));
     Reply.Builder full = reply.toBuilder();
-    try (KvStore.Snapshot after = raft.snapshot()) {
+    try (KvStore.Snapshot after = ports.pin()) {
       if (after == null) {
         return reply;
       }
@@ -276,7 +394,9 @@ final class Mutations {
           grant.addDirectories(attributes);
         }
       }
-      Attributes now = grant.getFound() ? namespace.attributes(after, made) : null;
+      // After a repeated request, another session may hold the directory by now.
+      boolean leased = grant.getFound() && Delegations.of(after, made) == null;
+      Attributes now = leased ? namespace.attributes(after, made) : null;
       if (now != null) {
         // These attributes were read after the lease was granted.
         full.getCreateInodeBuilder().setAttributes(now);

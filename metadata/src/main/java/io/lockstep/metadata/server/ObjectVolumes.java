@@ -1,6 +1,7 @@
 package io.lockstep.metadata.server;
 
 import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.Delegations;
 import io.lockstep.metadata.catalogue.NamedObjects;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
@@ -56,7 +57,8 @@ final class ObjectVolumes {
   private boolean isInodeInside(KvReader state, long inode, long volume) {
     Attributes found = namespace.attributes(state, inode);
     if (found == null) {
-      return Long.compareUnsigned(inode, namespace.nextInode(state)) < 0;
+      return Long.compareUnsigned(inode, namespace.nextInode(state)) < 0
+          && !Delegations.isReservedOutside(state, inode, volume);
     }
     learn(inodes, inode, found.getVolume());
     return found.getVolume() == volume;

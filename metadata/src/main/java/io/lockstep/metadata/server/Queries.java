@@ -4,6 +4,8 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.lockd.server.Lockd;
 import io.lockstep.lockd.server.Master;
 import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.Delegations;
+import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.raft.ReplicatedLog;
@@ -12,6 +14,7 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.AttributesReply;
+import io.lockstep.wire.message.Delegation;
 import io.lockstep.wire.message.DirectoryEntry;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.GetAttributes;
@@ -24,6 +27,7 @@ import io.lockstep.wire.message.SetConfigsReply;
 import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.VolumeRecord;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -41,6 +45,10 @@ import java.util.function.Predicate;
  * answers at once if there is no holder. If the log executed anything meanwhile, the state is read
  * again: the holder may have reported and released its lease.
  *
+ * <p>If the pinned state shows that a directory of the answer is delegated to another session, that
+ * session may have changes that the state lacks. The delegation is recalled, and the query begins
+ * again (P18).
+ *
  * <p>Guarded by what it uses.
  */
 final class Queries {
@@ -50,6 +58,7 @@ final class Queries {
   private final ReplicatedLog log;
   private final Namespace namespace;
   private final OpenTable openTable;
+  private final DelegationRecalls delegations;
   private final Lockd lockd;
   private final AtomicLong applied;
   private final QueryThreads threads;
@@ -61,13 +70,14 @@ final class Queries {
   Queries(
       ReplicatedLog log,
       Namespace namespace,
-      OpenTable openTable,
+      MasterParts parts,
       Lockd lockd,
       AtomicLong applied,
       QueryThreads threads) {
     this.log = log;
     this.namespace = namespace;
-    this.openTable = openTable;
+    this.openTable = parts.openTable();
+    this.delegations = parts.delegations();
     this.lockd = lockd;
     this.applied = applied;
     this.threads = threads;
@@ -118,6 +128,11 @@ final class Queries {
     if (request.getFoundNamesLease() != 0) {
       reply = grantFound(request, reply, grant);
     }
+    if (reply.getInTheWayCount() > 0) {
+      delegations.recall(
+          reply.getInTheWayList(), timeoutNs(request), code -> onRecalled(work, code));
+      return;
+    }
     if (reply.hasReadDirectory()) {
       reply = withoutHeld(request.getSession(), reply);
       if (applied.get() != before) {
@@ -130,6 +145,14 @@ final class Queries {
       work.then.accept(reply);
     } else {
       settle(work, inode, reply, before);
+    }
+  }
+
+  private void onRecalled(Work work, ErrorCode code) {
+    if (code.isOk()) {
+      execute(new Work(work.request, work.then, false));
+    } else {
+      work.fail(code, "another mount has yet to send its changes");
     }
   }
 
@@ -166,21 +189,23 @@ final class Queries {
 
   /** Removes the attributes of files that other sessions are changing from a directory listing. */
   private Reply withoutHeld(long session, Reply listing) {
-    return withoutAttributes(listing, file -> lockd.isHeldElsewhere(session, file.getInode()));
+    return withoutAttributes(
+        listing, FileType.REGULAR, file -> lockd.isHeldElsewhere(session, file.getInode()));
   }
 
   /** The same for files whose holders have reported and released since the listing was read. */
   private static Reply withoutChanged(Reply listing, Reply again) {
     Set<DirectoryEntry> same = Set.copyOf(again.getReadDirectory().getEntriesList());
-    return withoutAttributes(listing, file -> !same.contains(file));
+    return withoutAttributes(listing, FileType.REGULAR, file -> !same.contains(file));
   }
 
-  private static Reply withoutAttributes(Reply listing, Predicate<DirectoryEntry> ofFile) {
+  private static Reply withoutAttributes(
+      Reply listing, FileType type, Predicate<DirectoryEntry> of) {
     ReadDirectoryReply page = listing.getReadDirectory();
     ReadDirectoryReply.Builder told = null;
     for (int i = 0; i < page.getEntriesCount(); i++) {
       DirectoryEntry entry = page.getEntries(i);
-      if (entry.hasAttributes() && entry.getType() == FileType.REGULAR && ofFile.test(entry)) {
+      if (entry.hasAttributes() && entry.getType() == type && of.test(entry)) {
         told = told == null ? page.toBuilder() : told;
         told.getEntriesBuilder(i).clearAttributes();
       }
@@ -230,10 +255,41 @@ final class Queries {
       if (SnapshotReads.serves(request)) {
         return snapshots.read(state, request);
       }
-      return request.getBodyCase() == Request.BodyCase.GET_SET_CONFIGS
-          ? setConfigs(new Catalogue(state), request)
-          : namespace.query(state, request);
+      if (request.hasGetSetConfigs()) {
+        return setConfigs(new Catalogue(state), request);
+      }
+      Reply reply = namespace.query(state, request);
+      List<Delegation> inTheWay =
+          Delegations.ofOthers(state, request.getSession(), directoriesRead(state, request, reply));
+      return inTheWay.isEmpty()
+          ? withoutDelegated(state, request.getSession(), reply)
+          : Delegations.inTheWay(inTheWay);
     }
+  }
+
+  /** The directories on whose entries or attributes the answer depends. */
+  private Set<Long> directoriesRead(KvReader state, Request request, Reply reply) {
+    return switch (request.getBodyCase()) {
+      case WALK -> {
+        Set<Long> walked = new LinkedHashSet<>(Set.of(request.getWalk().getInode()));
+        reply.getWalk().getFoundList().stream()
+            .filter(found -> found.getType() == FileType.DIRECTORY)
+            .forEach(found -> walked.add(found.getInode()));
+        yield walked;
+      }
+      case READ_DIRECTORY -> Set.of(request.getReadDirectory().getInode());
+      case GET_ATTRIBUTES -> namespace.covering(state, request.getGetAttributes().getInode());
+      // No holder of a delegation changes extended attributes, or the target of a link.
+      default -> Set.of();
+    };
+  }
+
+  /** Removes the attributes of directories that other sessions hold from a listing. */
+  private static Reply withoutDelegated(KvReader state, long session, Reply reply) {
+    return withoutAttributes(
+        reply,
+        FileType.DIRECTORY,
+        entry -> !Delegations.ofOthers(state, session, Set.of(entry.getInode())).isEmpty());
   }
 
   /** The regular file whose size is in the reply; 0 = none. */

@@ -231,6 +231,19 @@ final class Sessions {
     }
   }
 
+  /** Pushes a message to one session, if it is open. */
+  void pushTo(long id, Push push) {
+    PeerIdentity.Pusher pusher;
+    lock.lock();
+    try {
+      Session session = sessions.get(id);
+      pusher = session == null ? lost -> false : session.pusher;
+    } finally {
+      lock.unlock();
+    }
+    pusher.push(push);
+  }
+
   /** Pushes a message to every session of a volume. */
   void push(long volume, Push push) {
     List<PeerIdentity.Pusher> pushers = new ArrayList<>();

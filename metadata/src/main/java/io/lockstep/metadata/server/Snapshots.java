@@ -34,7 +34,8 @@ import org.slf4j.LoggerFactory;
  * Creates and deletes snapshots (P16), one at a time:
  *
  * <pre>
- * lockd takes back all exclusive leases of the volume -> log CutSnapshot: this entry is the snapshot
+ * mounts give back their delegations -> lockd takes back all exclusive leases of the volume
+ *   -> log CutSnapshot: this entry is the snapshot
  *   -> lockd grants again -> members make durable what they have -> log SnapshotReady
  * </pre>
  *
@@ -60,6 +61,7 @@ final class Snapshots {
 
   private final MasterContext ports;
   private final ReplicaSets board;
+  private final DelegationRecalls delegations;
   private final DirtySync sync;
   private final Lockd lockd;
   private final LongSupplier lockdTerm;
@@ -80,13 +82,14 @@ final class Snapshots {
    */
   Snapshots(
       MasterContext ports,
-      ReplicaSets board,
+      MasterParts parts,
       DirtySync sync,
       Lockd lockd,
       LongSupplier lockdTerm,
       Runnable newTerm) {
     this.ports = ports;
-    this.board = board;
+    this.board = parts.board();
+    this.delegations = parts.delegations();
     this.sync = sync;
     this.lockd = lockd;
     this.lockdTerm = lockdTerm;
@@ -333,7 +336,19 @@ final class Snapshots {
       }
     }
 
+    /**
+     * Delegations come first, because a mount needs the leases of its new files to give one back.
+     */
     private void freeze() {
+      delegations.suspend(
+          volume.getVolume(), FREEZE_NS, code -> ifLeading(() -> onSuspended(code)));
+    }
+
+    private void onSuspended(ErrorCode code) {
+      if (!code.isOk()) {
+        tryAgain(code, "a mount did not give back its directories in time");
+        return;
+      }
       long term = lockdTerm.getAsLong();
       lockd.freeze(
           volume.getSetsList(),
@@ -368,6 +383,7 @@ final class Snapshots {
     }
 
     private void tryAgain(ErrorCode code, String why) {
+      delegations.resume();
       if (ports.nowNs() + PAUSE_NS - deadlineNs < 0) {
         ports.after(PAUSE_NS, () -> ifLeading(this::freeze));
       } else {
@@ -392,6 +408,7 @@ final class Snapshots {
     }
 
     private void onCut(Reply reply) {
+      delegations.resume();
       ErrorCode code = Replies.code(reply);
       if (code == ErrorCode.NOT_LEADER || code == ErrorCode.CLOSING) {
         // The entry may still come. It is refused when another term has begun before it.

@@ -21,6 +21,7 @@ import java.util.List;
 /** Answers status commands and statfs(2). Confined to the master agent. */
 final class Status {
   private static final int BYTES_PER_FREE_INODE = 4096;
+  private static final long ROOM_BYTES_MIN = 1L << 30;
   private static final Reply CLOSED = Replies.failure(ErrorCode.CLOSING, "the master is closed");
 
   private final MasterContext ports;
@@ -153,6 +154,12 @@ final class Status {
                 .setInodes(usage == null ? 0 : usage.files())
                 .setInodesFree(available / BYTES_PER_FREE_INODE))
         .build();
+  }
+
+  /** Whether the set takes writes, and its fullest member has room for what mounts may buffer. */
+  boolean hasRoom(long set) {
+    SetConfig config = board.config(set);
+    return config != null && config.isWritable() && room(config).availableBytes() >= ROOM_BYTES_MIN;
   }
 
   private record Room(long totalBytes, long usedBytes, long availableBytes) {

@@ -198,6 +198,18 @@ public final class WriteBuffer {
     }
   }
 
+  /** A new file has its first lease. What was written before it stays (P18). */
+  public void grantedFirst(Attributes attributes, Token newToken) {
+    lock.lock();
+    try {
+      size = Math.max(size, attributes.getSize());
+      owned = true;
+      token = newToken;
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /**
    * Bytes were lost. The lease ends unclean, and the size on which the members settle is right.
    * This mount sends no more sizes and times to the master.

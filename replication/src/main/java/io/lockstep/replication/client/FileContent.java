@@ -7,6 +7,7 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.SetAttributes;
 import java.nio.ByteBuffer;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * The bytes, size and times of one regular file as this mount sees them. Any thread may call the
@@ -95,6 +96,15 @@ public interface FileContent {
    * close(2).
    */
   void flush(Descriptor descriptor) throws Outcome;
+
+  /**
+   * As {@link #flush}, but need not wait. The result says later whether the members have received
+   * the bytes; false = they are lost.
+   */
+  default CompletableFuture<Boolean> beginFlush(Descriptor descriptor) throws Outcome {
+    flush(descriptor);
+    return CompletableFuture.completedFuture(true);
+  }
 
   /**
    * Waits until what was written through this mount is durable on every RW member, with its size.

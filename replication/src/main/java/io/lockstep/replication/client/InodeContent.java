@@ -78,11 +78,13 @@ final class InodeContent implements FileContent {
 
   @Override
   public int read(long offset, ByteBuffer target) throws Outcome {
+    file.awaitFirstLease();
     return reads.read(offset, target);
   }
 
   @Override
   public long seek(long offset, boolean hole) throws Outcome {
+    file.awaitFirstLease();
     flushBuffer();
     return reads.seek(offset, hole);
   }
@@ -159,6 +161,12 @@ final class InodeContent implements FileContent {
         return written.offset();
       }
     }
+    try {
+      file.awaitFirstLease();
+    } catch (Outcome e) {
+      budget.give(length);
+      throw e;
+    }
     byte[] bytes = new byte[length];
     piece.get(bytes);
     BufferedWrite write =
@@ -170,7 +178,9 @@ final class InodeContent implements FileContent {
   }
 
   private DirectWrite directWrite(
-      long offset, ByteBuffer piece, boolean sync, Descriptor.Begun begun) {
+      long offset, ByteBuffer piece, boolean sync, Descriptor.Begun begun) throws Outcome {
+    // Before the write counts as waiting: nothing would remove it if this fails.
+    file.awaitFirstLease();
     byte[] bytes = new byte[piece.remaining()];
     piece.get(bytes);
     DirectWrite write = new DirectWrite(file, offset, bytes, sync, begun);
@@ -219,6 +229,7 @@ final class InodeContent implements FileContent {
     if (times) {
       return perform(new SetTimes(file, request));
     }
+    file.awaitFirstLease();
     CompletableFuture<Reply> reply = new CompletableFuture<>();
     session.ask(
         Request.newBuilder().setSetAttributes(request).build(),
@@ -277,6 +288,16 @@ final class InodeContent implements FileContent {
     throwLoss(descriptor);
   }
 
+  @Override
+  public CompletableFuture<Boolean> beginFlush(Descriptor descriptor) throws Outcome {
+    long losses = losses();
+    throwLoss(descriptor);
+    long upTo = file.buffer().lastWrite();
+    CompletableFuture<Boolean> received = new CompletableFuture<>();
+    session.run(() -> file.writeBack().flush(upTo, () -> received.complete(losses() == losses)));
+    return received;
+  }
+
   private void runEvent(Function<EagerLock, List<LockEffect>> event) throws Outcome {
     CompletableFuture<Void> executed = new CompletableFuture<>();
     session.run(() -> file.lease().event(event, () -> executed.complete(null)));
@@ -285,6 +306,7 @@ final class InodeContent implements FileContent {
 
   @Override
   public void fsync(Descriptor descriptor, boolean times) throws Outcome {
+    file.awaitFirstLease();
     long upTo = file.buffer().lastWrite();
     CompletableFuture<ErrorCode> synced = new CompletableFuture<>();
     session.run(() -> file.sync(upTo, times, synced::complete));
@@ -298,6 +320,7 @@ final class InodeContent implements FileContent {
   private void flushBuffer() throws Outcome {
     long upTo = file.buffer().lastWrite();
     if (!file.buffer().isReceived(upTo)) {
+      file.awaitFirstLease();
       CompletableFuture<Void> received = new CompletableFuture<>();
       session.run(() -> file.writeBack().flush(upTo, () -> received.complete(null)));
       session.await(received);
@@ -337,6 +360,7 @@ final class InodeContent implements FileContent {
   }
 
   private <T> T perform(LockOp<T> op) throws Outcome {
+    file.awaitFirstLease();
     session.run(() -> file.lease().arrive(op));
     return session.await(op.result);
   }

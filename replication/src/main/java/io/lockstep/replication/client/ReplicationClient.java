@@ -17,6 +17,7 @@ import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.replication.session.Waits;
 import io.lockstep.replication.writes.FileWrites;
+import io.lockstep.replication.writes.NewFile;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.SessionEvents;
@@ -195,6 +196,29 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     return content;
   }
 
+  /** Lets a file be opened and written before the master knows of it. Ends its proposal. */
+  public void onCreated(NewFile created) {
+    long inode = created.attributes().getInode();
+    open(created.attributes());
+    FileWrites file = entries.get(inode).content.file();
+    file.onCreated(created);
+    release(inode);
+    CompletableFuture<?> unused =
+        created
+            .logged()
+            .thenAccept(grant -> session.run(() -> onLogged(file, created.proposal(), grant)));
+  }
+
+  private void onLogged(FileWrites file, LeaseProposal proposal, @Nullable LeaseGrant grant) {
+    if (grant == null) {
+      withdraw(proposal);
+      file.onNotLogged();
+    } else {
+      onRidden(file.lease(), proposal, grant);
+      file.onLogged();
+    }
+  }
+
   private void onRidden(FileLease lease, LeaseProposal proposal, LeaseGrant grant) {
     boolean good = rides.take(proposal, lease.file().inode());
     if (!grant.hasAttributes()) {
@@ -328,7 +352,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   public void onSessionEnded(String reason) {
     session.onEnded();
     rides.end();
-    session.run(this::loseLeases);
+    session.run(() -> forEach(FileWrites::onSessionEnded));
   }
 
   @Override
@@ -340,7 +364,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
             case QUERY_LEASE -> onQuery(push.getQueryLease());
             case LEASE_CLEARED -> onCleared(push.getLeaseCleared());
             case SET_CONFIG -> engine.members.configs().learn(push.getSetConfig());
-            case LOCK_SETTLED, LOCKS_LOST, RECALL_NAMES, BODY_NOT_SET -> {}
+            case LOCK_SETTLED, LOCKS_LOST, RECALL_NAMES, RECALL_DELEGATION, BODY_NOT_SET -> {}
           }
         });
   }
@@ -438,7 +462,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   private void sweep(Entry entry, long leftNs) {
     FileWrites file = entry.content.file();
     if (leftNs <= 0) {
-      file.lease().onLost();
+      file.onExpired();
     } else if (leftNs <= session.times().holderLifeNs() / 2) {
       file.writeBack().flushAll();
     }

@@ -2,6 +2,7 @@ package io.lockstep.replication.leases;
 
 import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Range;
 import io.lockstep.core.Token;
 import io.lockstep.replication.eagerlock.EagerLock;
 import io.lockstep.replication.eagerlock.Kind;
@@ -24,6 +25,7 @@ import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -36,6 +38,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the replication agent, but for what says otherwise.
  */
 public final class FileLease implements LeaseChannel.Holder {
+  /** For this long after a read that a write has followed, the next read expects a write, too. */
+  private static final long EXPECTS_WRITE_NS = TimeUnit.SECONDS.toNanos(1);
+
   /** A lease that is held and is not being released. */
   public record ReadGrant(long lease, long epoch) {}
 
@@ -52,6 +57,12 @@ public final class FileLease implements LeaseChannel.Holder {
   private boolean executing;
   private Agent.Timer timer;
   private long grantedEpoch;
+
+  /** Until when a read asks for the exclusive lease. */
+  private long expectsWriteUntilNs;
+
+  /** Whether a read has asked for the present lease. */
+  private boolean askedToRead;
 
   /** The lease under which a read on a caller's thread may begin, and must end; null = none. */
   private volatile @Nullable ReadGrant readable;
@@ -76,6 +87,7 @@ public final class FileLease implements LeaseChannel.Holder {
     this.pages = pages;
     this.lock = new EagerLock(leaseBase, hooks.rules());
     this.lastReadNs = session.nowNs();
+    this.expectsWriteUntilNs = lastReadNs;
   }
 
   /** Sets what the lease protects. Called once, before the first operation. */
@@ -118,10 +130,47 @@ public final class FileLease implements LeaseChannel.Holder {
     if (!session.isLeaseValid()) {
       onLost();
     }
+    maybeAskToWrite(op);
     add(op);
     event(() -> lock.onArrive(op.tx, op.kind, op.range));
     if (op.bypassesBuffer()) {
       user.endBuffering();
+    }
+  }
+
+  /**
+   * A program that reads and then writes, in turns with other mounts, would ask for two leases in
+   * each turn. After one such turn, its read asks for the exclusive lease at once.
+   */
+  private void maybeAskToWrite(LockOp<?> op) {
+    long nowNs = session.nowNs();
+    if (op.kind != Kind.READ) {
+      expectsWriteUntilNs = askedToRead ? nowNs + EXPECTS_WRITE_NS : expectsWriteUntilNs;
+      askedToRead = false;
+    } else if (lock.isIdle()) {
+      boolean expected = expectsWriteUntilNs - nowNs > 0;
+      if (expected) {
+        arrive(new ExpectedWrite(op.deadlineNs));
+      }
+      expectsWriteUntilNs = nowNs;
+      askedToRead = true;
+    }
+  }
+
+  /** Makes the lock ask for the exclusive lease, and does nothing under it. */
+  private final class ExpectedWrite extends LockOp<Void> {
+    ExpectedWrite(long deadlineNs) {
+      super(Kind.HOLD, Range.NONE, deadlineNs);
+    }
+
+    @Override
+    protected boolean bypassesBuffer() {
+      return false;
+    }
+
+    @Override
+    public void start(LockEffect.Start start) {
+      finish(this, Result.OK);
     }
   }
 
@@ -212,6 +261,7 @@ public final class FileLease implements LeaseChannel.Holder {
 
   @Override
   public void onReleased(long lease) {
+    askedToRead = false;
     user.onReleased();
     event(() -> lock.onReleased(lease));
   }
@@ -229,6 +279,10 @@ public final class FileLease implements LeaseChannel.Holder {
     session.counters().add(Counters.Phase.RECALLS);
     if (now) {
       user.writeThrough();
+    }
+    if (isHeld()) {
+      // The release waits for this entry of the log. It travels while pages and bytes do.
+      user.tellMaster(told -> {});
     }
     pages.dropFirst(() -> event(() -> lock.onRecall(lease, now)));
     return true;

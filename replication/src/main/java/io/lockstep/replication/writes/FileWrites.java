@@ -1,6 +1,7 @@
 package io.lockstep.replication.writes;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
 import io.lockstep.replication.buffer.WriteBuffer;
@@ -17,6 +18,7 @@ import io.lockstep.wire.message.SyncObjects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What this mount writes to one file: puts together the buffer, its write-back, the dirty marks and
@@ -38,6 +40,9 @@ public final class FileWrites implements LeaseUser {
   private final WriteCycles cycles;
   private final WriteBack writeBack;
   private volatile long throughUntilNs;
+
+  /** Set while this is a new file that has had no lease yet. */
+  private volatile @Nullable NewFile unleased;
 
   /**
    * @param busy the files that have operations: this one adds itself
@@ -88,6 +93,7 @@ public final class FileWrites implements LeaseUser {
   /** No lease, no operation and no unsynced write: this file can be forgotten. */
   public boolean isIdle() {
     return (cycles.durable().isOwnSynced() || shared.session().hasEnded())
+        && unleased == null
         && lease.isIdle()
         && writeBack.isIdle();
   }
@@ -101,6 +107,63 @@ public final class FileWrites implements LeaseUser {
     lease.onTick(nowNs);
   }
 
+  // ---- a new file (P18)
+
+  /** By any thread. Opens the buffer of a file that the master does not know yet. */
+  public void onCreated(NewFile created) {
+    unleased = created;
+    buffer.granted(created.attributes(), Token.NONE, true);
+    buffer.open();
+  }
+
+  /** By any thread. Waits until the file is like any other. */
+  public void awaitFirstLease() throws Outcome {
+    NewFile created = unleased;
+    if (created != null) {
+      created.hurry().run();
+      // A copy, because a caller that gives up fails the future for which it has waited.
+      shared.session().await(created.leased().copy());
+    }
+  }
+
+  /** The log has the new file. */
+  public void onLogged() {
+    writeBack.holdFirst(this::onFirstHold);
+  }
+
+  /** The log will never have the new file. */
+  public void onNotLogged() {
+    onFirstHold(false);
+  }
+
+  private void onFirstHold(boolean held) {
+    if (!held) {
+      losses.add(ErrorCode.IO_ERROR);
+      writeBack.drop();
+      buffer.onLeaseGone();
+      pages.drop(() -> {});
+    }
+    NewFile created = unleased;
+    unleased = null;
+    created.leased().complete(null);
+  }
+
+  /** The session has ended: its lease is lost, and a new file will never get its first. */
+  public void onSessionEnded() {
+    lease.onLost();
+    writeBack.giveUpFirst();
+  }
+
+  /**
+   * The mount cannot rely on its session (P13). A new file keeps its bytes until that has ended.
+   */
+  public void onExpired() {
+    lease.onLost();
+    if (unleased != null && pages.mayBeThere()) {
+      pages.drop(() -> {});
+    }
+  }
+
   // ---- the lease
 
   @Override
@@ -111,7 +174,11 @@ public final class FileWrites implements LeaseUser {
   @Override
   public void onGranted(Attributes attributes, Token token, boolean exclusive) {
     cycles.durable().onGranted();
-    buffer.granted(attributes, token, exclusive);
+    if (unleased == null || buffer.isSizeLeftToMembers()) {
+      buffer.granted(attributes, token, exclusive);
+    } else {
+      buffer.grantedFirst(attributes, token);
+    }
   }
 
   @Override

@@ -23,6 +23,8 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends the buffered writes of one file to the members. The buffer is open while a {@link
@@ -33,6 +35,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
  */
 public final class WriteBack {
   private record Barrier(long write, Runnable then) {}
+
+  /** Who waits for the first hold of a new file, and until when. */
+  private record FirstHold(Consumer<Boolean> then, long deadlineNs) {}
 
   private final MountSession session;
   private final BufferBudget budget;
@@ -52,6 +57,8 @@ public final class WriteBack {
 
   /** Waits for the lease; null = none. */
   private BufferOwnership next;
+
+  private @Nullable FirstHold first;
 
   /** The hold ends as soon as the buffer is empty; the buffer is closed. */
   private boolean ending;
@@ -114,17 +121,43 @@ public final class WriteBack {
     }
   }
 
+  /**
+   * Asks for the lease of a new file, whose buffer has been open without one (P18).
+   *
+   * @param then gets whether the buffer owns the lease
+   */
+  void holdFirst(Consumer<Boolean> then) {
+    first = new FirstHold(then, session.nowNs() + session.times().operationNs());
+    next = new BufferOwnership();
+    lease.arrive(next);
+  }
+
+  void giveUpFirst() {
+    if (first != null) {
+      lease.giveUp(next);
+    }
+  }
+
+  private void maybeTellFirst(boolean held) {
+    FirstHold waiting = first;
+    first = null;
+    if (waiting != null) {
+      waiting.then.accept(held);
+    }
+  }
+
   private void onHold(BufferOwnership started) {
     hold = started;
     next = null;
     ending = false;
-    ripe = 0;
+    ripe = barriers.stream().mapToLong(Barrier::write).max().orElse(0);
     buffer.open();
     while (!pending.isEmpty()) {
       accept(pending.poll());
     }
     armFlush(started);
     pump();
+    maybeTellFirst(true);
   }
 
   private void onNoHold(ErrorCode code) {
@@ -132,6 +165,7 @@ public final class WriteBack {
     while (!pending.isEmpty()) {
       refuse(pending.poll(), code);
     }
+    maybeTellFirst(false);
   }
 
   void onTick(long nowNs) {
@@ -142,7 +176,7 @@ public final class WriteBack {
         refuse(write, ErrorCode.LEASE_TIMEOUT);
       }
     }
-    if (pending.isEmpty() && next != null) {
+    if (pending.isEmpty() && next != null && (first == null || first.deadlineNs - nowNs <= 0)) {
       lease.giveUp(next);
     }
   }

@@ -16,6 +16,7 @@ import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
@@ -93,6 +94,20 @@ class ReplicationClientTest extends ClientCase {
     } catch (Outcome e) {
       return e.code();
     }
+  }
+
+  @Test
+  void mountsThatReadAndWriteInTurnsAskForOneLeaseInEachTurn() throws Outcome {
+    List<Opened> mounts = List.of(openWith(cluster.mount(), "0"), open(cluster.mount()));
+    for (int turn = 1; turn <= 14; turn++) {
+      if (turn == 5) {
+        cluster.requests.clear();
+      }
+      Opened file = mounts.get(turn % 2);
+      assertThat(file.read(0, 1)).isEqualTo(Integer.toString((turn - 1) % 10));
+      file.write(0, Integer.toString(turn % 10));
+    }
+    assertThat(cluster.requests).containsEntry(Request.BodyCase.ACQUIRE_LEASE, 10);
   }
 
   @Test

@@ -3,6 +3,7 @@ package io.lockstep.simulation.cluster;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
+import io.lockstep.fs.behind.ChangeQueue;
 import io.lockstep.fs.locks.FileLocks;
 import io.lockstep.fs.vfs.Contents;
 import io.lockstep.fs.vfs.MasterPort;
@@ -102,6 +103,11 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
     return vfs;
   }
 
+  /** How often this run has lost accepted writes. */
+  public long losses() {
+    return files.counters().get("losses");
+  }
+
   public long session() {
     return master == null ? 0 : master.session();
   }
@@ -175,7 +181,9 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
             threads.waits(),
             variants.leases.watch(this));
     locks = new FileLocks(this, agent, variants.mountTimes);
-    names = variants.names.make(host, variants.mountTimes, this::tell);
+    ChangeQueue queue =
+        variants.behind == null ? null : new ChangeQueue(this, agent, variants.behind);
+    names = variants.names.make(host, variants.mountTimes, this::tell, queue);
     files.attributesListener(names::touched);
     vfs =
         new Vfs(

@@ -3,6 +3,8 @@ package io.lockstep.simulation.cluster;
 import io.lockstep.core.Agent;
 import io.lockstep.core.Clock;
 import io.lockstep.core.Times;
+import io.lockstep.fs.behind.BehindRules;
+import io.lockstep.fs.behind.ChangeQueue;
 import io.lockstep.fs.vfs.Names;
 import io.lockstep.lockd.server.LockdServer;
 import io.lockstep.metadata.catalogue.KeeperRules;
@@ -20,6 +22,7 @@ import java.nio.file.Path;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The replaceable parts of a simulated cluster. By default they are those of production. Tests
@@ -34,6 +37,10 @@ public final class Variants {
   Supplier<SessionConnectionTable> lines = SessionConnectionTable::new;
   Times mountTimes = Times.DEFAULT;
   NamesMaker names = Names::new;
+
+  /** Null = the mounts answer no change themselves. */
+  @Nullable BehindRules behind;
+
   LeaseWatcher leases = mount -> EagerLockHooks.PRODUCTION;
   PeersWrapper peers = (role, peers) -> peers;
   UnaryOperator<RowStore> rows = UnaryOperator.identity();
@@ -48,7 +55,7 @@ public final class Variants {
 
   /** Makes the cache of names of a mount. */
   public interface NamesMaker {
-    Names make(Clock clock, Times times, Consumer<Request> tell);
+    Names make(Clock clock, Times times, Consumer<Request> tell, @Nullable ChangeQueue queue);
   }
 
   /** Makes the hooks of the eager locks of one run of a mount. */
@@ -124,6 +131,17 @@ public final class Variants {
     return this;
   }
 
+  /** Lets the mounts answer changes of names themselves (P18). */
+  public Variants with(BehindRules rules) {
+    behind = rules;
+    return this;
+  }
+
+  /** The same with the rules of production, unless others are set. */
+  public Variants withNamesBehind() {
+    return behind == null ? with(BehindRules.PRODUCTION) : this;
+  }
+
   /** Watches the leases that the mounts hold. */
   public Variants withLeases(LeaseWatcher watcher) {
     leases = watcher;
@@ -132,7 +150,8 @@ public final class Variants {
 
   /** Changes or drops requests that processes send. */
   public Variants withPeers(PeersWrapper wrapper) {
-    peers = wrapper;
+    PeersWrapper before = peers;
+    peers = (role, direct) -> wrapper.wrap(role, before.wrap(role, direct));
     return this;
   }
 

@@ -39,7 +39,8 @@ class HungCallsTest {
   private static final Set<BodyCase> NOT_SIMULATED =
       EnumSet.of(BodyCase.BODY_NOT_SET, BodyCase.RENEW_CERTIFICATE, BodyCase.GET_VOLUME);
 
-  private final Cluster cluster = new Cluster(1, 3, 2, Variants.production().withPeers(this::wrap));
+  private final Cluster cluster =
+      new Cluster(1, 3, 2, Variants.production().withNamesBehind().withPeers(this::wrap));
   private final MountNode mount = cluster.mounts().get(0);
   private SystemCallPrograms programs;
   private SystemCallPrograms rival;
@@ -103,6 +104,7 @@ class HungCallsTest {
     List<Runnable> stages =
         List.of(
             this::work,
+            this::makeManyFiles,
             this::share,
             this::recallBeforeTheGrant,
             this::clearLeases,
@@ -134,6 +136,13 @@ class HungCallsTest {
 
   private void work() {
     programs.startAll();
+    awaitPrograms();
+  }
+
+  /** So many in a row that the mount asks for a delegation. */
+  private void makeManyFiles() {
+    pass(2);
+    programs.start(programs::makeManyFiles);
     awaitPrograms();
   }
 

@@ -121,6 +121,20 @@ final class SystemCallPrograms {
     run(Kind.RMDIR, () -> vfs.removeDirectory(ROOT, root, directory));
   }
 
+  void makeManyFiles() throws Outcome {
+    long directory =
+        get(Kind.MKDIR, () -> vfs.makeDirectory(ROOT, root, name(newName()), 0755)).getInode();
+    for (int i = 0; i < 20; i++) {
+      Files.Created made =
+          get(
+              Kind.CREATE,
+              () -> files.create(ROOT, directory, name(newName()), 0644, OpenMode.READ_WRITE));
+      write(made.attributes().getInode(), made.handle());
+      close(made.attributes().getInode(), made.handle());
+    }
+    run(Kind.FSYNCDIR, () -> vfs.fsyncDirectory(directory));
+  }
+
   private void changeAttributes() throws Outcome {
     long inode = lookup(LOCKED);
     run(Kind.SETXATTR, () -> vfs.setXattr(ROOT, inode, XATTR, XATTR, false, false));

@@ -2,6 +2,7 @@ package io.lockstep.storage.server;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Agent;
+import io.lockstep.core.DurableFiles;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
@@ -11,6 +12,7 @@ import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.DiskSpace;
+import io.lockstep.storage.store.FilesystemSync;
 import io.lockstep.storage.store.ObjectSync;
 import io.lockstep.storage.store.ObjectTable;
 import io.lockstep.storage.store.ReplicaDb;
@@ -18,6 +20,7 @@ import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.storage.store.StoreFailure;
 import io.lockstep.storage.store.StoredObject;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -26,6 +29,7 @@ import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -81,8 +85,11 @@ final class DiskAgent {
   private final Agent agent;
   private final ObjectTable table;
   private final Tools tools;
+  private final SyncGroup group;
   private final Map<StoredObject, SyncJob> syncs = new HashMap<>();
   private final ReentrantLock lock = new ReentrantLock();
+
+  private volatile @Nullable FilesystemSync filesystem;
 
   @GuardedBy("lock")
   private final ArrayDeque<DiskOperation> inbox = new ArrayDeque<>();
@@ -94,6 +101,23 @@ final class DiskAgent {
     this.agent = agent;
     this.table = table;
     this.tools = tools;
+    this.group = new SyncGroup(agent, tools.io());
+  }
+
+  /** Lets this agent sync many files with one call. Called before its first operation. */
+  void syncTogetherOn(Path directory) {
+    FilesystemSync opened = FilesystemSync.tryOpen(directory);
+    filesystem = opened;
+    if (opened != null) {
+      agent.deliver(() -> group.use(() -> syncAll(opened)));
+    }
+  }
+
+  private void syncAll(FilesystemSync opened) throws IOException {
+    opened.run();
+    // syncfs succeeds on a filesystem that has stopped, and may leave bytes in the disk's cache.
+    DurableFiles.sync(tools.data().identityFile());
+    tools.data().check();
   }
 
   /** Adds a request to the inbox. Fails it with BUSY if the inbox is full. Any thread. */
@@ -258,7 +282,16 @@ final class DiskAgent {
       running.nextTimes |= times;
       return;
     }
-    startSync(object, times, List.of(listener));
+    startSync(object, times, List.of(listener), false);
+  }
+
+  /** As {@link #sync}, for one of many objects in the background. */
+  void syncAmongMany(StoredObject object, SyncListener listener) {
+    if (isSyncing(object)) {
+      sync(object, listener);
+    } else {
+      startSync(object, false, List.of(listener), true);
+    }
   }
 
   /**
@@ -267,7 +300,7 @@ final class DiskAgent {
    */
   void maybeWriteOut(StoredObject object) {
     if (object.grownBytes() >= WRITE_OUT_BYTES && !isSyncing(object)) {
-      startSync(object, false, List.of());
+      startSync(object, false, List.of(), false);
     }
   }
 
@@ -275,7 +308,8 @@ final class DiskAgent {
     return syncs.containsKey(object);
   }
 
-  private void startSync(StoredObject object, boolean times, List<SyncListener> listeners) {
+  private void startSync(
+      StoredObject object, boolean times, List<SyncListener> listeners, boolean amongMany) {
     ObjectSync sync;
     try {
       sync = object.beginSync(times);
@@ -291,13 +325,24 @@ final class DiskAgent {
     SyncJob job = new SyncJob();
     job.served = listeners;
     syncs.put(object, job);
+    if (amongMany && !sync.hasMap()) {
+      group.add(
+          new SyncGroup.Member(
+              () -> syncAlone(object, sync, job), () -> endSync(object, sync, job, null)));
+    } else {
+      syncAlone(object, sync, job);
+    }
+  }
+
+  private void syncAlone(StoredObject object, ObjectSync sync, SyncJob job) {
     try {
       tools.io().execute(() -> runSync(object, sync, job));
     } catch (RejectedExecutionException e) {
       // The disk has not failed, so the object must not stop: close() keeps its writes.
       syncs.remove(object);
       sync.release();
-      listeners.forEach(l -> l.onSynced(ErrorCode.CLOSING, "the storage daemon is closing"));
+      Stream.concat(job.served.stream(), job.next.stream())
+          .forEach(l -> l.onSynced(ErrorCode.CLOSING, "the storage daemon is closing"));
     }
   }
 
@@ -309,7 +354,12 @@ final class DiskAgent {
     } catch (IOException e) {
       failure = e;
     }
-    IOException problem = failure;
+    endSync(object, sync, job, failure);
+  }
+
+  /** On any thread. */
+  private void endSync(
+      StoredObject object, ObjectSync sync, SyncJob job, @Nullable IOException problem) {
     job.state = problem == null ? SyncState.SUCCEEDED : SyncState.FAILED;
     resume(
         new DiskOperation() {
@@ -355,7 +405,7 @@ final class DiskAgent {
     ErrorCode code = failure == null ? ErrorCode.OK : ErrorCode.IO_ERROR;
     job.served.forEach(l -> l.onSynced(code, failure == null ? "" : failure));
     if (!job.next.isEmpty()) {
-      startSync(object, job.nextTimes, job.next);
+      startSync(object, job.nextTimes, job.next, false);
     }
   }
 
@@ -370,6 +420,9 @@ final class DiskAgent {
       }
     }
     table.closeAll();
+    if (filesystem != null) {
+      filesystem.close();
+    }
   }
 
   private boolean trySaveMap(StoredObject object) {

@@ -68,9 +68,7 @@ abstract class ItemOperation extends DiskOperation {
           return false;
         }
         checkUsable(object);
-        agent.sync(
-            object,
-            request.getTimes(),
+        DiskAgent.SyncListener listener =
             (code, message) -> {
               if (code.isOk()) {
                 if (request.getAllocated()) {
@@ -80,7 +78,12 @@ abstract class ItemOperation extends DiskOperation {
               } else {
                 onFailed(code, message);
               }
-            });
+            };
+        if (request.getInodesCount() >= SyncGroup.TOGETHER_MIN && !request.getTimes()) {
+          agent.syncAmongMany(object, listener);
+        } else {
+          agent.sync(object, request.getTimes(), listener);
+        }
         return false;
       }
     };
@@ -222,7 +225,7 @@ abstract class ItemOperation extends DiskOperation {
             object.deleteFile();
           }
           if (object.isUnsynced()) {
-            agent.sync(object, (code, message) -> onSynced(agent, code, message));
+            agent.syncAmongMany(object, (code, message) -> onSynced(agent, code, message));
             return false;
           }
           batch.removeMarks(object.key());

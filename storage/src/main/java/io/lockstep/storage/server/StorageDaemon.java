@@ -197,6 +197,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
               new HealRate());
       StorageDaemon daemon = new StorageDaemon(context, agents, parts.replicaRules(), onFatal);
       daemon.replicas.open();
+      disks.forEach(disk -> disk.syncTogetherOn(directories.root()));
       opened = true;
       return daemon;
     } catch (IOException e) {

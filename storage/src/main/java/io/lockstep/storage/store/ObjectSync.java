@@ -40,6 +40,11 @@ public final class ObjectSync {
     this.changes = changes;
   }
 
+  /** Whether a block map has to be stored after it. */
+  public boolean hasMap() {
+    return map != null;
+  }
+
   /** Releases the file. A sync that never ran needs no other end. */
   public void release() {
     if (file != null) {

@@ -45,6 +45,11 @@ public final class ReplicaDirectory {
     DurableFiles.sync(root);
   }
 
+  /** The directory that has all replicas. */
+  public Path root() {
+    return replicas;
+  }
+
   public Path directory(long set) {
     return replicas.resolve(hex(set));
   }

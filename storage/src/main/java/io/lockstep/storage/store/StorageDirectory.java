@@ -228,6 +228,11 @@ public final class StorageDirectory implements AutoCloseable {
     held.check();
   }
 
+  /** A regular file that the directory always has. */
+  public Path identityFile() {
+    return root.resolve(IDENTITY);
+  }
+
   public UUID daemon() {
     return daemon;
   }

@@ -33,7 +33,8 @@ final class MountArguments {
       split = ",",
       description = {
         "with commas or repeated; besides those of mount(8): ro, allow_other, nonempty,"
-            + " handover, cache=coherent|loose, writeback=on|off, lease-idle=SECONDS, metrics=[HOST:]PORT"
+            + " handover, cache=coherent|loose, writeback=on|off, names=behind|sync,"
+            + " lease-idle=SECONDS, metrics=[HOST:]PORT"
       })
   private List<String> options = new ArrayList<>();
 

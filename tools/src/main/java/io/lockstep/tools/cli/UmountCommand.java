@@ -9,6 +9,7 @@ import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.ProcessIdentity;
 import io.lockstep.tools.records.ReadyFile;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -71,6 +72,13 @@ final class UmountCommand implements Callable<Integer> {
             "unmounted, but process %d is still writing after %d s; see its log",
             each.pid(), TimeUnit.NANOSECONDS.toSeconds(END_NS));
       }
+    }
+    if (process.isPresent()
+        && Files.deleteIfExists(
+            MountRecord.lossOf(ClusterDirectory.state(), process.get().pid()))) {
+      throw UserError.failed(
+          "unmounted, but the last changes or closed files may be lost: see the log of the mount, and"
+              + " write them again");
     }
     return 0;
   }

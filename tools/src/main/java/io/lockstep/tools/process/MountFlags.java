@@ -22,10 +22,17 @@ import java.util.concurrent.TimeUnit;
  * @param client how the mount buffers writes and keeps leases
  * @param metrics where to serve metrics, or null
  * @param handover whether the mount outlives its process
+ * @param namesBehind whether the mount may answer changes of names itself (P18)
  */
 public record MountFlags(
-    MountOptions mount, ReplicationOptions client, HostPort metrics, boolean handover) {
+    MountOptions mount,
+    ReplicationOptions client,
+    HostPort metrics,
+    boolean handover,
+    boolean namesBehind) {
   private static final String LEASE_IDLE = "lease-idle=";
+  private static final String NAMES_BEHIND = "names=behind";
+  private static final String NAMES_SYNC = "names=sync";
   private static final String METRICS = "metrics=";
 
   /** How late names and attributes may be with cache=loose. open(2) sees changes at once. */
@@ -61,8 +68,8 @@ public record MountFlags(
           "group", List.of("nosuid", "nodev"));
 
   private static final String KNOWN =
-      "ro, rw, allow_other, nonempty, handover, cache=coherent|loose, writeback=on|off, lease-idle=SECONDS, "
-          + "metrics=[HOST:]PORT, "
+      "ro, rw, allow_other, nonempty, handover, cache=coherent|loose, writeback=on|off, names=behind|sync, "
+          + "lease-idle=SECONDS, metrics=[HOST:]PORT, "
           + String.join(", ", KERNEL.stream().sorted().toList())
           + ", and those of fstab";
 
@@ -81,6 +88,7 @@ public record MountFlags(
         case "handover" -> handover = true;
         case "cache=coherent" -> mount = mount.withKeepSeconds(0);
         case "cache=loose" -> mount = mount.withKeepSeconds(LOOSE_SECONDS);
+        case NAMES_BEHIND, NAMES_SYNC -> {}
         case "writeback=on" -> client = client.withWriteback(true);
         case "writeback=off" -> client = client.withWriteback(false);
         default -> {
@@ -110,7 +118,24 @@ public record MountFlags(
       }
     }
     return new MountFlags(
-        mount.withKernelOptions(kernel), client, values.listenAddress("metrics"), handover);
+        mount.withKernelOptions(kernel),
+        client,
+        values.listenAddress("metrics"),
+        handover,
+        namesBehind(options));
+  }
+
+  /** These options promise that a call loses nothing if the process of the mount dies after it. */
+  private static boolean namesBehind(List<String> options) throws UserError {
+    boolean asked = options.lastIndexOf(NAMES_BEHIND) > options.lastIndexOf(NAMES_SYNC);
+    for (String strict : List.of("handover", "sync", "dirsync", "writeback=off")) {
+      if (options.contains(strict) && asked) {
+        throw UserError.misuse("%s needs %s: leave out %s", strict, NAMES_SYNC, NAMES_BEHIND);
+      } else if (options.contains(strict)) {
+        return false;
+      }
+    }
+    return asked || !options.contains(NAMES_SYNC);
   }
 
   private static long secondsNs(String text) throws UserError {

@@ -7,6 +7,8 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SystemClock;
 import io.lockstep.core.Times;
+import io.lockstep.fs.behind.BehindRules;
+import io.lockstep.fs.behind.ChangeQueue;
 import io.lockstep.fs.fuse.Mount;
 import io.lockstep.fs.fuse.MountFailed;
 import io.lockstep.fs.fuse.MountOptions;
@@ -164,8 +166,14 @@ public final class MountProcess {
     VfsOptions options = options(session, opened);
     Contents contents = parts.contents(Contents.over(files));
     FileLocks locks = new FileLocks(session, agent, Times.DEFAULT);
-    Names names = new Names(SystemClock.INSTANCE, Times.DEFAULT, request -> tell(session, request));
+    ChangeQueue queue =
+        flags.namesBehind() ? new ChangeQueue(session, agent, BehindRules.PRODUCTION) : null;
+    Names names =
+        new Names(SystemClock.INSTANCE, Times.DEFAULT, request -> tell(session, request), queue);
     files.attributesListener(names::touched);
+    if (queue != null) {
+      noteLossAtEnd(queue, state, lifetime);
+    }
     Vfs vfs = lifetime.closes(new Vfs(session, contents, locks, options, Threads.REAL, names));
     serve(session, vfs, new SessionUsers(names, files, locks, handover));
     renewCertificate(secret, transport, lifetime);
@@ -190,6 +198,20 @@ public final class MountProcess {
           });
     }
     endWithMount(lifetime);
+  }
+
+  /** Tells {@code lockstep umount}, after the vfs has written back what it could. */
+  private static void noteLossAtEnd(ChangeQueue queue, Path state, Lifetime lifetime)
+      throws IOException {
+    Path note = MountRecord.lossOf(state, ProcessHandle.current().pid());
+    Files.deleteIfExists(note);
+    lifetime.closes(
+        () -> {
+          if (queue.leavesLoss()) {
+            LOG.error("the mount ends, and changes that programs believe made may be lost");
+            Files.writeString(note, "");
+          }
+        });
   }
 
   /** On a thread of its own, because it waits for the disk. */

@@ -31,6 +31,11 @@ public final class MountRecord {
     return directory(state).resolve(ProcessHandle.current().pid() + ".ready");
   }
 
+  /** The file that the process of a mount leaves if changes are lost with its end (P18). */
+  public static Path lossOf(Path state, long pid) {
+    return directory(state).resolve(pid + ".lost");
+  }
+
   /** The name of this machine, by which the master knows its mounts. */
   public static String hostName() {
     try {

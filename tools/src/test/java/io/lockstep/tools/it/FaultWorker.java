@@ -339,8 +339,13 @@ final class FaultWorker extends FaultThread {
     Result result = Result.UNKNOWN;
     try {
       int fd = Posix.open(path(name), Posix.O_RDWR | Posix.O_CREAT | Posix.O_EXCL);
+      try {
+        // Until then, the name may be lost with its mount.
+        Posix.check("fsync", C.fsync(fd));
+      } finally {
+        C.close(fd);
+      }
       result = Result.DONE;
-      C.close(fd);
     } catch (Posix.Failed e) {
       result = e.errno() == Posix.EEXIST ? Result.REFUSED : Result.UNKNOWN;
       if (result == Result.UNKNOWN) {

@@ -34,6 +34,17 @@ class MountFlagsTest {
     assertThat(flags.mount().kernelOptions()).containsExactly("noexec");
   }
 
+  @Test
+  void namesAreWrittenBehindUnlessAnOptionPromisesMore() throws UserError {
+    assertThat(parse().namesBehind()).isTrue();
+    assertThat(parse("names=sync", "names=behind").namesBehind()).isTrue();
+    for (String strict : List.of("names=sync", "handover", "sync", "dirsync", "writeback=off")) {
+      assertThat(parse(strict).namesBehind()).as(strict).isFalse();
+    }
+    assertThatThrownBy(() -> parse("names=behind", "handover"))
+        .hasMessage("handover needs names=sync: leave out names=behind");
+  }
+
   /** mount(8) passes these options on. It has decided already who may mount. */
   @Test
   void optionsOfFstabAreTaken() throws UserError {

@@ -49,6 +49,8 @@ public final class Permissions {
           REFRESH_INODES,
           SET_XATTR,
           REMOVE_XATTR,
+          DELEGATE,
+          APPLY_CHANGES,
           OPEN_SESSION,
           RENEW_SESSION,
           CLOSE_SESSION,

@@ -53,7 +53,9 @@ public final class MasterClient implements Peer, AutoCloseable {
           BodyCase.SET_ATTRIBUTES,
           BodyCase.REFRESH_INODES,
           BodyCase.SET_XATTR,
-          BodyCase.REMOVE_XATTR);
+          BodyCase.REMOVE_XATTR,
+          BodyCase.DELEGATE,
+          BodyCase.APPLY_CHANGES);
 
   private static final int WINDOW_MAX = 8_192;
 

@@ -1,4 +1,4 @@
-package io.lockstep.metadata.namespace;
+package io.lockstep.wire.posix;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
@@ -7,7 +7,6 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.FileType;
-import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
 
@@ -19,42 +18,42 @@ import io.lockstep.wire.message.Timestamp;
  *
  * <p>Confined to one mutation.
  */
-final class AttributeUpdate {
+public final class AttributeUpdate {
   private static final int NO_ID = -1;
-  private static final int SPECIAL_BITS = Inode.SETUID | Inode.SETGID;
+  private static final int SPECIAL_BITS = Inodes.SETUID | Inodes.SETGID;
 
-  private final Change change;
+  private final Attributes.Builder inode;
   private final SetAttributes asked;
   private final Caller caller;
-  private Inode inode;
 
-  AttributeUpdate(Change change, SetAttributes asked) {
-    this.change = change;
+  public AttributeUpdate(Attributes.Builder inode, SetAttributes asked) {
+    this.inode = inode;
     this.asked = asked;
     this.caller = asked.getCaller();
   }
 
-  Reply setAttributes() {
-    inode = change.inode(asked.getInode());
-    ErrorCode code = inode == null ? ErrorCode.NOT_FOUND : checkValues();
+  /** OK if the caller may make the change. */
+  public ErrorCode check() {
+    ErrorCode code = checkValues();
     if (code.isOk()) {
       code = checkRights();
     }
-    if (code.isOk() && changesContent() && token().isOlderThan(inode.sizeToken())) {
-      code = ErrorCode.STALE_TOKEN;
+    boolean stale = changesContent() && token().isOlderThan(Convert.token(inode.getSizeToken()));
+    return code.isOk() && stale ? ErrorCode.STALE_TOKEN : code;
+  }
+
+  /** Makes the change, which has passed {@link #check}. Returns false if it sets nothing. */
+  public boolean apply(Timestamp now) {
+    if (!changesAnything()) {
+      return false;
     }
-    if (!code.isOk()) {
-      return CommonReplies.refused(code);
-    }
-    if (changesAnything()) {
-      // The mode is set first, because it depends on the old owner and group.
-      setMode();
-      setOwner();
-      setSize();
-      setTimes();
-      inode.changedAt(change.now());
-    }
-    return CommonReplies.attributes(inode);
+    // The mode is set first, because it depends on the old owner and group.
+    setMode();
+    setOwner();
+    setSize(now);
+    setTimes(now);
+    Inodes.changedAt(inode, now);
+    return true;
   }
 
   private Token token() {
@@ -94,15 +93,15 @@ final class AttributeUpdate {
     if (noId || twoTimes || badTime) {
       return ErrorCode.INVALID_ARGUMENT;
     }
-    boolean linkMode = asked.hasMode() && inode.type() == FileType.SYMLINK;
+    boolean linkMode = asked.hasMode() && inode.getType() == FileType.SYMLINK;
     return linkMode ? ErrorCode.NOT_SUPPORTED : ErrorCode.OK;
   }
 
   private ErrorCode checkSize() {
-    if (inode.isDirectory()) {
+    if (inode.getType() == FileType.DIRECTORY) {
       return ErrorCode.IS_DIRECTORY;
     }
-    if (!inode.isRegular() || asked.getSize() < 0 || asked.getAllocated() < 0) {
+    if (inode.getType() != FileType.REGULAR || asked.getSize() < 0 || asked.getAllocated() < 0) {
       return ErrorCode.INVALID_ARGUMENT;
     }
     return asked.getSize() > Limits.FILE_BYTES_MAX ? ErrorCode.FILE_TOO_BIG : ErrorCode.OK;
@@ -113,7 +112,7 @@ final class AttributeUpdate {
       return ErrorCode.OK;
     }
     boolean owner = Rights.isOwner(caller, inode);
-    boolean uidKept = !asked.hasUid() || (owner && asked.getUid() == inode.uid());
+    boolean uidKept = !asked.hasUid() || (owner && asked.getUid() == inode.getUid());
     if (!uidKept || !mayChangeGroup(owner) || !mayChangeMode(owner)) {
       return ErrorCode.NOT_PERMITTED;
     }
@@ -122,7 +121,7 @@ final class AttributeUpdate {
 
   private boolean mayChangeGroup(boolean owner) {
     int gid = asked.getGid();
-    return !asked.hasGid() || (owner && (gid == inode.gid() || Rights.isInGroup(caller, gid)));
+    return !asked.hasGid() || (owner && (gid == inode.getGid() || Rights.isInGroup(caller, gid)));
   }
 
   /**
@@ -132,7 +131,7 @@ final class AttributeUpdate {
   private boolean mayChangeMode(boolean owner) {
     int mode = asked.getMode();
     boolean onlyClears =
-        (mode & inode.mode()) == mode && ((mode ^ inode.mode()) & ~SPECIAL_BITS) == 0;
+        (mode & inode.getMode()) == mode && ((mode ^ inode.getMode()) & ~SPECIAL_BITS) == 0;
     return !asked.hasMode() || owner || onlyClears;
   }
 
@@ -153,17 +152,17 @@ final class AttributeUpdate {
 
   private void setMode() {
     if (asked.hasMode()) {
-      int mode = asked.getMode() & Inode.MODE_MASK;
-      int gid = asked.hasGid() ? asked.getGid() : inode.gid();
-      inode.change().setMode(isForeignGroup(gid) ? mode & ~Inode.SETGID : mode);
-    } else if (changesOwner() && !inode.isDirectory()) {
-      boolean foreign = isForeignGroup(inode.gid());
-      inode.clearSetuid();
+      int mode = asked.getMode() & Inodes.MODE_MASK;
+      int gid = asked.hasGid() ? asked.getGid() : inode.getGid();
+      inode.setMode(isForeignGroup(gid) ? mode & ~Inodes.SETGID : mode);
+    } else if (changesOwner() && inode.getType() != FileType.DIRECTORY) {
+      boolean foreign = isForeignGroup(inode.getGid());
+      Inodes.clearSetuid(inode);
       if (foreign) {
-        inode.change().setMode(inode.mode() & ~Inode.SETGID);
+        inode.setMode(inode.getMode() & ~Inodes.SETGID);
       }
     } else if (asked.hasSize() && !Rights.isRoot(caller)) {
-      inode.clearSetuid();
+      Inodes.clearSetuid(inode);
     }
   }
 
@@ -173,34 +172,33 @@ final class AttributeUpdate {
 
   private void setOwner() {
     if (asked.hasUid()) {
-      inode.change().setUid(asked.getUid());
+      inode.setUid(asked.getUid());
     }
     if (asked.hasGid()) {
-      inode.change().setGid(asked.getGid());
+      inode.setGid(asked.getGid());
     }
   }
 
-  private void setSize() {
+  private void setSize(Timestamp now) {
     if (asked.hasSize()) {
-      inode.change().setSize(asked.getSize());
-      inode.setAllocated(asked.hasAllocated(), asked.getAllocated());
-      inode.modifiedAt(change.now());
+      inode.setSize(asked.getSize()).setMtime(now);
+      if (asked.hasAllocated()) {
+        inode.setAllocated(asked.getAllocated());
+      } else {
+        inode.clearAllocated();
+      }
     }
-    if (changesContent() && inode.isRegular()) {
-      inode.change().setSizeToken(asked.getToken());
+    if (changesContent() && inode.getType() == FileType.REGULAR) {
+      inode.setSizeToken(asked.getToken());
     }
   }
 
-  private void setTimes() {
-    Attributes.Builder attributes = inode.change();
-    Timestamp now = change.now();
+  private void setTimes(Timestamp now) {
     if (asked.hasAtime() || asked.getAtimeNow()) {
-      attributes.setAtime(asked.getAtimeNow() ? now : Timestamps.inRange(asked.getAtime()));
+      inode.setAtime(asked.getAtimeNow() ? now : Timestamps.inRange(asked.getAtime()));
     }
-    if (asked.getMtimeNow()) {
-      inode.setMtime(now, Token.NONE);
-    } else if (asked.hasMtime()) {
-      inode.setMtime(Timestamps.inRange(asked.getMtime()), token());
+    if (asked.hasMtime() || asked.getMtimeNow()) {
+      inode.setMtime(asked.getMtimeNow() ? now : Timestamps.inRange(asked.getMtime()));
     }
   }
 }

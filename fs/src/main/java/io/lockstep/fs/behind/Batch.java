@@ -1,0 +1,68 @@
+package io.lockstep.fs.behind;
+
+import io.lockstep.wire.message.ApplyChanges;
+import io.lockstep.wire.message.ApplyChangesReply;
+import io.lockstep.wire.message.Request;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Changes that travel in one message and one entry of the log. A batch is done when the master has
+ * executed it, and the mount has the leases of its new files. Confined to the lock of its {@link
+ * ChangeQueue} until it is sent; it does not change afterwards.
+ */
+final class Batch {
+  private static final int CHANGES_MAX = 256;
+  private static final int BYTES_MAX = 256 << 10;
+
+  final long openedNs;
+
+  /** The master's answer; null if the batch is lost. */
+  final CompletableFuture<@Nullable ApplyChangesReply> answer = new CompletableFuture<>();
+
+  /** True when it is done, false when it is lost. */
+  final CompletableFuture<Boolean> done = new CompletableFuture<>();
+
+  final List<ApplyChanges.Change> changes = new ArrayList<>();
+
+  /** The directories that it changes or makes. Empty if it only gives delegations back. */
+  final Set<Long> directories = new LinkedHashSet<>();
+
+  /** One for each new file. Completed when the file has its lease, or has lost its bytes. */
+  final List<CompletableFuture<Void>> leases = new ArrayList<>();
+
+  private int sizeBytes;
+
+  Batch(long openedNs) {
+    this.openedNs = openedNs;
+  }
+
+  void add(ApplyChanges.Change change) {
+    changes.add(change);
+    sizeBytes += change.getSerializedSize();
+  }
+
+  boolean isFull() {
+    return changes.size() >= CHANGES_MAX || sizeBytes >= BYTES_MAX;
+  }
+
+  /** The directories that it changes, and the inodes whose attributes it sets. */
+  Stream<Long> concerned() {
+    return Stream.concat(
+        directories.stream(),
+        changes.stream()
+            .filter(ApplyChanges.Change::hasSetAttributes)
+            .map(change -> change.getSetAttributes().getInode()));
+  }
+
+  Request request() {
+    return Request.newBuilder()
+        .setApplyChanges(ApplyChanges.newBuilder().addAllChanges(changes))
+        .build();
+  }
+}

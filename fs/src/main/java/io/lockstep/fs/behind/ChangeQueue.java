@@ -1,0 +1,491 @@
+package io.lockstep.fs.behind;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.lockstep.core.Agent;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.wire.Peer;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.ApplyChanges;
+import io.lockstep.wire.message.ApplyChangesReply;
+import io.lockstep.wire.message.DelegateReply;
+import io.lockstep.wire.message.Delegation;
+import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.Reply;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Sends the changes that this mount has answered itself to the master, in order, and gives
+ * delegations back behind them (P18).
+ *
+ * <p>One {@link Batch} is under way at a time. It is repeated under the same sequence until it is
+ * answered or the session has ended (P11). If it is lost, so are all behind it: what survives is a
+ * prefix. A batch waits a moment for more changes, unless a caller waits for it.
+ *
+ * <p>A caller reads the cache of names, and then adds its change. It takes a {@link #ticket} first,
+ * and the change is accepted only if nothing has happened since that could outdate what it read.
+ *
+ * <p>Guarded by its own lock. Batches are sent and ended on the agent, like the events of the
+ * session, so none goes out under a later session.
+ */
+public final class ChangeQueue {
+  private static final Logger LOG = LoggerFactory.getLogger(ChangeQueue.class);
+  private static final long GATHER_NS = TimeUnit.MILLISECONDS.toNanos(20);
+  private static final long AGE_MAX_NS = TimeUnit.SECONDS.toNanos(1);
+  private static final long TICK_NS = TimeUnit.MILLISECONDS.toNanos(500);
+  private static final int BATCHES_MAX = 16;
+
+  /** A batch is never given up, because later changes rely on it. Callers have their deadlines. */
+  private static final long FOR_EVER_NS = TimeUnit.DAYS.toNanos(36_500);
+
+  /** Keeps the cache of names right. Called on the agent. */
+  public interface Listener {
+    /** lockd did not grant this lease on a new directory. */
+    void onNotLeased(long directory, long lease);
+
+    /** Changes that the cache shows are lost. */
+    void onLost();
+  }
+
+  /**
+   * A change that the queue has accepted.
+   *
+   * @param inode the number of what it creates
+   * @param set the replica set of a new file
+   * @param answer to its batch; null if that is lost
+   * @param leased the caller completes it when a new regular file has its lease, or never will
+   */
+  public record Queued(
+      long inode,
+      long set,
+      CompletableFuture<@Nullable ApplyChangesReply> answer,
+      CompletableFuture<Void> leased) {}
+
+  private final Peer master;
+  private final Agent agent;
+  private final BehindRules rules;
+  private final ClosedFiles closed = new ClosedFiles();
+  private final UnreportedLosses losses;
+  private final ReentrantLock lock = new ReentrantLock();
+  private volatile Listener listener;
+
+  @GuardedBy("lock")
+  private final HeldDelegations delegations = new HeldDelegations();
+
+  @GuardedBy("lock")
+  private final ArrayDeque<Batch> waiting = new ArrayDeque<>();
+
+  /** What the batches give back, so that a repeated recall adds nothing. */
+  @GuardedBy("lock")
+  private final Set<Delegation> givingBack = new HashSet<>();
+
+  @GuardedBy("lock")
+  private @Nullable Batch sent;
+
+  /** Completed when all changes so far are done or lost. */
+  @GuardedBy("lock")
+  private CompletableFuture<Boolean> last = CompletableFuture.completedFuture(true);
+
+  @GuardedBy("lock")
+  private long ticket;
+
+  /** Whether a caller or the master waits for the waiting batches. */
+  @GuardedBy("lock")
+  private boolean urgent;
+
+  @GuardedBy("lock")
+  private boolean ticking;
+
+  /**
+   * @param master numbers and repeats requests
+   * @param agent the one on which the events of the session run
+   */
+  public ChangeQueue(Peer master, Agent agent, BehindRules rules) {
+    this.master = master;
+    this.agent = agent;
+    this.rules = rules;
+    this.losses = new UnreportedLosses(rules);
+  }
+
+  /** Called once, before the first change. */
+  public void listen(Listener cache) {
+    listener = cache;
+  }
+
+  public ClosedFiles closedFiles() {
+    return closed;
+  }
+
+  public UnreportedLosses losses() {
+    return losses;
+  }
+
+  private long nowNs() {
+    return agent.clock().nowNs();
+  }
+
+  // ---- delegations
+
+  /** A program wants to make a change, which may be one of many. */
+  public void onChange() {
+    lock.lock();
+    try {
+      delegations.onChange(nowNs());
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * The id with which to ask for the delegation of a directory. 0 if that is needless or in vain.
+   *
+   * @param creates whether an inode number is needed, too
+   */
+  public long tryAsk(long directory, boolean creates) {
+    lock.lock();
+    try {
+      boolean held = delegations.holds(directory) && (!creates || delegations.mayCreate());
+      return held ? 0 : delegations.tryAsk(directory, nowNs());
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  public void onRefused(long directory) {
+    lock.lock();
+    try {
+      delegations.onRefused(directory, nowNs());
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The master has granted a delegation, and the cache has all changes before it. */
+  public void onGranted(Delegation granted, DelegateReply reply) {
+    boolean taken;
+    boolean tick;
+    lock.lock();
+    try {
+      ticket++;
+      taken = delegations.tryTake(granted, reply, nowNs(), rules);
+      tick = !ticking;
+      ticking = true;
+    } finally {
+      lock.unlock();
+    }
+    if (tick) {
+      agent.schedule(TICK_NS, this::tick);
+    }
+    if (!taken) {
+      giveBack(granted);
+    }
+  }
+
+  /**
+   * Makes no further change under a delegation, and sends it back behind the earlier ones.
+   *
+   * @param delegation the default instance stands for all
+   */
+  public void giveBack(Delegation delegation) {
+    lock.lock();
+    try {
+      addGiveBack(delegation);
+      urgent = true;
+    } finally {
+      lock.unlock();
+    }
+    agent.deliver(this::maybeSend);
+  }
+
+  @GuardedBy("lock")
+  private void addGiveBack(Delegation delegation) {
+    Delegation given = delegations.giveUp(delegation);
+    if (givingBack.add(given)) {
+      // Others must find a new file leased, or they would read it without its buffered bytes.
+      boolean own =
+          !waiting.isEmpty() && !waiting.getLast().leases.isEmpty() && rules.givesBackAfterLeases();
+      open(own).add(ApplyChanges.Change.newBuilder().setGiveBack(given).build());
+    }
+  }
+
+  private void tick() {
+    boolean again;
+    lock.lock();
+    try {
+      List<Delegation> surplus = delegations.surplus(nowNs());
+      surplus.forEach(this::addGiveBack);
+      urgent |= !surplus.isEmpty();
+      ticking = !delegations.isEmpty();
+      again = ticking;
+    } finally {
+      lock.unlock();
+    }
+    if (again) {
+      agent.schedule(TICK_NS, this::tick);
+    }
+    maybeSend();
+  }
+
+  // ---- changes
+
+  /** To be taken before the cache is read for {@link #tryAdd}. */
+  public long ticket() {
+    lock.lock();
+    try {
+      return ticket;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Accepts a change if this mount holds its directories and the master keeps up. Otherwise returns
+   * null, and the change has to go the usual way.
+   *
+   * @param directories its own, then the one that it removes, if any
+   */
+  public @Nullable Queued tryAdd(
+      long taken, List<Long> directories, ApplyChanges.Change.Builder change) {
+    Batch batch;
+    Queued queued;
+    boolean first;
+    lock.lock();
+    try {
+      if (taken != ticket || !mayAdd(directories, change.hasCreateInode())) {
+        return null;
+      }
+      batch = open(false);
+      first = batch.directories.isEmpty();
+      queued = add(batch, directories, change);
+    } finally {
+      lock.unlock();
+    }
+    if (first) {
+      agent.schedule(GATHER_NS, this::maybeSend);
+    }
+    return queued;
+  }
+
+  @GuardedBy("lock")
+  private boolean mayAdd(List<Long> directories, boolean creates) {
+    Batch oldest = sent == null ? waiting.peek() : sent;
+    for (long directory : directories) {
+      if (!delegations.holds(directory)) {
+        return false;
+      }
+    }
+    return (!creates || delegations.mayCreate())
+        && waiting.size() < BATCHES_MAX
+        && (oldest == null || nowNs() - oldest.openedNs < AGE_MAX_NS);
+  }
+
+  @GuardedBy("lock")
+  private Queued add(Batch batch, List<Long> directories, ApplyChanges.Change.Builder change) {
+    CompletableFuture<Void> leased = new CompletableFuture<>();
+    delegations.onUsed(directories.get(0), nowNs());
+    if (change.hasCreateInode()) {
+      change.setInode(delegations.takeInode());
+    }
+    if (change.getCreateInode().getType() == FileType.REGULAR) {
+      batch.leases.add(leased);
+    } else if (change.getCreateInode().getType() == FileType.DIRECTORY) {
+      change.setDelegation(delegations.onMade(change.getInode(), nowNs()));
+      batch.directories.add(change.getInode());
+    } else if (change.getRemoveEntry().getDirectory()) {
+      delegations.onRemoved(directories.get(1));
+    }
+    batch.add(change.build());
+    batch.directories.addAll(directories);
+    last = batch.done;
+    return new Queued(change.getInode(), delegations.set(), batch.answer, leased);
+  }
+
+  /** The batch that takes the next change. */
+  @GuardedBy("lock")
+  private Batch open(boolean fresh) {
+    if (fresh || waiting.isEmpty() || waiting.getLast().isFull()) {
+      waiting.add(new Batch(nowNs()));
+    }
+    return waiting.getLast();
+  }
+
+  /** Sends all changes so far without delay. */
+  public void hurry() {
+    boolean send;
+    lock.lock();
+    try {
+      send = !urgent && !waiting.isEmpty();
+      urgent |= send;
+    } finally {
+      lock.unlock();
+    }
+    if (send) {
+      agent.deliver(this::maybeSend);
+    }
+  }
+
+  /**
+   * Called before a request to the master, which must not overtake the changes so far. The result
+   * is true when they are done, and false if some are lost meanwhile.
+   *
+   * @param mutation whether the request is a change, which a caller with an earlier ticket has not
+   *     seen
+   */
+  public CompletableFuture<Boolean> beforeRequest(boolean mutation) {
+    CompletableFuture<Boolean> done;
+    lock.lock();
+    try {
+      ticket += mutation ? 1 : 0;
+      done = last;
+    } finally {
+      lock.unlock();
+    }
+    if (done.isDone() || !rules.requestsWait()) {
+      return CompletableFuture.completedFuture(true);
+    }
+    hurry();
+    return done;
+  }
+
+  /** As {@link #beforeRequest}, for a listing: it needs only the changes in its directory. */
+  public CompletableFuture<Boolean> beforeListing(long directory) {
+    boolean changed;
+    lock.lock();
+    try {
+      changed =
+          (sent != null && sent.directories.contains(directory))
+              || waiting.stream().anyMatch(batch -> batch.directories.contains(directory));
+    } finally {
+      lock.unlock();
+    }
+    return changed ? beforeRequest(false) : CompletableFuture.completedFuture(true);
+  }
+
+  // ---- sending, on the agent
+
+  private void maybeSend() {
+    Batch batch;
+    lock.lock();
+    try {
+      batch = waiting.peek();
+      if (sent != null || batch == null || !(urgent || nowNs() - batch.openedNs >= GATHER_NS / 2)) {
+        return;
+      }
+      sent = waiting.remove();
+      urgent &= !waiting.isEmpty();
+    } finally {
+      lock.unlock();
+    }
+    master.call(
+        batch.request(),
+        FOR_EVER_NS,
+        (reply, payload) -> {
+          payload.release();
+          agent.deliver(() -> onAnswered(batch, reply));
+        });
+  }
+
+  private void onAnswered(Batch batch, Reply reply) {
+    if (batch.done.isDone()) {
+      return;
+    }
+    if (Replies.code(reply) == ErrorCode.SESSION_ENDED) {
+      onSessionEnded();
+      return;
+    }
+    if (!Replies.isOk(reply)) {
+      LOG.error(
+          "the master has refused changes that this mount has answered: {} {}",
+          Replies.code(reply),
+          reply.getMessage());
+      if (lose()) {
+        giveBack(Delegation.getDefaultInstance());
+      }
+      return;
+    }
+    ApplyChangesReply applied = reply.getApplyChanges();
+    for (ApplyChanges.Change change : batch.changes) {
+      if (change.getCreateInode().getType() == FileType.DIRECTORY
+          && !applied.getLeasedDirectoriesList().contains(change.getInode())) {
+        listener.onNotLeased(change.getInode(), change.getLease());
+      }
+    }
+    batch.answer.complete(applied);
+    CompletableFuture<?> unused =
+        CompletableFuture.allOf(batch.leases.toArray(CompletableFuture<?>[]::new))
+            .thenRun(() -> agent.deliver(() -> onDone(batch, applied.getGiveAllBack())));
+  }
+
+  private void onDone(Batch batch, boolean giveAllBack) {
+    if (batch.done.isDone()) {
+      return;
+    }
+    lock.lock();
+    try {
+      sent = null;
+      for (ApplyChanges.Change change : batch.changes) {
+        givingBack.remove(change.getGiveBack());
+      }
+      if (giveAllBack && !delegations.isEmpty()) {
+        addGiveBack(Delegation.getDefaultInstance());
+        urgent = true;
+      }
+    } finally {
+      lock.unlock();
+    }
+    batch.done.complete(true);
+    maybeSend();
+  }
+
+  // ---- losses
+
+  /** On the agent. The master executes none of the waiting changes any more (P5). */
+  public void onSessionEnded() {
+    lose();
+  }
+
+  /** Drops all batches and delegations. Returns whether changes were among them. */
+  private boolean lose() {
+    List<Batch> batches = new ArrayList<>();
+    lock.lock();
+    try {
+      if (sent != null) {
+        batches.add(sent);
+      }
+      batches.addAll(waiting);
+      sent = null;
+      waiting.clear();
+      givingBack.clear();
+      urgent = false;
+      delegations.giveUp(Delegation.getDefaultInstance());
+      delegations.forgetInodes();
+    } finally {
+      lock.unlock();
+    }
+    List<Long> inodes = batches.stream().flatMap(Batch::concerned).distinct().toList();
+    inodes.forEach(losses::add);
+    if (!inodes.isEmpty()) {
+      LOG.warn("the last changes of {} directories and files may be lost", inodes.size());
+      listener.onLost();
+    }
+    for (Batch batch : batches) {
+      batch.answer.complete(null);
+      batch.done.complete(false);
+    }
+    return !inodes.isEmpty();
+  }
+
+  /** For the end of the mount: whether it has lost, or still has, what no program knows of. */
+  public boolean leavesLoss() {
+    return losses.isAnyUnheard() || !beforeRequest(false).isDone() || !closed.allSent().isDone();
+  }
+}

@@ -1,0 +1,83 @@
+package io.lockstep.fs.behind;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.util.EnumSet;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.locks.ReentrantLock;
+
+/**
+ * The files and directories of which something is lost, after a program was told that all is well
+ * (P18). Each loss is reported twice: by the next use, and by the next fsync. So another program
+ * cannot take the error away from one that syncs. Guarded by its own lock.
+ */
+public final class UnreportedLosses {
+  private static final int INODES_MAX = 65_536;
+
+  /** How a program hears of a loss. */
+  public enum Occasion {
+    /** It opens, moves or links the file, or changes the directory. */
+    USE,
+    FSYNC
+  }
+
+  private final BehindRules rules;
+  private final ReentrantLock lock = new ReentrantLock();
+
+  /** By inode, the oldest first. */
+  @GuardedBy("lock")
+  private final Map<Long, Set<Occasion>> unreported = new LinkedHashMap<>();
+
+  UnreportedLosses(BehindRules rules) {
+    this.rules = rules;
+  }
+
+  public void add(long inode) {
+    lock.lock();
+    try {
+      if (rules.reportsLoss()) {
+        unreported.put(inode, EnumSet.allOf(Occasion.class));
+      }
+      if (unreported.size() > INODES_MAX) {
+        unreported.remove(unreported.keySet().iterator().next());
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Whether there is a loss to report now. It counts as reported on such occasions from now on. */
+  public boolean take(long inode, Occasion occasion) {
+    lock.lock();
+    try {
+      Set<Occasion> left = unreported.get(inode);
+      boolean found = left != null && left.remove(occasion);
+      if (found && left.isEmpty()) {
+        unreported.remove(inode);
+      }
+      return found;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  public boolean isEmpty() {
+    lock.lock();
+    try {
+      return unreported.isEmpty();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Whether there is a loss of which no program has heard at all. */
+  boolean isAnyUnheard() {
+    lock.lock();
+    try {
+      return unreported.values().stream().anyMatch(left -> left.size() == Occasion.values().length);
+    } finally {
+      lock.unlock();
+    }
+  }
+}

@@ -1,0 +1,395 @@
+package io.lockstep.fs.vfs;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.fs.behind.ChangeQueue;
+import io.lockstep.fs.behind.UnreportedLosses;
+import io.lockstep.replication.leases.LeaseProposal;
+import io.lockstep.replication.writes.NewFile;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.message.ApplyChanges;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.CreateInode;
+import io.lockstep.wire.message.Delegate;
+import io.lockstep.wire.message.DelegateReply;
+import io.lockstep.wire.message.Delegation;
+import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.LeaseGrant;
+import io.lockstep.wire.message.LeaseMode;
+import io.lockstep.wire.message.NamesGrant;
+import io.lockstep.wire.message.RemoveEntry;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetAttributes;
+import io.lockstep.wire.message.Timestamp;
+import io.lockstep.wire.posix.AttributeUpdate;
+import io.lockstep.wire.posix.EntryNames;
+import io.lockstep.wire.posix.Inodes;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Answers changes of names and attributes without the master, where this mount holds the delegation
+ * of the directory (P18). The change goes into the cache of names and into the {@link ChangeQueue}.
+ *
+ * <p>It answers only what the master will certainly execute: the cache knows all that the change
+ * depends on, the change succeeds, and no other change of the same inodes is under way. Otherwise a
+ * {@code try} method does nothing, and its caller asks the master as usual.
+ *
+ * <p>Immutable.
+ */
+final class WriteBehind {
+  private static final Logger LOG = LoggerFactory.getLogger(WriteBehind.class);
+
+  /** close(2) does not wait for the members if the file is younger and smaller than this. */
+  private static final long YOUNG_NS = TimeUnit.SECONDS.toNanos(1);
+
+  private static final long SMALL_BYTES = 1 << 20;
+
+  private static final long END_NS = TimeUnit.SECONDS.toNanos(8);
+
+  private final MasterCalls master;
+  private final Contents contents;
+  private final Names names;
+
+  /** Null with {@code names=sync}. */
+  private final @Nullable ChangeQueue queue;
+
+  WriteBehind(MasterCalls master, Contents contents, Names names) {
+    this.master = master;
+    this.contents = contents;
+    this.names = names;
+    this.queue = names.queue();
+  }
+
+  // ---- changes
+
+  /** Makes a directory or a symbolic link. Returns its attributes, or null. */
+  @Nullable Attributes tryMake(CreateInode asked) throws Outcome {
+    boolean simple =
+        asked.getType() == FileType.DIRECTORY
+            || (asked.getType() == FileType.SYMLINK
+                && !EntryNames.contains(asked.getSymlinkTarget(), '\0'));
+    return simple && begin() && prepare(asked) ? make(asked, null) : null;
+  }
+
+  /**
+   * Creates a regular file, which the master will count as open. Returns its attributes, or null.
+   */
+  @Nullable Attributes tryCreate(CreateInode asked) throws Outcome {
+    LeaseProposal proposal =
+        begin() && prepare(asked) ? contents.propose(0, LeaseMode.EXCLUSIVE) : null;
+    return proposal == null ? null : make(asked, proposal);
+  }
+
+  private boolean begin() {
+    if (queue != null) {
+      queue.onChange();
+    }
+    return queue != null;
+  }
+
+  private boolean prepare(CreateInode asked) throws Outcome {
+    if (parentIfFree(asked) == null) {
+      return false;
+    }
+    maybeAsk(asked.getParent(), true);
+    return true;
+  }
+
+  /** The attributes of the directory, if the name is known to be free in it; else null. */
+  private @Nullable Attributes parentIfFree(CreateInode asked) {
+    ByteString name = asked.getName();
+    NameCache.Found found = names.lookup(asked.getParent(), name);
+    boolean free =
+        found != null
+            && found.attributes() == null
+            && EntryNames.check(name).isOk()
+            && !EntryNames.isSpecial(name);
+    Attributes parent = free ? names.attributes(asked.getParent()) : null;
+    return parent != null && parent.getNlink() > 0 ? parent : null;
+  }
+
+  private @Nullable Attributes make(CreateInode asked, @Nullable LeaseProposal proposal)
+      throws Outcome {
+    long ticket = queue.ticket();
+    PendingMutation pending =
+        names.change(asked.getType() == FileType.DIRECTORY, asked.getParent());
+    Attributes parent = parentIfFree(asked);
+    ApplyChanges.Change.Builder change =
+        change()
+            .setCreateInode(asked)
+            .setLease(proposal == null ? pending.ask.foundLease : proposal.lease());
+    ChangeQueue.Queued queued =
+        tryAdd(ticket, pending, parent != null, List.of(asked.getParent()), change);
+    if (queued == null) {
+      if (proposal != null) {
+        contents.withdraw(proposal);
+      }
+      return null;
+    }
+    Attributes.Builder made =
+        Inodes.empty(queued.inode(), parent.getVolume(), asked.getType(), timeOf(change));
+    Inodes.fill(made, asked, parent, queued.set());
+    if (proposal != null) {
+      contents.onCreated(newFile(made.build(), proposal, queued));
+    }
+    NamesGrant.Builder grant =
+        counted(parent, asked.getType(), 1, change).setFound(true).setFoundEmpty(true);
+    names.cache().onMade(pending, asked.getParent(), asked.getName(), made.build(), grant.build());
+    finish(queued);
+    return made.build();
+  }
+
+  private NewFile newFile(Attributes made, LeaseProposal proposal, ChangeQueue.Queued queued) {
+    CompletableFuture<@Nullable LeaseGrant> logged =
+        queued
+            .answer()
+            .thenApply(
+                reply ->
+                    reply == null
+                        ? null
+                        : reply.getFileLeasesOrDefault(
+                            made.getInode(), LeaseGrant.getDefaultInstance()));
+    return new NewFile(made, proposal, logged, queued.leased(), queue::hurry);
+  }
+
+  /** Removes the only name of a file, or an empty directory. */
+  boolean tryRemove(RemoveEntry asked) throws Outcome {
+    Attributes seen = begin() ? removable(asked) : null;
+    if (seen == null) {
+      return false;
+    }
+    List<Long> directories =
+        asked.getDirectory()
+            ? List.of(asked.getParent(), seen.getInode())
+            : List.of(asked.getParent());
+    for (long directory : directories) {
+      maybeAsk(directory, false);
+    }
+    long ticket = queue.ticket();
+    PendingMutation pending = names.change(false, asked.getParent(), seen.getInode());
+    Attributes removed = removable(asked);
+    Attributes parent = names.attributes(asked.getParent());
+    boolean known = parent != null && removed != null && removed.getInode() == seen.getInode();
+    ApplyChanges.Change.Builder change = change().setRemoveEntry(asked);
+    ChangeQueue.Queued queued = tryAdd(ticket, pending, known, directories, change);
+    if (queued == null) {
+      return false;
+    }
+    NamesGrant grant = counted(parent, removed.getType(), -1, change).build();
+    names
+        .cache()
+        .onRemoved(
+            pending,
+            asked.getParent(),
+            asked.getName(),
+            removed.toBuilder().setNlink(0).build(),
+            grant);
+    finish(queued);
+    return true;
+  }
+
+  /** What has the name, if it is known that it can be removed. The cache has no hard links. */
+  private @Nullable Attributes removable(RemoveEntry asked) {
+    NameCache.Found found = names.lookup(asked.getParent(), asked.getName());
+    Attributes inode = found == null ? null : found.attributes();
+    if (inode == null || (inode.getType() == FileType.DIRECTORY) != asked.getDirectory()) {
+      return null;
+    }
+    return !asked.getDirectory() || names.cache().isEmpty(inode.getInode()) ? inode : null;
+  }
+
+  /**
+   * Sets mode, owner or times. Returns the attributes after that, or null.
+   *
+   * @param asked no size, and no times of a regular file: these belong to its lease
+   */
+  @Nullable Attributes trySetAttributes(SetAttributes asked) throws Outcome {
+    long inode = asked.getInode();
+    long directory = begin() && names.attributes(inode) != null ? names.cache().covering(inode) : 0;
+    if (directory == 0) {
+      return null;
+    }
+    maybeAsk(directory, false);
+    long ticket = queue.ticket();
+    PendingMutation pending = names.change(false, inode);
+    Attributes before = names.attributes(inode);
+    Attributes.Builder after = before == null ? Attributes.newBuilder() : before.toBuilder();
+    AttributeUpdate update = new AttributeUpdate(after, asked);
+    boolean known =
+        before != null && update.check().isOk() && names.cache().covering(inode) == directory;
+    ApplyChanges.Change.Builder change = change().setSetAttributes(asked);
+    ChangeQueue.Queued queued = tryAdd(ticket, pending, known, List.of(directory), change);
+    if (queued == null) {
+      return null;
+    }
+    update.apply(timeOf(change));
+    names.cache().onChanged(pending, after.build(), NamesGrant.getDefaultInstance());
+    finish(queued);
+    return after.build();
+  }
+
+  private ApplyChanges.Change.Builder change() {
+    return ApplyChanges.Change.newBuilder().setWallTimeNs(master.clock().wallTimeNs());
+  }
+
+  private static Timestamp timeOf(ApplyChanges.Change.Builder change) {
+    return Convert.timestamp(change.getWallTimeNs());
+  }
+
+  /** What the master would say of a directory that has gained or lost an entry. */
+  private static NamesGrant.Builder counted(
+      Attributes directory, FileType entry, int by, ApplyChanges.Change.Builder change) {
+    Attributes.Builder after = directory.toBuilder();
+    Inodes.countEntry(after, entry, by, timeOf(change));
+    return NamesGrant.newBuilder().addDirectories(after);
+  }
+
+  /**
+   * Queues the change, or ends it in the cache and returns null.
+   *
+   * @param known whether the cache, read after the ticket was taken, says that it succeeds
+   */
+  private ChangeQueue.@Nullable Queued tryAdd(
+      long ticket,
+      PendingMutation pending,
+      boolean known,
+      List<Long> directories,
+      ApplyChanges.Change.Builder change) {
+    boolean sure = known && names.cache().isAlone(pending, directories.get(0));
+    ChangeQueue.Queued queued = sure ? queue.tryAdd(ticket, directories, change) : null;
+    if (queued == null) {
+      names.cache().onRefused(pending);
+    }
+    return queued;
+  }
+
+  /** A mount that was stopped meanwhile may have lost its session (P13). Only the master knows. */
+  private void finish(ChangeQueue.Queued queued) throws Outcome {
+    names.release();
+    if (!names.isValid()) {
+      master.awaitChanges(false);
+    }
+    if (queued.answer().isDone() && queued.answer().join() == null) {
+      throw new Outcome(ErrorCode.IO_ERROR, "the change was lost with its session");
+    }
+  }
+
+  // ---- delegations
+
+  private void maybeAsk(long directory, boolean creates) throws Outcome {
+    long id = queue.tryAsk(directory, creates);
+    if (id == 0) {
+      return;
+    }
+    if (creates) {
+      // The master reserves new inode numbers only when it has seen the old ones used.
+      master.awaitChanges(true);
+    }
+    DelegateReply reply;
+    try {
+      Delegate.Builder delegate = Delegate.newBuilder().setDirectory(directory).setId(id);
+      reply = master.mutate(Request.newBuilder().setDelegate(delegate)).getDelegate();
+    } catch (Outcome e) {
+      queue.onRefused(directory);
+      if (Names.isRefusal(e.code())) {
+        return;
+      }
+      throw e;
+    }
+    if (reply.getRecallPending() || !names.isTerm(reply.getLockdTerm())) {
+      names.cache().distrust(directory);
+      names.release();
+    }
+    queue.onGranted(Delegation.newBuilder().setDirectory(directory).setId(id).build(), reply);
+  }
+
+  // ---- close, fsync and losses
+
+  /**
+   * Begins to send the bytes of a small new file that is being closed. False if the caller waits.
+   */
+  boolean tryCloseEarly(OpenFile file) throws Outcome {
+    OpenFile.Creation creation = file.creation();
+    if (creation == null
+        || master.clock().nowNs() - creation.atNs() >= YOUNG_NS
+        || contents.overlay(creation.attributes()).getSize() > SMALL_BYTES
+        || !names.isValid()) {
+      return false;
+    }
+    CompletableFuture<Void> sent = new CompletableFuture<>();
+    if (!queue.closedFiles().tryAdd(sent)) {
+      return false;
+    }
+    try {
+      CompletableFuture<?> unused =
+          file.content()
+              .beginFlush(file.descriptor())
+              .thenAccept(received -> onSent(creation, received, sent));
+      return true;
+    } catch (Outcome e) {
+      sent.complete(null);
+      throw e;
+    }
+  }
+
+  private void onSent(OpenFile.Creation creation, boolean received, CompletableFuture<Void> sent) {
+    if (!received) {
+      long inode = creation.attributes().getInode();
+      LOG.warn("the bytes of inode {} are lost after it was closed", inode);
+      queue.losses().add(inode);
+      queue.losses().add(creation.directory());
+    }
+    sent.complete(null);
+  }
+
+  /** Waits until the master has all changes, and the members the bytes of all closed files. */
+  void awaitAll() throws Outcome {
+    if (queue != null) {
+      master.awaitChanges(true);
+      OperationLog.phase("content");
+      if (!master.threads().waits().await(queue.closedFiles().allSent(), master.leftNs())) {
+        throw new Outcome(ErrorCode.TIMED_OUT, "the bytes of closed files are not sent yet");
+      }
+    }
+  }
+
+  /** As {@link #awaitAll}, for the end of the mount, which has more to do in its time. */
+  void awaitAllBriefly() {
+    if (queue != null) {
+      CompletableFuture<Void> all =
+          CompletableFuture.allOf(queue.beforeRequest(false), queue.closedFiles().allSent());
+      if (!master.threads().waits().await(all, END_NS)) {
+        LOG.warn("gave up writing back the last changes: the time is over");
+      }
+    }
+  }
+
+  /** Whether {@link #checkNotLost} may fail for any inode. */
+  boolean hasLosses() {
+    return queue != null && !queue.losses().isEmpty();
+  }
+
+  /**
+   * Fails once if the last changes of a directory or file, or the bytes of a closed one, are lost.
+   */
+  void checkNotLost(long inode) throws Outcome {
+    report(inode, UnreportedLosses.Occasion.USE);
+  }
+
+  /** The same for fsync(2), which fails once, too. */
+  void checkNotLostAtFsync(long inode) throws Outcome {
+    report(inode, UnreportedLosses.Occasion.FSYNC);
+  }
+
+  private void report(long inode, UnreportedLosses.Occasion occasion) throws Outcome {
+    if (queue != null && queue.losses().take(inode, occasion)) {
+      throw new Outcome(ErrorCode.IO_ERROR, "the last changes of inode " + inode + " are lost");
+    }
+  }
+}

@@ -1,0 +1,181 @@
+package io.lockstep.metadata.catalogue;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.metadata.catalogue.Delegations.Account;
+import io.lockstep.metadata.kv.KvReader;
+import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.namespace.Stamp;
+import io.lockstep.metadata.namespace.Touched;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.ApplyChanges;
+import io.lockstep.wire.message.ApplyChangesReply;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.Delegate;
+import io.lockstep.wire.message.DelegateReply;
+import io.lockstep.wire.message.Delegation;
+import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Executes what the log says about delegations (P18): grants them, keeps other sessions out, and
+ * executes the changes that their holders have answered. It trusts no mount: each change must be
+ * inside the session's delegations, and passes the same checks as any other. Immutable.
+ */
+final class DelegationOperations {
+  /** How many numbers are reserved at once. */
+  static final int INODES = 4096;
+
+  /** The end of a session ends all of them in one entry. A mount keeps fewer. */
+  private static final int DELEGATIONS_MAX = 16_384;
+
+  private static final int CHANGES_MAX = 512;
+
+  private final Namespace namespace;
+
+  DelegationOperations(Namespace namespace) {
+    this.namespace = namespace;
+  }
+
+  /**
+   * The delegations that must be given back before a session's mutation is executed. A directory
+   * loses its name only if nobody holds it: its holder may be creating an entry at this moment.
+   */
+  List<Delegation> inTheWay(KvReader state, long session, Request mutation) {
+    Touched touched = namespace.touching(state, mutation);
+    List<Delegation> found = new ArrayList<>();
+    for (long directory : touched.directories()) {
+      Delegation held = Delegations.of(state, directory);
+      if (held != null && (held.getSession() != session || directory == touched.removed())) {
+        found.add(held);
+      }
+    }
+    return found;
+  }
+
+  Reply delegate(KvTransaction state, LogOperation operation) {
+    long session = operation.getSession();
+    Delegate asked = operation.getMutation().getDelegate();
+    Attributes directory = namespace.attributes(state, asked.getDirectory());
+    boolean free =
+        directory != null
+            && directory.getType() == FileType.DIRECTORY
+            && directory.getNlink() > 0
+            && Delegations.ofOthers(state, session, List.of(asked.getDirectory())).isEmpty();
+    if (!free || Delegations.account(state, session).count() >= DELEGATIONS_MAX) {
+      return Replies.failure(
+          ErrorCode.RESOURCE_BUSY, "directory " + asked.getDirectory() + " is not delegated now");
+    }
+    Delegations.grant(state, session, asked.getDirectory(), asked.getId());
+    Account account = Delegations.account(state, session);
+    if (account.nextInode() == account.endInode()) {
+      long first = namespace.nextInode(state);
+      namespace.skipInodes(state, INODES);
+      account = account.withInodes(first, first + INODES);
+      Delegations.put(state, session, account);
+    }
+    return Reply.newBuilder()
+        .setDelegate(
+            DelegateReply.newBuilder()
+                .setFirstInode(account.nextInode())
+                .setEndInode(account.endInode())
+                .setSet(operation.getSet()))
+        .build();
+  }
+
+  /** Executes the changes in order, up to the first that is refused. */
+  Reply apply(KvTransaction state, LogOperation operation) {
+    List<ApplyChanges.Change> changes = operation.getMutation().getApplyChanges().getChangesList();
+    if (changes.size() > CHANGES_MAX) {
+      return Replies.failure(
+          ErrorCode.BAD_REQUEST, changes.size() + " changes, expected " + CHANGES_MAX + " at most");
+    }
+    for (ApplyChanges.Change change : changes) {
+      ErrorCode code = apply(state, operation, change);
+      if (!code.isOk()) {
+        return Replies.failure(
+            ErrorCode.BAD_REQUEST,
+            "change "
+                + changes.indexOf(change)
+                + " of "
+                + changes.size()
+                + " ("
+                + change.getBodyCase()
+                + ") is refused: "
+                + code);
+      }
+    }
+    return Reply.newBuilder()
+        .setApplyChanges(
+            ApplyChangesReply.newBuilder()
+                .addAllMade(Delegations.made(operation.getMutation().getApplyChanges())))
+        .build();
+  }
+
+  private ErrorCode apply(KvTransaction state, LogOperation operation, ApplyChanges.Change change) {
+    long session = operation.getSession();
+    Request.Builder request = Request.newBuilder();
+    switch (change.getBodyCase()) {
+      case GIVE_BACK -> {
+        Delegations.giveBack(
+            state, session, change.getGiveBack().getDirectory(), change.getGiveBack().getId());
+        return ErrorCode.OK;
+      }
+      case CREATE_INODE -> request.setCreateInode(change.getCreateInode());
+      case REMOVE_ENTRY -> request.setRemoveEntry(change.getRemoveEntry());
+      case SET_ATTRIBUTES -> request.setSetAttributes(change.getSetAttributes());
+      case BODY_NOT_SET -> {}
+    }
+    Request mutation = request.build();
+    Touched touched = namespace.touching(state, mutation);
+    if (!holdsAll(state, session, touched) || !isAllowed(state, session, change)) {
+      return ErrorCode.NOT_PERMITTED;
+    }
+    Stamp stamp =
+        new Stamp(
+            change.getWallTimeNs(),
+            operation.getSet(),
+            change.getInode(),
+            operation.getWallTimeNs());
+    ErrorCode code = Replies.code(namespace.apply(state, mutation, stamp));
+    if (code.isOk() && change.hasCreateInode()) {
+      onCreated(state, session, change);
+    } else if (code.isOk() && touched.removed() != 0) {
+      Delegations.giveBack(state, session, touched.removed(), Long.MAX_VALUE);
+    }
+    return code;
+  }
+
+  private static boolean holdsAll(KvReader state, long session, Touched touched) {
+    for (long directory : touched.directories()) {
+      Delegation held = Delegations.of(state, directory);
+      if (held == null || held.getSession() != session) {
+        return false;
+      }
+    }
+    return !touched.directories().isEmpty();
+  }
+
+  private static boolean isAllowed(KvReader state, long session, ApplyChanges.Change change) {
+    if (!change.hasCreateInode()) {
+      return !change.getSetAttributes().hasSize() && !change.getSetAttributes().hasToken();
+    }
+    Account account = Delegations.account(state, session);
+    return account.hasReserved(change.getInode())
+        && account.count() < DELEGATIONS_MAX
+        && !change.getCreateInode().getExistingOk();
+  }
+
+  /** Numbers rise, so none is used twice (P15). A new directory is delegated to its maker. */
+  private static void onCreated(KvTransaction state, long session, ApplyChanges.Change change) {
+    Account account = Delegations.account(state, session);
+    Delegations.put(state, session, account.withInodes(change.getInode() + 1, account.endInode()));
+    if (change.getCreateInode().getType() == FileType.DIRECTORY) {
+      Delegations.grant(state, session, change.getInode(), change.getDelegation());
+    }
+  }
+}

@@ -1,0 +1,188 @@
+package io.lockstep.metadata.catalogue;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.metadata.kv.Keys;
+import io.lockstep.metadata.kv.KvReader;
+import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.ApplyChanges;
+import io.lockstep.wire.message.Delegation;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.SessionRecord;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads and writes which session holds which directory, and which inode numbers are reserved for it
+ * (P18). Both are in the log's state, so a new leader knows them without a report. Immutable.
+ */
+public final class Delegations {
+  /**
+   * What a session holds. Immutable.
+   *
+   * @param count its delegations
+   * @param nextInode the numbers from here up to, but without, {@code endInode} are reserved for it
+   */
+  record Account(long count, long nextInode, long endInode) {
+    Account withCount(long newCount) {
+      return new Account(newCount, nextInode, endInode);
+    }
+
+    Account withInodes(long next, long end) {
+      return new Account(count, next, end);
+    }
+
+    boolean hasReserved(long inode) {
+      return nextInode <= inode && inode < endInode;
+    }
+  }
+
+  private Delegations() {}
+
+  /** The delegation of a directory, or null. */
+  public static @Nullable Delegation of(KvReader state, long directory) {
+    byte[] value = state.get(Keys.of(Tables.DELEGATION, directory));
+    if (value == null) {
+      return null;
+    }
+    ByteBuffer row = ByteBuffer.wrap(value);
+    return Delegation.newBuilder()
+        .setDirectory(directory)
+        .setSession(row.getLong())
+        .setId(row.getLong())
+        .build();
+  }
+
+  /** The delegations of these directories that sessions other than this one hold. */
+  public static List<Delegation> ofOthers(
+      KvReader state, long session, Collection<Long> directories) {
+    List<Delegation> found = new ArrayList<>();
+    for (long directory : directories) {
+      Delegation held = of(state, directory);
+      if (held != null && held.getSession() != session) {
+        found.add(held);
+      }
+    }
+    return found;
+  }
+
+  /**
+   * For each session that holds any directory of the volume, one delegation that stands for all.
+   */
+  public static List<Delegation> inVolume(KvReader state, long volume) {
+    return new Catalogue(state)
+        .sessions().stream()
+            .filter(session -> session.getVolume() == volume)
+            .map(session -> Delegation.newBuilder().setSession(session.getSession()).build())
+            .filter(all -> isHeld(state, all))
+            .toList();
+  }
+
+  public static boolean isHeld(KvReader state, Delegation delegation) {
+    return delegation.getDirectory() == 0
+        ? account(state, delegation.getSession()).count() > 0
+        : delegation.equals(of(state, delegation.getDirectory()));
+  }
+
+  /** Whether a session of another volume may yet create an inode of this number. */
+  public static boolean isReservedOutside(KvReader state, long inode, long volume) {
+    return new Catalogue(state)
+        .sessions().stream()
+            .anyMatch(
+                session ->
+                    session.getVolume() != volume
+                        && account(state, session.getSession()).hasReserved(inode));
+  }
+
+  /** The answer to a request that has to wait for these. It never leaves the master. */
+  public static Reply inTheWay(List<Delegation> held) {
+    return Replies.failure(ErrorCode.CONFLICT, "a mount has yet to send its changes").toBuilder()
+        .addAllInTheWay(held)
+        .build();
+  }
+
+  /** The inodes that these changes make, in order. */
+  public static List<Long> made(ApplyChanges changes) {
+    return changes.getChangesList().stream()
+        .filter(ApplyChanges.Change::hasCreateInode)
+        .map(ApplyChanges.Change::getInode)
+        .toList();
+  }
+
+  static Account account(KvReader state, long session) {
+    byte[] value = state.get(Keys.of(Tables.DELEGATE, session));
+    if (value == null) {
+      return new Account(0, 0, 0);
+    }
+    ByteBuffer row = ByteBuffer.wrap(value);
+    return new Account(row.getLong(), row.getLong(), row.getLong());
+  }
+
+  static void put(KvTransaction state, long session, Account account) {
+    state.put(
+        Keys.of(Tables.DELEGATE, session),
+        Keys.numbers(account.count(), account.nextInode(), account.endInode()));
+  }
+
+  /** Gives a directory that no other session holds to this one. The higher id stays. */
+  static void grant(KvTransaction state, long session, long directory, long id) {
+    Delegation before = of(state, directory);
+    if (before == null) {
+      count(state, session, 1);
+    }
+    long newest = before == null ? id : Math.max(id, before.getId());
+    state.put(Keys.of(Tables.DELEGATION, directory), Keys.numbers(session, newest));
+    state.put(Keys.of(Tables.DELEGATED_TO, session, directory), Keys.numbers(newest));
+  }
+
+  /**
+   * Ends the session's delegation of a directory, unless it is newer than {@code id}.
+   *
+   * @param directory 0 = each that it holds
+   */
+  static void giveBack(KvTransaction state, long session, long directory, long id) {
+    for (long each : directory == 0 ? directoriesOf(state, session) : List.of(directory)) {
+      byte[] key = Keys.of(Tables.DELEGATED_TO, session, each);
+      byte[] held = state.get(key);
+      if (held != null && Keys.numberOr0(held) <= id) {
+        state.delete(key);
+        state.delete(Keys.of(Tables.DELEGATION, each));
+        count(state, session, -1);
+      }
+    }
+  }
+
+  private static List<Long> directoriesOf(KvReader state, long session) {
+    List<Long> directories = new ArrayList<>();
+    state.scan(
+        Keys.of(Tables.DELEGATED_TO, session),
+        (key, value) -> directories.add(Keys.number(key, Keys.SECOND_ID)));
+    return directories;
+  }
+
+  private static void count(KvTransaction state, long session, int more) {
+    Account account = account(state, session);
+    put(state, session, account.withCount(account.count() + more));
+  }
+
+  /** Ends all delegations of a session. Its reserved numbers are never used. */
+  static void forget(KvTransaction state, long session) {
+    giveBack(state, session, 0, Long.MAX_VALUE);
+    state.delete(Keys.of(Tables.DELEGATE, session));
+  }
+
+  /**
+   * Voids the reserved numbers of a volume. A snapshot takes each inode with a number below its own
+   * for one that existed before it.
+   */
+  static void forgetInVolume(KvTransaction state, long volume) {
+    for (SessionRecord session : new Catalogue(state).sessions()) {
+      if (session.getVolume() == volume) {
+        forget(state, session.getSession());
+      }
+    }
+  }
+}

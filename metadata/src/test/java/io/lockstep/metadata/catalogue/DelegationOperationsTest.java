@@ -1,0 +1,214 @@
+package io.lockstep.metadata.catalogue;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.metadata.kv.KvStore;
+import io.lockstep.metadata.kv.MemoryKvStore;
+import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.AddVolume;
+import io.lockstep.wire.message.ApplyChanges;
+import io.lockstep.wire.message.CreateInode;
+import io.lockstep.wire.message.CutSnapshot;
+import io.lockstep.wire.message.Delegate;
+import io.lockstep.wire.message.DelegateReply;
+import io.lockstep.wire.message.Delegation;
+import io.lockstep.wire.message.EndSession;
+import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.LogEntry;
+import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.MemberMessage;
+import io.lockstep.wire.message.OpenSession;
+import io.lockstep.wire.message.PublishVolume;
+import io.lockstep.wire.message.RemoveEntry;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SessionReply;
+import java.util.Arrays;
+import java.util.List;
+import java.util.UUID;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** What the log allows the holder of a delegation, and what it allows others (P18). */
+class DelegationOperationsTest {
+  private final MemoryKvStore store = new MemoryKvStore();
+  private final MasterState state = new MasterState(new Namespace());
+  private long index;
+  private long sequence;
+  private long volume;
+  private long root;
+  private long holder;
+  private long other;
+  private DelegateReply reserved;
+
+  @BeforeEach
+  void delegateTheRoot() {
+    MemberMessage.Builder member =
+        MemberMessage.newBuilder()
+            .setId(1)
+            .setMode(1)
+            .setIncarnation(1)
+            .setDaemon(Convert.message(new UUID(0, 1)));
+    AddVolume.Builder add =
+        AddVolume.newBuilder().setName("v").setReplicas(1).setMinReplicas(1).addMembers(member);
+    volume = apply(LogOperation.newBuilder().setAddVolume(add)).getVolume().getVolume().getVolume();
+    apply(LogOperation.newBuilder().setPublishVolume(PublishVolume.newBuilder().setVolume(volume)));
+    LogOperation.Builder open =
+        LogOperation.newBuilder().setOpenSession(OpenSession.newBuilder().setVolume("v"));
+    SessionReply first = apply(open).getSession();
+    holder = first.getSession();
+    root = first.getRoot();
+    other = apply(open).getSession().getSession();
+    reserved = delegate(holder, root, 1).getDelegate();
+  }
+
+  private Reply apply(LogOperation.Builder operation) {
+    try (KvStore.Batch batch = store.begin()) {
+      Reply reply =
+          state
+              .apply(batch, LogEntry.newBuilder().addOperations(operation).build(), ++index)
+              .get(0);
+      batch.commit();
+      return reply;
+    }
+  }
+
+  private LogOperation.Builder of(long session, Request.Builder mutation) {
+    return LogOperation.newBuilder()
+        .setSession(session)
+        .setSequence(++sequence)
+        .setMutation(mutation);
+  }
+
+  private Reply delegate(long session, long directory, long id) {
+    return apply(
+        of(
+            session,
+            Request.newBuilder()
+                .setDelegate(Delegate.newBuilder().setDirectory(directory).setId(id))));
+  }
+
+  private ErrorCode send(long session, ApplyChanges.Change.Builder... changes) {
+    ApplyChanges.Builder batch = ApplyChanges.newBuilder();
+    Arrays.stream(changes).forEach(batch::addChanges);
+    return Replies.code(apply(of(session, Request.newBuilder().setApplyChanges(batch))));
+  }
+
+  private CreateInode.Builder mkdir(String name) {
+    return CreateInode.newBuilder()
+        .setParent(root)
+        .setName(ByteString.copyFromUtf8(name))
+        .setType(FileType.DIRECTORY);
+  }
+
+  private ApplyChanges.Change.Builder made(String name, long number) {
+    return ApplyChanges.Change.newBuilder()
+        .setCreateInode(mkdir(name))
+        .setInode(reserved.getFirstInode() + number)
+        .setDelegation(1);
+  }
+
+  private static ApplyChanges.Change.Builder giveBack(long directory, long id) {
+    return ApplyChanges.Change.newBuilder()
+        .setGiveBack(Delegation.newBuilder().setDirectory(directory).setId(id));
+  }
+
+  private Request.Builder rmdir(String name) {
+    return Request.newBuilder()
+        .setRemoveEntry(
+            RemoveEntry.newBuilder()
+                .setParent(root)
+                .setName(ByteString.copyFromUtf8(name))
+                .setDirectory(true));
+  }
+
+  private boolean exists(long number) {
+    try (KvStore.Snapshot now = store.snapshot()) {
+      return new Namespace().attributes(now, reserved.getFirstInode() + number) != null;
+    }
+  }
+
+  @Test
+  void changeOfAnotherSessionWaitsAndIsThenExecutedUnderTheSameSequence() {
+    LogOperation.Builder create = of(other, Request.newBuilder().setCreateInode(mkdir("x")));
+    assertThat(apply(create).getInTheWayList())
+        .extracting(Delegation::getSession)
+        .containsExactly(holder);
+    assertThat(Replies.code(delegate(other, root, 1))).isEqualTo(ErrorCode.RESOURCE_BUSY);
+    assertThat(send(holder, made("x", 0), giveBack(root, 1))).isEqualTo(ErrorCode.OK);
+    assertThat(Replies.code(apply(create))).isEqualTo(ErrorCode.EXISTS);
+  }
+
+  @Test
+  void nothingBehindARefusedChangeIsExecuted() {
+    assertThat(send(holder, made("x", 0), made("x", 1), made("y", 2)))
+        .isEqualTo(ErrorCode.BAD_REQUEST);
+    assertThat(List.of(exists(0), exists(1), exists(2))).containsExactly(true, false, false);
+  }
+
+  @Test
+  void onlyReservedNumbersAreAcceptedAndEachOnce() {
+    assertThat(send(holder, made("low", -1))).isEqualTo(ErrorCode.BAD_REQUEST);
+    assertThat(send(holder, made("high", DelegationOperations.INODES)))
+        .isEqualTo(ErrorCode.BAD_REQUEST);
+    assertThat(send(holder, made("x", 5))).isEqualTo(ErrorCode.OK);
+    assertThat(send(holder, made("again", 5))).isEqualTo(ErrorCode.BAD_REQUEST);
+    assertThat(send(other, made("foreign", 6))).isEqualTo(ErrorCode.BAD_REQUEST);
+  }
+
+  @Test
+  void usedUpNumbersAreFollowedByNewOnes() {
+    assertThat(delegate(holder, root, 2).getDelegate().getEndInode())
+        .isEqualTo(reserved.getEndInode());
+    send(holder, made("last", DelegationOperations.INODES - 1));
+    assertThat(delegate(holder, root, 3).getDelegate().getFirstInode())
+        .isGreaterThanOrEqualTo(reserved.getEndInode());
+  }
+
+  @Test
+  void lateGiveBackLeavesANewerDelegation() {
+    delegate(holder, root, 2);
+    assertThat(send(holder, giveBack(root, 1), made("x", 0))).isEqualTo(ErrorCode.OK);
+    assertThat(send(holder, giveBack(0, 2), made("y", 1))).isEqualTo(ErrorCode.BAD_REQUEST);
+  }
+
+  @Test
+  void heldDirectoryIsNotRemovedEvenByItsHolder() {
+    send(holder, made("x", 0));
+    assertThat(apply(of(holder, rmdir("x"))).getInTheWayList())
+        .extracting(Delegation::getDirectory)
+        .containsExactly(reserved.getFirstInode());
+  }
+
+  @Test
+  void endOfTheSessionFreesItsDirectoriesAndRefusesItsChanges() {
+    send(holder, made("x", 0));
+    apply(LogOperation.newBuilder().setEndSession(EndSession.newBuilder().setSession(holder)));
+    assertThat(send(holder, made("late", 1))).isEqualTo(ErrorCode.SESSION_ENDED);
+    assertThat(Replies.code(apply(of(other, rmdir("x"))))).isEqualTo(ErrorCode.OK);
+  }
+
+  @Test
+  void snapshotWaitsForAllDelegationsAndVoidsReservedNumbers() {
+    LogOperation.Builder cut =
+        LogOperation.newBuilder()
+            .setCutSnapshot(CutSnapshot.newBuilder().setVolume(volume).setName("s"));
+    assertThat(Replies.code(apply(cut))).isEqualTo(ErrorCode.CONFLICT);
+    send(holder, giveBack(0, 1));
+    long snapshot = apply(cut).getSnapshot().getId();
+    assertThat(snapshot).isPositive();
+    assertThat(delegate(holder, root, 2).getDelegate().getFirstInode()).isGreaterThan(snapshot);
+  }
+
+  @Test
+  void reservedNumberBelongsToItsVolume() {
+    try (KvStore.Snapshot now = store.snapshot()) {
+      assertThat(Delegations.isReservedOutside(now, reserved.getFirstInode(), volume)).isFalse();
+      assertThat(Delegations.isReservedOutside(now, reserved.getFirstInode(), volume + 1)).isTrue();
+    }
+  }
+}

@@ -1,0 +1,138 @@
+package io.lockstep.simulation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.fs.behind.BehindRules;
+import io.lockstep.simulation.cluster.Variants;
+import io.lockstep.wire.message.ApplyChanges;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Supplier;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/**
+ * Runs simulated clusters whose mounts write names behind (P18), and shows that the checkers notice
+ * each rule that is left out. {@code -Dseeds=N} runs more seeds.
+ */
+@Timeout(1_800)
+class TreesTest {
+  private static final int OPERATIONS = 100;
+  private static final int SEEDS = Integer.getInteger("seeds", 4);
+  private static final int SEEDS_MAX = 40;
+
+  @Test
+  void nothingIsViolatedUnderFaults() {
+    int changes = 0;
+    int faults = 0;
+    for (int seed = 1; seed <= SEEDS; seed++) {
+      Simulation simulation =
+          new Simulation(seed, OPERATIONS, Variants.production(), Fault.usual()).withTrees();
+      Simulation.Result result =
+          (seed % 2 == 0 ? simulation.withSnapshots() : simulation).run(note -> {});
+      assertThat(result.problems())
+          .as("seed %d with %s:%n%s", seed, result.faults(), String.join("\n", result.story()))
+          .isEmpty();
+      changes += simulation.changesBehind();
+      faults += result.faultsHappened();
+    }
+    System.out.println(changes + " changes were written behind, under " + faults + " faults");
+    assertThat(changes).isGreaterThan(SEEDS * OPERATIONS / 2);
+    assertThat(faults).isGreaterThan(SEEDS);
+  }
+
+  @Test
+  void requestThatOvertakesTheQueueIsCaught() {
+    noticed(
+        1,
+        Set.of(),
+        () ->
+            Variants.production()
+                .with(
+                    new BehindRules() {
+                      @Override
+                      protected boolean requestsWait() {
+                        return false;
+                      }
+                    }));
+  }
+
+  @Test
+  void usingAGrantAfterItsRecallIsCaught() {
+    noticed(
+        1,
+        Set.of(Fault.DELAY, Fault.BREAKAGE),
+        () ->
+            Variants.production()
+                .with(
+                    new BehindRules() {
+                      @Override
+                      protected boolean takesRecalledGrant() {
+                        return true;
+                      }
+                    }));
+  }
+
+  @Test
+  void givingBackBeforeTheChangesIsCaught() {
+    noticed(1, Set.of(), () -> Tamper.sends("mount", TreesTest::givingBackFirst));
+  }
+
+  /** Moves what a batch gives back in front of its changes. */
+  private static Request givingBackFirst(Request request) {
+    Request.Builder changed = request.toBuilder();
+    if (request.hasApplyChanges()) {
+      List<ApplyChanges.Change> changes =
+          new ArrayList<>(request.getApplyChanges().getChangesList());
+      changes.sort(Comparator.comparing(change -> !change.hasGiveBack()));
+      changed.getApplyChangesBuilder().clearChanges().addAllChanges(changes);
+    }
+    return changed.build();
+  }
+
+  @Test
+  void answeringQueriesWithoutARecallIsCaught() {
+    noticed(3, Set.of(), () -> Variants.production().withLog(Mutants::hidingDelegations));
+  }
+
+  @Test
+  void trustingACacheWhoseRecallIsUnderWayIsCaught() {
+    noticed(35, Set.of(Fault.DELAY), () -> Tamper.hears("mount", TreesTest::withoutPendingRecall));
+  }
+
+  private static Reply withoutPendingRecall(Reply reply) {
+    return reply.hasDelegate()
+        ? reply.toBuilder()
+            .setDelegate(reply.getDelegate().toBuilder().clearRecallPending())
+            .build()
+        : reply;
+  }
+
+  /**
+   * @param from the seed that noticed the mutant when it was last looked for
+   */
+  private static void noticed(int from, Set<Fault> faults, Supplier<Variants> mutant) {
+    for (int seed = from; seed < from + SEEDS_MAX; seed++) {
+      List<String> problems = problems(seed, faults, mutant.get());
+      if (!problems.isEmpty()) {
+        System.out.println("noticed by seed " + seed + " under " + faults + ": " + problems.get(0));
+        assertThat(problems(seed, faults, Variants.production()))
+            .as("production, seed %d", seed)
+            .isEmpty();
+        return;
+      }
+    }
+    throw new AssertionError("the mutant survives " + SEEDS_MAX + " seeds under " + faults);
+  }
+
+  private static List<String> problems(int seed, Set<Fault> faults, Variants variants) {
+    return new Simulation(seed, OPERATIONS, variants, Set.of(), faults)
+        .withTrees()
+        .run(note -> {})
+        .problems();
+  }
+}

@@ -1,0 +1,162 @@
+package io.lockstep.tools.it;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.lockstep.tools.it.TestCluster.Said;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+
+/** Tests real mounts that answer changes of names themselves (P18). */
+class NamesBehindIT extends ClusterCase {
+  private static final int KILLS = Integer.getInteger("behind.kills", 5);
+  private static final int DIRECTORIES = 20;
+  private static final int FILES = 20;
+
+  private static Path source;
+  private static Path archive;
+
+  /** The paths in the archive, in the order in which tar makes them. */
+  private static List<String> order;
+
+  private static Path other;
+
+  @BeforeAll
+  static void start() throws Exception {
+    start("behind", 2);
+    source = Files.createDirectory(cluster.top().resolve("source"));
+    for (int d = 0; d < DIRECTORIES; d++) {
+      Path directory = Files.createDirectories(source.resolve("tree/d" + d));
+      for (int f = 0; f < FILES; f++) {
+        Files.writeString(directory.resolve("f" + f), (d + "/" + f + "\n").repeat(10 * f + 1));
+      }
+    }
+    archive = cluster.top().resolve("tree.tar");
+    order =
+        TestCluster.shell("tar -cvf \"$1\" -C \"$2\" tree | sed 's,/$,,'", archive, source)
+            .lines()
+            .toList();
+    other = cluster.mount("mount-other", VOLUME);
+  }
+
+  private static Process untar(Path into) throws IOException {
+    return new ProcessBuilder("tar", "-xvf", archive.toString(), "-C", into.toString())
+        .redirectError(ProcessBuilder.Redirect.DISCARD)
+        .start();
+  }
+
+  /** All mounts are killed first, so that their sessions run out together. */
+  @Test
+  void killedMountLeavesAPrefixOfWhatTarDid() throws Exception {
+    long seed = Long.getLong("seed", System.nanoTime());
+    System.out.println("seed " + seed);
+    Random random = new Random(seed);
+    List<Integer> synced = new ArrayList<>();
+    for (int kill = 0; kill < KILLS; kill++) {
+      synced.add(killUnderTar(kill, random));
+    }
+    for (int kill = 0; kill < KILLS; kill++) {
+      Path into = other.resolve("kill" + kill);
+      List<String> there = TestCluster.shell("cd \"$1\" && find tree", into).lines().toList();
+      System.out.println(
+          "kill " + kill + ": " + synced.get(kill) + " names synced, " + there.size() + " there");
+      assertThat(there)
+          .hasSizeBetween(synced.get(kill), order.size() - 1)
+          .containsExactlyInAnyOrderElementsOf(order.subList(0, there.size()));
+      for (String path : there.stream().filter(path -> path.contains("/f")).toList()) {
+        assertThat(Files.readString(into.resolve(path)))
+            .as(path)
+            .isIn("", Files.readString(source.resolve(path)));
+      }
+      assertThat(into.resolve("renamed")).hasContent("whole");
+    }
+    provesEqual();
+  }
+
+  /** Returns how many names tar had made before an fsync. */
+  private static int killUnderTar(int kill, Random random) throws Exception {
+    String role = "mount-killed-" + kill;
+    Path into = Files.createDirectory(cluster.mount(role, VOLUME).resolve("kill" + kill));
+    int synced = 15 + random.nextInt(30);
+    int killed = synced + random.nextInt(60);
+    Process tar = untar(into);
+    try (BufferedReader names = tar.inputReader()) {
+      // tar prints a name before it makes it.
+      skip(names, synced + 1);
+      TestCluster.shell("cd \"$1\" && sync . && echo whole > new && mv new renamed", into);
+      skip(names, killed - synced);
+      cluster.kill(role);
+    } finally {
+      tar.destroyForcibly().waitFor();
+    }
+    return synced;
+  }
+
+  private static void skip(BufferedReader lines, int count) throws IOException {
+    for (int i = 0; i < count; i++) {
+      assertThat(lines.readLine()).as("tar goes on").isNotNull();
+    }
+  }
+
+  @Test
+  void twoMountsUnpackSideBySideAndEachSeesAllThatHasReturned() throws Exception {
+    Path first = cluster.mount("mount-first", VOLUME);
+    Files.createDirectories(first.resolve("both/a"));
+    Files.createDirectories(first.resolve("both/b"));
+    String sessions = sessions();
+    Threads threads = new Threads();
+    threads.start("a", () -> unpackAndWatch(first.resolve("both/a"), other.resolve("both/a")));
+    threads.start("b", () -> unpackAndWatch(other.resolve("both/b"), first.resolve("both/b")));
+    threads.join(180);
+    TestCluster.shell(
+        "diff -r \"$1\" \"$2\" && diff -r \"$1\" \"$3\"",
+        source,
+        other.resolve("both/a"),
+        first.resolve("both/b"));
+    TestCluster.shell("rm -r \"$1\"/both/a/tree && test ! -e \"$2\"/both/a/tree", first, other);
+    assertThat(sessions()).as("no session has ended").isEqualTo(sessions);
+    Said umount = cluster.lockstep("umount", first.toString());
+    assertThat(umount.exitCode()).as(umount.err()).isZero();
+  }
+
+  /** The sessions of the two mounts of that test. */
+  private static String sessions() throws Exception {
+    List<String> found = new ArrayList<>();
+    Said status = cluster.lockstep("cluster", "status", "--output=json");
+    for (JsonNode session : status.json().path("mounts")) {
+      if (!session.toString().contains("killed")) {
+        found.add(session.path("session").asText());
+      }
+    }
+    assertThat(found).as(status.out() + status.err()).hasSize(2);
+    return found.toString();
+  }
+
+  /** Now and then, reads on the other mount the last file that tar has closed. */
+  private static void unpackAndWatch(Path into, Path seenAt) throws Exception {
+    Process tar = untar(into);
+    long longestMs = 0;
+    try (BufferedReader names = tar.inputReader()) {
+      for (int i = 0; names.readLine() != null; i++) {
+        if (i % 25 == 24 && order.get(i - 1).contains("/f")) {
+          long startNs = System.nanoTime();
+          assertThat(seenAt.resolve(order.get(i - 1)))
+              .hasSameBinaryContentAs(source.resolve(order.get(i - 1)));
+          longestMs =
+              Math.max(longestMs, TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNs));
+        }
+      }
+    }
+    assertThat(tar.waitFor()).isZero();
+    System.out.println("the longest read on the other mount took " + longestMs + " ms");
+    assertThat(longestMs).isLessThan(1_000 + 5_000);
+  }
+}

@@ -1,0 +1,105 @@
+package io.lockstep.wire.posix;
+
+import io.lockstep.core.Limits;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.AttributesOrBuilder;
+import io.lockstep.wire.message.CreateInode;
+import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.Timestamp;
+
+/** Computes the attributes of new inodes, and of directories whose entries change. Immutable. */
+public final class Inodes {
+  public static final int SETUID = 04000;
+  public static final int SETGID = 02000;
+  public static final int STICKY = 01000;
+  public static final int MODE_MASK = 07777;
+
+  private static final int GROUP_EXECUTE = 010;
+
+  /** As on Linux, mkdir(2) ignores setuid and setgid. setgid is inherited from the parent. */
+  private static final int DIRECTORY_MODE_MASK = 01777;
+
+  private static final int SYMLINK_MODE = 0777;
+
+  private Inodes() {}
+
+  /** A new inode of root, without permissions. A directory has the size of one block. */
+  public static Attributes.Builder empty(long inode, long volume, FileType type, Timestamp now) {
+    return Attributes.newBuilder()
+        .setInode(inode)
+        .setVolume(volume)
+        .setType(type)
+        .setNlink(type == FileType.DIRECTORY ? 2 : 1)
+        .setSize(type == FileType.DIRECTORY ? Limits.BLOCK_BYTES : 0)
+        .setAtime(now)
+        .setMtime(now)
+        .setCtime(now);
+  }
+
+  /**
+   * Gives an {@link #empty} inode what its creator has asked for, and what it inherits.
+   *
+   * @param set the replica set, if it is a regular file
+   */
+  public static void fill(
+      Attributes.Builder made, CreateInode asked, AttributesOrBuilder parent, long set) {
+    made.setUid(asked.getCaller().getUid())
+        .setGid(passesGroupOn(parent) ? parent.getGid() : asked.getCaller().getGid())
+        .setMode(modeOf(asked, parent));
+    switch (asked.getType()) {
+      case REGULAR -> made.setSet(set);
+      case SYMLINK -> made.setSize(asked.getSymlinkTarget().size());
+      case CHARACTER_DEVICE, BLOCK_DEVICE -> made.setRdev(asked.getRdev());
+      default -> {}
+    }
+  }
+
+  private static boolean passesGroupOn(AttributesOrBuilder parent) {
+    return (parent.getMode() & SETGID) != 0;
+  }
+
+  private static int modeOf(CreateInode asked, AttributesOrBuilder parent) {
+    if (asked.getType() == FileType.SYMLINK) {
+      return SYMLINK_MODE;
+    }
+    if (asked.getType() == FileType.DIRECTORY) {
+      return (asked.getMode() & DIRECTORY_MODE_MASK) | (parent.getMode() & SETGID);
+    }
+    int mode = asked.getMode() & MODE_MASK;
+    int both = SETGID | GROUP_EXECUTE;
+    boolean foreign =
+        passesGroupOn(parent)
+            && !Rights.isRoot(asked.getCaller())
+            && !Rights.isInGroup(asked.getCaller(), parent.getGid());
+    return foreign && (mode & both) == both ? mode & ~SETGID : mode;
+  }
+
+  /**
+   * A directory has gained or lost an entry.
+   *
+   * @param by 1 or -1
+   */
+  public static void countEntry(
+      Attributes.Builder directory, FileType entry, int by, Timestamp now) {
+    changedAt(directory.setMtime(now), now);
+    if (entry == FileType.DIRECTORY) {
+      directory.setNlink(directory.getNlink() + by);
+    }
+  }
+
+  /**
+   * Sets ctime to now. ctime never goes back, even if the machine that changed the inode before has
+   * a clock that is ahead. So programs that compare ctimes notice the change.
+   */
+  public static void changedAt(Attributes.Builder inode, Timestamp now) {
+    long before = Convert.nanos(inode.getCtime());
+    inode.setCtime(Convert.nanos(now) >= before ? now : Convert.timestamp(before + 1));
+  }
+
+  /** Clears setuid, and setgid if the group may execute: due on a write, a truncate or a chown. */
+  public static void clearSetuid(Attributes.Builder inode) {
+    int cleared = inode.getMode() & ~SETUID;
+    inode.setMode((cleared & GROUP_EXECUTE) != 0 ? cleared & ~SETGID : cleared);
+  }
+}
