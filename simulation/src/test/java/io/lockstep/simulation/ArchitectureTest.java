@@ -83,7 +83,8 @@ class ArchitectureTest {
           "org.jspecify.annotations",
           "io.lockstep.core",
           "io.lockstep.wire",
-          "io.lockstep.wire.message");
+          "io.lockstep.wire.message",
+          "io.lockstep.wire.posix");
 
   /**
    * Classes that give access to the time, to chance, to threads or to processes, though they are in

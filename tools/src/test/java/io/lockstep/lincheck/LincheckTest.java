@@ -36,6 +36,7 @@ class LincheckTest {
   private static final List<String> CHECKED =
       List.of(
           "core.AgentThread",
+          "fs.behind.UnreportedLosses",
           "fs.fuse.MovedDirectories",
           "replication.pages.DropQueue",
           "replication.pages.KernelSizes",
@@ -93,6 +94,8 @@ class LincheckTest {
           Map.entry(
               "core.SystemClock", "it looks at the time before it takes the lock, on purpose"),
           Map.entry("core.Life", "LifeTest runs its calls in every order"),
+          Map.entry("fs.behind.ChangeQueue", "an agent, and requests on a network"),
+          Map.entry("fs.behind.ClosedFiles", "futures that others complete without its lock"),
           Map.entry("fs.fuse.FuseSession", "the kernel"),
           Map.entry("fs.fuse.Mount", "the kernel"),
           Map.entry("fs.handover.EntryLog", "memory outside of the JVM"),

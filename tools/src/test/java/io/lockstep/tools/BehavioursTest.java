@@ -126,7 +126,7 @@ class BehavioursTest {
     for (int i = 1; i <= 12; i++) {
       expected.add("I" + i);
     }
-    for (int i = 1; i <= 17; i++) {
+    for (int i = 1; i <= 18; i++) {
       expected.add("P" + i);
     }
     assertThat(rules).containsExactlyElementsOf(expected);

@@ -447,6 +447,9 @@ public final class Files {
     }
     file.checkLocks();
     checkEnd(offset, source.remaining());
+    if (sync) {
+      master.awaitChanges(true);
+    }
     OperationLog.phase("content");
     try {
       return file.content().write(offset, source, sync, file.descriptor());

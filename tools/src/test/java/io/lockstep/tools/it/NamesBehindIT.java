@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeAll;
@@ -59,6 +60,10 @@ class NamesBehindIT extends ClusterCase {
     long seed = Long.getLong("seed", System.nanoTime());
     System.out.println("seed " + seed);
     Random random = new Random(seed);
+    for (int kill = 0; kill < KILLS; kill++) {
+      // Later, a change of the root would wait for the lease of a killed mount.
+      Files.createDirectory(other.resolve("kill" + kill));
+    }
     List<Integer> synced = new ArrayList<>();
     for (int kill = 0; kill < KILLS; kill++) {
       synced.add(killUnderTar(kill, random));
@@ -84,7 +89,7 @@ class NamesBehindIT extends ClusterCase {
   /** Returns how many names tar had made before an fsync. */
   private static int killUnderTar(int kill, Random random) throws Exception {
     String role = "mount-killed-" + kill;
-    Path into = Files.createDirectory(cluster.mount(role, VOLUME).resolve("kill" + kill));
+    Path into = cluster.mount(role, VOLUME).resolve("kill" + kill);
     int synced = 15 + random.nextInt(30);
     int killed = synced + random.nextInt(60);
     Process tar = untar(into);
@@ -123,7 +128,7 @@ class NamesBehindIT extends ClusterCase {
         first.resolve("both/b"));
     TestCluster.shell("rm -r \"$1\"/both/a/tree && test ! -e \"$2\"/both/a/tree", first, other);
     assertThat(sessions()).as("no session has ended").isEqualTo(sessions);
-    Said umount = cluster.lockstep("umount", first.toString());
+    Said umount = TestCluster.run(Map.of(), List.of("umount", first.toString()));
     assertThat(umount.exitCode()).as(umount.err()).isZero();
   }
 
