@@ -15,6 +15,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -105,6 +106,10 @@ public final class ChangeQueue {
   @GuardedBy("lock")
   private boolean ticking;
 
+  /** How many changes it has accepted. */
+  @GuardedBy("lock")
+  private long accepted;
+
   /**
    * @param master numbers and repeats requests
    * @param agent the one on which the events of the session run
@@ -127,6 +132,22 @@ public final class ChangeQueue {
 
   public UnreportedLosses losses() {
     return losses;
+  }
+
+  /** For {@code lock dump}, by name. */
+  public Map<String, Long> counters() {
+    lock.lock();
+    try {
+      return Map.of(
+          "changes_behind",
+          accepted,
+          "batches_waiting",
+          waiting.size() + (sent == null ? 0L : 1L),
+          "delegations_held",
+          (long) delegations.count());
+    } finally {
+      lock.unlock();
+    }
   }
 
   private long nowNs() {
@@ -224,7 +245,7 @@ public final class ChangeQueue {
       List<Delegation> surplus = delegations.surplus(nowNs());
       surplus.forEach(this::addGiveBack);
       urgent |= !surplus.isEmpty();
-      ticking = !delegations.isEmpty();
+      ticking = delegations.count() > 0;
       again = ticking;
     } finally {
       lock.unlock();
@@ -306,6 +327,7 @@ public final class ChangeQueue {
     batch.add(change.build());
     batch.directories.addAll(directories);
     last = batch.done;
+    accepted++;
     return new Queued(change.getInode(), delegations.set(), batch.answer, leased);
   }
 
@@ -435,7 +457,7 @@ public final class ChangeQueue {
       for (ApplyChanges.Change change : batch.changes) {
         givingBack.remove(change.getGiveBack());
       }
-      if (giveAllBack && !delegations.isEmpty()) {
+      if (giveAllBack && delegations.count() > 0) {
         addGiveBack(Delegation.getDefaultInstance());
         urgent = true;
       }
@@ -484,7 +506,7 @@ public final class ChangeQueue {
     return !inodes.isEmpty();
   }
 
-  /** For the end of the mount: whether it has lost, or still has, what no program knows of. */
+  /** Whether unmounting now leaves an unreported loss, unsent changes, or unsent closed files. */
   public boolean leavesLoss() {
     return losses.isAnyUnheard() || !beforeRequest(false).isDone() || !closed.allSent().isDone();
   }

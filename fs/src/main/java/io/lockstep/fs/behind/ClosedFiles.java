@@ -7,8 +7,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * The files whose close(2) has returned before the members had their bytes (P18). There are few, so
- * a program that is faster than the members waits for them. Guarded by its own lock.
+ * The files whose close(2) has returned before the members had their bytes (P18). Beyond 256 of
+ * them, close(2) waits for the members. Guarded by its own lock.
  */
 public final class ClosedFiles {
   private static final int FILES_MAX = 256;

@@ -52,8 +52,8 @@ final class HeldDelegations {
     return held.containsKey(directory);
   }
 
-  boolean isEmpty() {
-    return held.isEmpty();
+  int count() {
+    return held.size();
   }
 
   /** Whether one more inode may be created, and delegated if it is a directory. */

@@ -8,9 +8,9 @@ import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * The files and directories of which something is lost, after a program was told that all is well
- * (P18). Each loss is reported twice: by the next use, and by the next fsync. So another program
- * cannot take the error away from one that syncs. Guarded by its own lock.
+ * Records the files and directories that have lost changes or bytes after the call had succeeded
+ * (P18). Each loss is reported twice: by the next use, and by the next fsync. So a program that
+ * calls fsync gets the error even if another one has used the file first. Guarded by its own lock.
  */
 public final class UnreportedLosses {
   private static final int INODES_MAX = 65_536;

@@ -5,25 +5,16 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.replication.client.FileContent;
-import io.lockstep.replication.leases.LeaseProposal;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.CreateInode;
-import io.lockstep.wire.message.CreateInodeReply;
 import io.lockstep.wire.message.FileType;
-import io.lockstep.wire.message.LeaseGrant;
-import io.lockstep.wire.message.LeaseMode;
-import io.lockstep.wire.message.OpenInode;
-import io.lockstep.wire.message.Reply;
-import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
 import java.nio.ByteBuffer;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -40,28 +31,14 @@ public final class Files {
   /** In place of a handle: the caller names the file by its inode, not through an open file. */
   public static final long NO_HANDLE = 0;
 
-  /** The first pause between tries to create. Each pause is twice as long as the one before. */
-  private static final long TAKEN_PAUSE_MIN_NS = TimeUnit.MILLISECONDS.toNanos(1);
-
-  private static final long TAKEN_PAUSE_MAX_NS = TimeUnit.MILLISECONDS.toNanos(50);
-
   /** The file that {@link #create} made or found, and the handle that is open on it. */
   public record Created(Attributes attributes, long handle) {}
 
-  /** The file that the master has made or found, and the lease that was proposed on it, if any. */
-  private record Opening(
-      Attributes attributes, @Nullable LeaseProposal proposal, LeaseGrant grant) {
-    static Opening of(Attributes attributes) {
-      return new Opening(attributes, null, LeaseGrant.getDefaultInstance());
-    }
-  }
-
   private final MasterCalls master;
   private final Contents contents;
-  private final Lookups lookups;
   private final Names names;
   private final WriteBehind behind;
-  private final OpenInodes openInodes;
+  private final Opener opener;
   private final boolean readOnly;
 
   /**
@@ -82,9 +59,8 @@ public final class Files {
     this.master = master;
     this.contents = contents;
     this.names = names;
-    this.lookups = lookups;
     this.behind = new WriteBehind(master, contents, names);
-    this.openInodes = openInodes;
+    this.opener = new Opener(master, contents, lookups, names, behind, openInodes);
     this.readOnly = options.readOnly();
     this.handles = new HandleTable<>(options);
     this.holdsTimes = options.process() == 0;
@@ -96,12 +72,9 @@ public final class Files {
       checkWritable();
       SnapshotTree.checkChange(inode);
     }
-    behind.checkNotLost(inode);
     handles.reserve();
     try {
-      OpenFile file = enter(inode, mode);
-      truncateOrLeave(caller, file);
-      return handles.add(file);
+      return handles.add(opener.open(caller, inode, mode));
     } catch (Throwable e) {
       handles.cancel();
       throw e;
@@ -116,9 +89,6 @@ public final class Files {
   public Created create(Caller caller, long parent, ByteString name, int permissions, OpenMode mode)
       throws Outcome {
     checkWritable();
-    Lookups.checkName(name);
-    lookups.snapshots().checkName(parent, name);
-    behind.checkNotLost(parent);
     CreateInode create =
         CreateInode.newBuilder()
             .setParent(parent)
@@ -130,242 +100,11 @@ public final class Files {
             .build();
     handles.reserve();
     try {
-      long pauseNs = TAKEN_PAUSE_MIN_NS;
-      Created answered = tryCreateBehind(create, mode);
-      Created created = answered == null ? tryCreate(create, mode) : answered;
-      while (created == null) {
-        checkTaker(parent, name, pauseNs);
-        master.threads().pause(pauseNs);
-        pauseNs *= 2;
-        created = tryCreate(create, mode);
-      }
-      return created;
+      Opener.Opened opened = opener.create(create, mode);
+      return new Created(opened.attributes(), handles.add(opened.file()));
     } catch (Throwable e) {
       handles.cancel();
       throw e;
-    }
-  }
-
-  /** Null if the master has to be asked. */
-  private @Nullable Created tryCreateBehind(CreateInode create, OpenMode mode) throws Outcome {
-    long reports = openInodes.reports();
-    Attributes made = behind.tryCreate(create);
-    if (made == null) {
-      return null;
-    }
-    OpenFile file =
-        openInodes.enterCreated(made.getInode(), reports)
-            ? openContent(Opening.of(made), mode)
-            : enter(made.getInode(), mode);
-    OpenFile.Creation creation =
-        new OpenFile.Creation(made, create.getParent(), master.clock().nowNs());
-    return new Created(made, handles.add(file.createdAs(creation)));
-  }
-
-  /**
-   * Handles a name that was free when the kernel looked it up, and now belongs to something that is
-   * no regular file. A directory is an error. Anything else only the kernel can follow or open, so
-   * ESTALE makes it look the name up again. It does that once in a system call, and passes a second
-   * ESTALE on to the application. So ESTALE comes only after several tries, when the name has
-   * probably stopped changing.
-   */
-  private void checkTaker(long parent, ByteString name, long pauseNs) throws Outcome {
-    if (pauseNs > TAKEN_PAUSE_MAX_NS) {
-      throw new Outcome(ErrorCode.STALE_HANDLE, "the name was taken meanwhile");
-    }
-    try {
-      if (lookups.lookup(parent, name).getType() == FileType.DIRECTORY) {
-        throw new Outcome(ErrorCode.IS_DIRECTORY, "a directory took the name");
-      }
-    } catch (Outcome e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
-    }
-  }
-
-  /**
-   * Null if the name belongs to something that is no regular file, and the mode is not exclusive.
-   */
-  private @Nullable Created tryCreate(CreateInode create, OpenMode mode) throws Outcome {
-    LeaseProposal proposal = contents.propose(0, LeaseMode.EXCLUSIVE);
-    long reports = openInodes.reports();
-    Reply reply = createInode(create, mode, proposal);
-    if (reply == null) {
-      return null;
-    }
-    Attributes attributes = reply.getCreateInode().getAttributes();
-    if (reply.getCreateInode().getCreated()) {
-      if (openInodes.enterCreated(attributes.getInode(), reports)) {
-        Opening opening = new Opening(attributes, proposal, reply.getFileLease());
-        return new Created(attributes, handles.add(openContent(opening, mode)));
-      }
-      withdraw(proposal);
-      return new Created(attributes, handles.add(enter(attributes.getInode(), mode)));
-    }
-    withdraw(proposal);
-    try {
-      OpenFile file = enterExisting(create.getCaller(), attributes, mode);
-      return new Created(contents.overlay(attributes), handles.add(file));
-    } catch (Outcome e) {
-      openInodes.disown(attributes.getInode());
-      throw e;
-    }
-  }
-
-  /** Null as {@link #tryCreate}. */
-  private @Nullable Reply createInode(
-      CreateInode create, OpenMode mode, @Nullable LeaseProposal proposal) throws Outcome {
-    try {
-      PendingMutation change = names.change(false, create.getParent());
-      Request.Builder request =
-          proposing(proposal).setCreateInode(create.toBuilder().setExistingOk(!mode.exclusive()));
-      Reply reply = names.send(master, change, request);
-      CreateInodeReply created = reply.getCreateInode();
-      if (created.getCreated()) {
-        names
-            .cache()
-            .onMade(
-                change,
-                create.getParent(),
-                create.getName(),
-                created.getAttributes(),
-                reply.getNames());
-        names.release();
-      } else {
-        names.cache().onRefused(change);
-      }
-      return reply;
-    } catch (Outcome e) {
-      withdraw(proposal);
-      if (e.code() == ErrorCode.EXISTS && !mode.exclusive()) {
-        return null;
-      }
-      throw e;
-    }
-  }
-
-  private static Request.Builder proposing(@Nullable LeaseProposal proposal) {
-    Request.Builder request = Request.newBuilder();
-    return proposal == null
-        ? request
-        : request.setFileLease(proposal.lease()).setFileLeaseMode(proposal.mode());
-  }
-
-  private void withdraw(@Nullable LeaseProposal proposal) {
-    if (proposal != null) {
-      contents.withdraw(proposal);
-    }
-  }
-
-  private OpenFile enterExisting(Caller caller, Attributes attributes, OpenMode mode)
-      throws Outcome {
-    PermissionBits.checkOpen(caller, attributes, mode);
-    // The inode is registered again. A message of this mount that closed it may have overtaken the
-    // registration that came with the answer.
-    OpenFile file = enter(attributes.getInode(), mode);
-    truncateOrLeave(caller, file);
-    return file;
-  }
-
-  private void truncateOrLeave(Caller caller, OpenFile file) throws Outcome {
-    if (file.mode().truncate()) {
-      boolean cut = false;
-      try {
-        master.awaitChanges(true);
-        OperationLog.phase("content");
-        file.content().truncate(0, caller);
-        cut = true;
-      } finally {
-        names.touched(file.inode());
-        if (!cut) {
-          leave(file);
-        }
-      }
-    }
-  }
-
-  private OpenFile enter(long inode, OpenMode mode) throws Outcome {
-    if (SnapshotTree.contains(inode)) {
-      FileContent content = lookups.snapshots().open(inode);
-      return new OpenFile(inode, 0, content, content.newDescriptor(mode.direct()), mode, null);
-    }
-    return openContent(register(inode, mode), mode);
-  }
-
-  /** Counts a descriptor of the inode and tells the master if it is the first. */
-  private Opening register(long inode, OpenMode mode) throws Outcome {
-    boolean first = openInodes.enter(inode, master.deadlineNs());
-    Opening opening = null;
-    boolean unanswered = false;
-    try {
-      opening = first ? openFirst(inode, mode) : Opening.of(lookups.attributes(inode));
-      return opening;
-    } catch (Outcome e) {
-      unanswered = e.code() == ErrorCode.TIMED_OUT || e.code() == ErrorCode.DISCONNECTED;
-      throw e;
-    } finally {
-      if (first && opening != null) {
-        openInodes.registered(inode);
-      } else if (first) {
-        openInodes.abandon(inode, unanswered);
-      } else if (opening == null) {
-        openInodes.leave(inode);
-      }
-    }
-  }
-
-  private Opening openFirst(long inode, OpenMode mode) throws Outcome {
-    LeaseMode wanted = mode.write() || mode.truncate() ? LeaseMode.EXCLUSIVE : LeaseMode.SHARED;
-    LeaseProposal proposal = contents.propose(inode, wanted);
-    boolean opened = false;
-    try {
-      OpenInode open = OpenInode.newBuilder().setInode(inode).build();
-      Reply reply = master.ask(proposing(proposal).setOpenInode(open).build());
-      opened = true;
-      return new Opening(reply.getAttributes().getAttributes(), proposal, reply.getFileLease());
-    } finally {
-      if (!opened) {
-        withdraw(proposal);
-      }
-    }
-  }
-
-  private OpenFile openContent(Opening opening, OpenMode mode) throws Outcome {
-    Attributes attributes = opening.attributes;
-    OpenFile file = null;
-    try {
-      if (attributes.getType() != FileType.REGULAR) {
-        withdraw(opening.proposal);
-        throw new Outcome(ErrorCode.INVALID_ARGUMENT, attributes.getType() + " has no content");
-      }
-      FileContent content =
-          opening.proposal == null
-              ? contents.open(attributes)
-              : contents.open(attributes, opening.proposal, opening.grant);
-      file =
-          new OpenFile(
-              attributes.getInode(),
-              attributes.getSet(),
-              content,
-              content.newDescriptor(mode.direct()),
-              mode,
-              null);
-      return file;
-    } finally {
-      if (file == null) {
-        openInodes.leave(attributes.getInode());
-      }
-    }
-  }
-
-  private void leave(OpenFile file) {
-    try {
-      file.content().close(file.descriptor());
-    } finally {
-      if (!SnapshotTree.contains(file.inode())) {
-        openInodes.leave(file.inode());
-      }
     }
   }
 
@@ -374,16 +113,7 @@ public final class Files {
    * learns of it with the session's list of open inodes.
    */
   public void inherit(long handle, long inode, long set, OpenMode mode) throws Outcome {
-    if (SnapshotTree.contains(inode)) {
-      handles.inherit(handle, enter(inode, mode));
-      return;
-    }
-    if (openInodes.enter(inode, master.deadlineNs())) {
-      openInodes.registered(inode);
-    }
-    Attributes file =
-        Attributes.newBuilder().setInode(inode).setSet(set).setType(FileType.REGULAR).build();
-    handles.inherit(handle, openContent(Opening.of(file), mode));
+    handles.inherit(handle, opener.inherit(inode, set, mode));
   }
 
   public OpenFile get(long handle) throws Outcome {
@@ -501,7 +231,7 @@ public final class Files {
   }
 
   public void release(long handle) throws Outcome {
-    leave(handles.remove(handle));
+    opener.leave(handles.remove(handle));
   }
 
   /** fallocate(2): {@code punch} and {@code zero} make zeros, {@code keepSize} never grows. */
@@ -597,7 +327,7 @@ public final class Files {
   /** After the last operation: writes back and releases every handle that is left. */
   void releaseAll(long deadlineNs) {
     fsyncAll(deadlineNs);
-    handles.removeAll().forEach(this::leave);
+    handles.removeAll().forEach(opener::leave);
   }
 
   private void checkWritable() throws Outcome {

@@ -29,6 +29,7 @@ import io.lockstep.wire.message.Walk;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongConsumer;
 
@@ -109,6 +110,11 @@ public final class Vfs implements AutoCloseable {
 
   public OperationLog operations() {
     return operations;
+  }
+
+  /** How many changes this mount has answered itself, and what it holds for that (P18), by name. */
+  public Map<String, Long> counters() {
+    return names.queue() == null ? Map.of() : names.queue().counters();
   }
 
   public Clock clock() {

@@ -92,8 +92,8 @@ public interface FileContent {
       throws Outcome;
 
   /**
-   * Waits until every RW member has received what was written through this mount. Called at each
-   * close(2).
+   * Waits until every RW member has received what was written through this mount. Called at
+   * close(2), unless that uses {@link #beginFlush}.
    */
   void flush(Descriptor descriptor) throws Outcome;
 

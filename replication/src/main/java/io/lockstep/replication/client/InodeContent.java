@@ -247,7 +247,7 @@ final class InodeContent implements FileContent {
             && valid
             && session.isLeaseValid()
             && file.buffer().trySetTimes(request, session.wallTimeNs());
-    if (set) {
+    if (set && !file.isUnleased()) {
       // Programs do this after their last write. The bytes can travel while chmod waits for the
       // log.
       session.run(file.writeBack()::flushAll);

@@ -116,6 +116,11 @@ public final class FileWrites implements LeaseUser {
     buffer.open();
   }
 
+  /** By any thread. Whether this is a new file that has had no lease yet. */
+  public boolean isUnleased() {
+    return unleased != null;
+  }
+
   /** By any thread. Waits until the file is like any other. */
   public void awaitFirstLease() throws Outcome {
     NewFile created = unleased;

@@ -13,6 +13,10 @@ import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.CreateInode;
+import io.lockstep.wire.message.CreateSnapshot;
+import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
 import io.lockstep.wire.message.Timestamp;
@@ -361,6 +365,49 @@ class NamesBehindTest {
     pass(35);
     assertThat(first.session()).isNotEqualTo(session);
     run(second, () -> second.vfs().attributes(directory));
+  }
+
+  @Test
+  void snapshotHasWhatWasStillInTheQueue() {
+    start(BehindRules.PRODUCTION);
+    run(first, () -> write("file"));
+    assertThat(sent).doesNotContainKey(BodyCase.APPLY_CHANGES);
+    Reply[] cut = new Reply[1];
+    CreateSnapshot.Builder create = CreateSnapshot.newBuilder().setVolume("volume").setName("s");
+    cluster.ask(
+        cluster.masters().addresses().get(0),
+        Request.newBuilder().setCreateSnapshot(create).build(),
+        (Reply reply) -> cut[0] = reply);
+    cluster.await("the snapshot", 1, () -> cut[0] != null);
+    run(
+        second,
+        () -> {
+          directory = second.vfs().options().root();
+          for (String step : List.of(".snapshots", "s", "d")) {
+            directory = second.vfs().lookup(directory, name(step)).getInode();
+          }
+          assertThat(read(second, "file")).isEqualTo("file");
+        });
+  }
+
+  /** The log checks nothing of a repeated request, so this one could name any file. */
+  @Test
+  void batchUnderTheSequenceOfAnotherRequestGetsNoLease() {
+    start(BehindRules.PRODUCTION);
+    long[] victim = new long[1];
+    run(first, () -> victim[0] = write("file").getInode());
+    Request.Builder request = Request.newBuilder().setSequence(1_000);
+    CreateInode.Builder create =
+        CreateInode.newBuilder().setParent(directory).setName(name("x")).setType(FileType.REGULAR);
+    run(second, () -> second.mutate(request.setCreateInode(create), SECOND_NS));
+    request
+        .getApplyChangesBuilder()
+        .addChangesBuilder()
+        .setCreateInode(create)
+        .setInode(victim[0])
+        .setLease(1);
+    assertThat(outcome(second, () -> second.mutate(request, SECOND_NS)))
+        .isEqualTo(ErrorCode.BAD_REQUEST);
   }
 
   @Test

@@ -97,7 +97,9 @@ final class MountAdmin implements RequestHandler, AutoCloseable {
                     responder.reply(
                         Reply.newBuilder()
                             .setDumpLocks(
-                                dump.setSession(session.getAsLong()).putAllCounters(counters))
+                                dump.setSession(session.getAsLong())
+                                    .putAllCounters(counters)
+                                    .putAllCounters(vfs.counters()))
                             .build())));
   }
 

@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests real mounts that answer changes of names themselves (P18). */
@@ -127,9 +128,30 @@ class NamesBehindIT extends ClusterCase {
         other.resolve("both/a"),
         first.resolve("both/b"));
     TestCluster.shell("rm -r \"$1\"/both/a/tree && test ! -e \"$2\"/both/a/tree", first, other);
+    List<JsonNode> behind =
+        cluster.ask("lock", "dump", "--output=json").json().findValues("changes_behind");
+    assertThat(behind).hasSize(2).allMatch(count -> count.asLong() > order.size() / 2);
     assertThat(sessions()).as("no session has ended").isEqualTo(sessions);
     Said umount = TestCluster.run(Map.of(), List.of("umount", first.toString()));
     assertThat(umount.exitCode()).as(umount.err()).isZero();
+  }
+
+  @Test
+  @Tag("soak")
+  void umountFailsIfChangesStayUnsent() throws Exception {
+    Path point = cluster.mount("mount-killed-by-umount", VOLUME);
+    for (int i = 0; i < 200; i++) {
+      Files.createDirectories(point.resolve("unsent/d" + i));
+    }
+    cluster.freeze(TestCluster.MASTER);
+    try {
+      Files.writeString(point.resolve("unsent/last"), "unsent");
+      Said umount = TestCluster.run(Map.of(), List.of("umount", point.toString()));
+      assertThat(umount.exitCode()).as(umount.err()).isEqualTo(1);
+      assertThat(umount.err()).contains("may be lost");
+    } finally {
+      cluster.resume(TestCluster.MASTER);
+    }
   }
 
   /** The sessions of the two mounts of that test. */

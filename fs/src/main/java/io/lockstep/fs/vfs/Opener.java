@@ -1,0 +1,322 @@
+package io.lockstep.fs.vfs;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.replication.client.FileContent;
+import io.lockstep.replication.leases.LeaseProposal;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.CreateInode;
+import io.lockstep.wire.message.CreateInodeReply;
+import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.LeaseGrant;
+import io.lockstep.wire.message.LeaseMode;
+import io.lockstep.wire.message.OpenInode;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Creates and opens regular files: counts their descriptors, tells the master of the first one, and
+ * takes the lease that comes with its answer. Immutable.
+ */
+final class Opener {
+  /** The first pause between tries to create. Each pause is twice as long as the one before. */
+  private static final long TAKEN_PAUSE_MIN_NS = TimeUnit.MILLISECONDS.toNanos(1);
+
+  private static final long TAKEN_PAUSE_MAX_NS = TimeUnit.MILLISECONDS.toNanos(50);
+
+  /** The file that {@link #create} made or found. */
+  record Opened(Attributes attributes, OpenFile file) {}
+
+  /** The file that the master has made or found, and the lease that was proposed on it, if any. */
+  private record Opening(
+      Attributes attributes, @Nullable LeaseProposal proposal, LeaseGrant grant) {
+    static Opening of(Attributes attributes) {
+      return new Opening(attributes, null, LeaseGrant.getDefaultInstance());
+    }
+  }
+
+  private final MasterCalls master;
+  private final Contents contents;
+  private final Lookups lookups;
+  private final Names names;
+  private final WriteBehind behind;
+  private final OpenInodes openInodes;
+
+  Opener(
+      MasterCalls master,
+      Contents contents,
+      Lookups lookups,
+      Names names,
+      WriteBehind behind,
+      OpenInodes openInodes) {
+    this.master = master;
+    this.contents = contents;
+    this.lookups = lookups;
+    this.names = names;
+    this.behind = behind;
+    this.openInodes = openInodes;
+  }
+
+  OpenFile open(Caller caller, long inode, OpenMode mode) throws Outcome {
+    behind.checkNotLost(inode);
+    OpenFile file = enter(inode, mode);
+    truncateOrLeave(caller, file);
+    return file;
+  }
+
+  /** See {@link Files#inherit}. */
+  OpenFile inherit(long inode, long set, OpenMode mode) throws Outcome {
+    if (SnapshotTree.contains(inode)) {
+      return enter(inode, mode);
+    }
+    if (openInodes.enter(inode, master.deadlineNs())) {
+      openInodes.registered(inode);
+    }
+    Attributes file =
+        Attributes.newBuilder().setInode(inode).setSet(set).setType(FileType.REGULAR).build();
+    return openContent(Opening.of(file), mode);
+  }
+
+  /** See {@link Files#create}. */
+  Opened create(CreateInode create, OpenMode mode) throws Outcome {
+    Lookups.checkName(create.getName());
+    lookups.snapshots().checkName(create.getParent(), create.getName());
+    behind.checkNotLost(create.getParent());
+    Opened answered = tryCreateBehind(create, mode);
+    Opened opened = answered == null ? tryCreate(create, mode) : answered;
+    for (long pauseNs = TAKEN_PAUSE_MIN_NS; opened == null; pauseNs *= 2) {
+      checkTaker(create.getParent(), create.getName(), pauseNs);
+      master.threads().pause(pauseNs);
+      opened = tryCreate(create, mode);
+    }
+    return opened;
+  }
+
+  /** Null if the master has to be asked. */
+  private @Nullable Opened tryCreateBehind(CreateInode create, OpenMode mode) throws Outcome {
+    long reports = openInodes.reports();
+    Attributes made = behind.tryCreate(create);
+    if (made == null) {
+      return null;
+    }
+    OpenFile file =
+        openInodes.enterCreated(made.getInode(), reports)
+            ? openContent(Opening.of(made), mode)
+            : enter(made.getInode(), mode);
+    OpenFile.Creation creation =
+        new OpenFile.Creation(made, create.getParent(), master.clock().nowNs());
+    return new Opened(made, file.createdAs(creation));
+  }
+
+  /**
+   * Handles a name that was free when the kernel looked it up, and now belongs to something that is
+   * no regular file. A directory is an error. Anything else only the kernel can follow or open, so
+   * ESTALE makes it look the name up again. It does that once in a system call, and passes a second
+   * ESTALE on to the application. So ESTALE comes only after several tries, when the name has
+   * probably stopped changing.
+   */
+  private void checkTaker(long parent, ByteString name, long pauseNs) throws Outcome {
+    if (pauseNs > TAKEN_PAUSE_MAX_NS) {
+      throw new Outcome(ErrorCode.STALE_HANDLE, "the name was taken meanwhile");
+    }
+    try {
+      if (lookups.lookup(parent, name).getType() == FileType.DIRECTORY) {
+        throw new Outcome(ErrorCode.IS_DIRECTORY, "a directory took the name");
+      }
+    } catch (Outcome e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+    }
+  }
+
+  /**
+   * Null if the name belongs to something that is no regular file, and the mode is not exclusive.
+   */
+  private @Nullable Opened tryCreate(CreateInode create, OpenMode mode) throws Outcome {
+    LeaseProposal proposal = contents.propose(0, LeaseMode.EXCLUSIVE);
+    long reports = openInodes.reports();
+    Reply reply = createInode(create, mode, proposal);
+    if (reply == null) {
+      return null;
+    }
+    Attributes attributes = reply.getCreateInode().getAttributes();
+    if (reply.getCreateInode().getCreated()) {
+      if (openInodes.enterCreated(attributes.getInode(), reports)) {
+        Opening opening = new Opening(attributes, proposal, reply.getFileLease());
+        return new Opened(attributes, openContent(opening, mode));
+      }
+      withdraw(proposal);
+      return new Opened(attributes, enter(attributes.getInode(), mode));
+    }
+    withdraw(proposal);
+    try {
+      OpenFile file = enterExisting(create.getCaller(), attributes, mode);
+      return new Opened(contents.overlay(attributes), file);
+    } catch (Outcome e) {
+      openInodes.disown(attributes.getInode());
+      throw e;
+    }
+  }
+
+  /** Null as {@link #tryCreate}. */
+  private @Nullable Reply createInode(
+      CreateInode create, OpenMode mode, @Nullable LeaseProposal proposal) throws Outcome {
+    try {
+      PendingMutation change = names.change(false, create.getParent());
+      Request.Builder request =
+          proposing(proposal).setCreateInode(create.toBuilder().setExistingOk(!mode.exclusive()));
+      Reply reply = names.send(master, change, request);
+      CreateInodeReply created = reply.getCreateInode();
+      if (created.getCreated()) {
+        names
+            .cache()
+            .onMade(
+                change,
+                create.getParent(),
+                create.getName(),
+                created.getAttributes(),
+                reply.getNames());
+        names.release();
+      } else {
+        names.cache().onRefused(change);
+      }
+      return reply;
+    } catch (Outcome e) {
+      withdraw(proposal);
+      if (e.code() == ErrorCode.EXISTS && !mode.exclusive()) {
+        return null;
+      }
+      throw e;
+    }
+  }
+
+  private static Request.Builder proposing(@Nullable LeaseProposal proposal) {
+    Request.Builder request = Request.newBuilder();
+    return proposal == null
+        ? request
+        : request.setFileLease(proposal.lease()).setFileLeaseMode(proposal.mode());
+  }
+
+  private void withdraw(@Nullable LeaseProposal proposal) {
+    if (proposal != null) {
+      contents.withdraw(proposal);
+    }
+  }
+
+  private OpenFile enterExisting(Caller caller, Attributes attributes, OpenMode mode)
+      throws Outcome {
+    PermissionBits.checkOpen(caller, attributes, mode);
+    // The inode is registered again. A message of this mount that closed it may have overtaken the
+    // registration that came with the answer.
+    OpenFile file = enter(attributes.getInode(), mode);
+    truncateOrLeave(caller, file);
+    return file;
+  }
+
+  private void truncateOrLeave(Caller caller, OpenFile file) throws Outcome {
+    if (file.mode().truncate()) {
+      boolean cut = false;
+      try {
+        master.awaitChanges(true);
+        OperationLog.phase("content");
+        file.content().truncate(0, caller);
+        cut = true;
+      } finally {
+        names.touched(file.inode());
+        if (!cut) {
+          leave(file);
+        }
+      }
+    }
+  }
+
+  private OpenFile enter(long inode, OpenMode mode) throws Outcome {
+    if (SnapshotTree.contains(inode)) {
+      FileContent content = lookups.snapshots().open(inode);
+      return new OpenFile(inode, 0, content, content.newDescriptor(mode.direct()), mode, null);
+    }
+    return openContent(register(inode, mode), mode);
+  }
+
+  /** Counts a descriptor of the inode and tells the master if it is the first. */
+  private Opening register(long inode, OpenMode mode) throws Outcome {
+    boolean first = openInodes.enter(inode, master.deadlineNs());
+    Opening opening = null;
+    boolean unanswered = false;
+    try {
+      opening = first ? openFirst(inode, mode) : Opening.of(lookups.attributes(inode));
+      return opening;
+    } catch (Outcome e) {
+      unanswered = e.code() == ErrorCode.TIMED_OUT || e.code() == ErrorCode.DISCONNECTED;
+      throw e;
+    } finally {
+      if (first && opening != null) {
+        openInodes.registered(inode);
+      } else if (first) {
+        openInodes.abandon(inode, unanswered);
+      } else if (opening == null) {
+        openInodes.leave(inode);
+      }
+    }
+  }
+
+  private Opening openFirst(long inode, OpenMode mode) throws Outcome {
+    LeaseMode wanted = mode.write() || mode.truncate() ? LeaseMode.EXCLUSIVE : LeaseMode.SHARED;
+    LeaseProposal proposal = contents.propose(inode, wanted);
+    boolean opened = false;
+    try {
+      OpenInode open = OpenInode.newBuilder().setInode(inode).build();
+      Reply reply = master.ask(proposing(proposal).setOpenInode(open).build());
+      opened = true;
+      return new Opening(reply.getAttributes().getAttributes(), proposal, reply.getFileLease());
+    } finally {
+      if (!opened) {
+        withdraw(proposal);
+      }
+    }
+  }
+
+  private OpenFile openContent(Opening opening, OpenMode mode) throws Outcome {
+    Attributes attributes = opening.attributes;
+    OpenFile file = null;
+    try {
+      if (attributes.getType() != FileType.REGULAR) {
+        withdraw(opening.proposal);
+        throw new Outcome(ErrorCode.INVALID_ARGUMENT, attributes.getType() + " has no content");
+      }
+      FileContent content =
+          opening.proposal == null
+              ? contents.open(attributes)
+              : contents.open(attributes, opening.proposal, opening.grant);
+      file =
+          new OpenFile(
+              attributes.getInode(),
+              attributes.getSet(),
+              content,
+              content.newDescriptor(mode.direct()),
+              mode,
+              null);
+      return file;
+    } finally {
+      if (file == null) {
+        openInodes.leave(attributes.getInode());
+      }
+    }
+  }
+
+  /** Ends a descriptor. */
+  void leave(OpenFile file) {
+    try {
+      file.content().close(file.descriptor());
+    } finally {
+      if (!SnapshotTree.contains(file.inode())) {
+        openInodes.leave(file.inode());
+      }
+    }
+  }
+}
