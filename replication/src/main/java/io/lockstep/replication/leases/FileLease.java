@@ -58,6 +58,9 @@ public final class FileLease implements LeaseChannel.Holder {
   private Agent.Timer timer;
   private long grantedEpoch;
 
+  /** An exclusive lease whose release still waits for the kernel or the master; 0 = none. */
+  private long unreleased;
+
   /** Until when a read asks for the exclusive lease. */
   private long expectsWriteUntilNs;
 
@@ -295,8 +298,9 @@ public final class FileLease implements LeaseChannel.Holder {
 
   @Override
   public ReclaimLeases.@Nullable Item reclaimItem() {
-    // A lease that is being released must not be reclaimed after its release.
-    if (!isHeld()) {
+    // Not after its release has been sent. Until then, a new lockd must not settle the file: the
+    // master would then ignore the times that this mount has yet to send.
+    if (!isHeld() && (unreleased == 0 || unreleased != lock.heldLease())) {
       return null;
     }
     return ReclaimLeases.Item.newBuilder()
@@ -314,6 +318,7 @@ public final class FileLease implements LeaseChannel.Holder {
 
   /** The lease is no longer valid. Does nothing if there is none. */
   public void onLost() {
+    unreleased = 0;
     if (lock.held() != null && !lock.isLost()) {
       event(lock::onLost);
     }
@@ -461,6 +466,13 @@ public final class FileLease implements LeaseChannel.Holder {
    * master does not take them, the release is not clean.
    */
   private void onSendRelease(LockEffect.SendRelease release) {
+    ReadGrant held = readable;
+    if (held != null
+        && held.lease == release.lease()
+        && release.clean()
+        && lock.held() == Mode.EXCLUSIVE) {
+      unreleased = release.lease();
+    }
     readable = null;
     if (!release.clean()) {
       user.onUncleanEnd();
@@ -480,6 +492,7 @@ public final class FileLease implements LeaseChannel.Holder {
           if (hooks.coherence().endsOwnership(release.lease(), held)) {
             user.onOwnershipEnds();
           }
+          unreleased = 0;
           lockd.release(this, release.lease(), release.clean() && told);
         });
   }

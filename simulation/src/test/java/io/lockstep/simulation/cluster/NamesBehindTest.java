@@ -272,6 +272,32 @@ class NamesBehindTest {
     assertThat(seen[0]).isEqualTo("file");
   }
 
+  /** The idle lease waits for the master to take the time. A new lockd must not settle the file. */
+  @Test
+  void chosenTimeOutlivesAMasterThatIsAwayWhileTheLeaseIsGivenBack() {
+    start(BehindRules.PRODUCTION);
+    Timestamp chosen = Timestamp.newBuilder().setSeconds(9).build();
+    run(
+        first,
+        () ->
+            first
+                .vfs()
+                .setAttributes(
+                    ROOT, write("file").getInode(), new AttributeChange().mtime(chosen)));
+    pass(0.5);
+    holding.add(BodyCase.REFRESH_INODES);
+    cluster.masters().nodes().get(0).host().crash();
+    pass(6);
+    cluster.masters().nodes().get(0).start();
+    pass(4);
+    assertThat(held).isNotEmpty();
+    letGo();
+    run(
+        second,
+        () ->
+            assertThat(second.vfs().lookup(directory, name("file")).getMtime()).isEqualTo(chosen));
+  }
+
   @Test
   void fsyncOfAnyFileWaitsForTheNames() {
     start(BehindRules.PRODUCTION);
