@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -25,6 +26,7 @@ class NamesBehindIT extends ClusterCase {
 
   private static Path source;
   private static Path archive;
+  private static Path halfArchive;
 
   /** The paths in the archive, in the order in which tar makes them. */
   private static List<String> order;
@@ -46,13 +48,15 @@ class NamesBehindIT extends ClusterCase {
         TestCluster.shell("tar -cvf \"$1\" -C \"$2\" tree | sed 's,/$,,'", archive, source)
             .lines()
             .toList();
+    byte[] whole = Files.readAllBytes(archive);
+    halfArchive =
+        Files.write(cluster.top().resolve("half.tar"), Arrays.copyOf(whole, whole.length / 2));
     other = cluster.mount("mount-other", VOLUME);
   }
 
-  private static Process untar(Path into) throws IOException {
-    return new ProcessBuilder("tar", "-xvf", archive.toString(), "-C", into.toString())
-        .redirectError(ProcessBuilder.Redirect.DISCARD)
-        .start();
+  private static ProcessBuilder untar(String from, Path into) {
+    return new ProcessBuilder("tar", "-xvf", from, "-C", into.toString())
+        .redirectError(ProcessBuilder.Redirect.DISCARD);
   }
 
   /** All mounts are killed first, so that their sessions run out together. */
@@ -78,9 +82,10 @@ class NamesBehindIT extends ClusterCase {
           .hasSizeBetween(synced.get(kill), order.size() - 1)
           .containsExactlyInAnyOrderElementsOf(order.subList(0, there.size()));
       for (String path : there.stream().filter(path -> path.contains("/f")).toList()) {
-        assertThat(Files.readString(into.resolve(path)))
+        // tar writes a file in two parts if it spans two records of the archive.
+        assertThat(Files.readString(source.resolve(path)))
             .as(path)
-            .isIn("", Files.readString(source.resolve(path)));
+            .startsWith(Files.readString(into.resolve(path)));
       }
       assertThat(into.resolve("renamed")).hasContent("whole");
     }
@@ -93,15 +98,20 @@ class NamesBehindIT extends ClusterCase {
     Path into = cluster.mount(role, VOLUME).resolve("kill" + kill);
     int synced = 15 + random.nextInt(30);
     int killed = synced + random.nextInt(60);
-    Process tar = untar(into);
-    try (BufferedReader names = tar.inputReader()) {
+    // tar must not finish before the kill: it gets half of the archive, and waits for the rest.
+    List<Process> pipeline =
+        ProcessBuilder.startPipeline(
+            List.of(new ProcessBuilder("cat", halfArchive.toString(), "-"), untar("-", into)));
+    try (BufferedReader names = pipeline.get(1).inputReader()) {
       // tar prints a name before it makes it.
       skip(names, synced + 1);
       TestCluster.shell("cd \"$1\" && sync . && echo whole > new && mv new renamed", into);
       skip(names, killed - synced);
       cluster.kill(role);
     } finally {
-      tar.destroyForcibly().waitFor();
+      for (Process process : pipeline) {
+        process.destroyForcibly().waitFor();
+      }
     }
     return synced;
   }
@@ -145,7 +155,8 @@ class NamesBehindIT extends ClusterCase {
     }
     cluster.freeze(TestCluster.MASTER);
     try {
-      Files.writeString(point.resolve("unsent/last"), "unsent");
+      // The mount has made this directory itself, so it knows that the name is free.
+      Files.createDirectory(point.resolve("unsent/d199/last"));
       Said umount = TestCluster.run(Map.of(), List.of("umount", point.toString()));
       assertThat(umount.exitCode()).as(umount.err()).isEqualTo(1);
       assertThat(umount.err()).contains("may be lost");
@@ -169,7 +180,7 @@ class NamesBehindIT extends ClusterCase {
 
   /** Now and then, reads on the other mount the last file that tar has closed. */
   private static void unpackAndWatch(Path into, Path seenAt) throws Exception {
-    Process tar = untar(into);
+    Process tar = untar(archive.toString(), into).start();
     long longestMs = 0;
     try (BufferedReader names = tar.inputReader()) {
       for (int i = 0; names.readLine() != null; i++) {
