@@ -23,6 +23,7 @@ class NamesBehindIT extends ClusterCase {
   private static final int KILLS = Integer.getInteger("behind.kills", 5);
   private static final int DIRECTORIES = 20;
   private static final int FILES = 20;
+  private static final int RECORD_BYTES = 10_240;
 
   private static Path source;
   private static Path archive;
@@ -82,14 +83,21 @@ class NamesBehindIT extends ClusterCase {
           .hasSizeBetween(synced.get(kill), order.size() - 1)
           .containsExactlyInAnyOrderElementsOf(order.subList(0, there.size()));
       for (String path : there.stream().filter(path -> path.contains("/f")).toList()) {
-        // tar writes a file in two parts if it spans two records of the archive.
-        assertThat(Files.readString(source.resolve(path)))
+        String whole = Files.readString(source.resolve(path));
+        assertThat(Files.readString(into.resolve(path)))
             .as(path)
-            .startsWith(Files.readString(into.resolve(path)));
+            .isIn("", firstWrite(whole), whole);
       }
       assertThat(into.resolve("renamed")).hasContent("whole");
     }
     provesEqual();
+  }
+
+  /** What tar writes of a file at first: it stops at the end of each record of the archive. */
+  private static String firstWrite(String whole) throws IOException {
+    int start = Files.readString(archive).indexOf("\0" + whole) + 1;
+    assertThat(start).as("the bytes are in the archive").isPositive();
+    return whole.substring(0, Math.min(whole.length(), RECORD_BYTES - start % RECORD_BYTES));
   }
 
   /** Returns how many names tar had made before an fsync. */
