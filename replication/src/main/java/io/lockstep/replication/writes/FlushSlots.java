@@ -1,47 +1,64 @@
 package io.lockstep.replication.writes;
 
+import io.lockstep.replication.buffer.ExtentBatch;
 import java.util.LinkedHashSet;
 import java.util.Set;
 
 /**
- * Limits how many flushes of all files together are in flight. Confined to the replication agent.
+ * Limits the flushes of all files together that are in flight. Several small ones count as one, so
+ * that a member can commit the marks of many new files at once. Confined to the replication agent.
  */
 final class FlushSlots {
+  /** The slots of a flush that is not small. */
+  private static final int LARGE = 8;
+
+  private static final long SMALL_BYTES = 32 << 10;
+
   private final Set<Runnable> waiting = new LinkedHashSet<>();
   private int free;
   private boolean serving;
 
+  /**
+   * @param count how many large flushes may be in flight
+   */
   FlushSlots(int count) {
-    this.free = count;
+    this.free = count * LARGE;
   }
 
   /**
-   * Takes a slot. If none is free, returns false, and runs {@code onFree} when one is.
+   * Whether a flush of any size may begin. If not, {@code onFree} runs when one may.
    *
    * @param onFree the same object in each call of one file
    */
-  boolean tryTake(Runnable onFree) {
-    if (free == 0) {
+  boolean hasRoom(Runnable onFree) {
+    if (free < LARGE) {
       waiting.add(onFree);
       return false;
     }
-    free--;
     return true;
   }
 
-  /** The flush is done, or there was none to send. */
-  void give() {
-    free++;
+  void take(ExtentBatch flush) {
+    free -= slots(flush);
+  }
+
+  /** The flush is done. */
+  void give(ExtentBatch flush) {
+    free += slots(flush);
     if (serving) {
-      // The loop below uses this slot. A file that gets a slot may give it back unused.
+      // The loop below uses these slots. A flush that it has begun may have failed at once.
       return;
     }
     serving = true;
-    while (free > 0 && !waiting.isEmpty()) {
+    while (free >= LARGE && !waiting.isEmpty()) {
       Runnable next = waiting.iterator().next();
       waiting.remove(next);
       next.run();
     }
     serving = false;
+  }
+
+  private static int slots(ExtentBatch flush) {
+    return flush.capacity() <= SMALL_BYTES ? 1 : LARGE;
   }
 }

@@ -263,12 +263,12 @@ public final class WriteBack {
   }
 
   void pump() {
-    while (hold != null && buffer.hasRipe(ripe) && slots.tryTake(pump)) {
+    while (hold != null && buffer.hasRipe(ripe) && slots.hasRoom(pump)) {
       ExtentBatch batch = buffer.takeNext(ripe);
       if (batch == null) {
-        slots.give();
         return;
       }
+      slots.take(batch);
       lease.arriveUnder(hold, new Flush(batch, durability(batch)));
     }
   }
@@ -376,7 +376,7 @@ public final class WriteBack {
       }
       budget.give(batch.capacity());
       buffer.flushed(batch);
-      slots.give();
+      slots.give(batch);
       if (done.code().isOk()) {
         if (durability == Durability.RECEIVED) {
           cycles.wrote(cycle, done);
