@@ -28,6 +28,9 @@ public final class Limits {
   /** The largest file: 2^43 - 4096 bytes, far below the end of a signed offset. */
   public static final long FILE_BYTES_MAX = (1L << 43) - 4096;
 
+  /** Further directories in one request for a delegation. */
+  public static final int DELEGATE_ALSO_MAX = 64;
+
   /** Payload of one frame. */
   public static final int PAYLOAD_BYTES_MAX = 1 << 20;
 

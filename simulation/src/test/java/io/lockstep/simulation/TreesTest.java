@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.fs.behind.BehindRules;
 import io.lockstep.simulation.cluster.Variants;
 import io.lockstep.wire.message.ApplyChanges;
-import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -100,16 +99,19 @@ class TreesTest {
   }
 
   @Test
-  void trustingACacheWhoseRecallIsUnderWayIsCaught() {
-    noticed(35, Set.of(Fault.DELAY), () -> Tamper.hears("mount", TreesTest::withoutPendingRecall));
-  }
-
-  private static Reply withoutPendingRecall(Reply reply) {
-    return reply.hasDelegate()
-        ? reply.toBuilder()
-            .setDelegate(reply.getDelegate().toBuilder().clearRecallPending())
-            .build()
-        : reply;
+  void removingADirectoryThatIsNotHeldIsCaught() {
+    noticed(
+        1,
+        Set.of(),
+        () ->
+            Variants.production()
+                .with(
+                    new BehindRules() {
+                      @Override
+                      protected boolean holdsWhatItRemoves() {
+                        return false;
+                      }
+                    }));
   }
 
   /**

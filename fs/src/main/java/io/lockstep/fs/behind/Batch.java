@@ -1,22 +1,26 @@
 package io.lockstep.fs.behind;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.ApplyChangesReply;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayList;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Changes that travel in one message and one entry of the log. A batch is done when the master has
  * executed it, and the mount has the leases of its new files. Confined to the lock of its {@link
- * ChangeQueue} until it is sent; it does not change afterwards.
+ * ChangeQueue} until it is sent; it does not change afterwards. Any thread may read its sets.
  */
 final class Batch {
+  /** An entry of a directory. */
+  record Name(long directory, ByteString name) {}
+
   private static final int CHANGES_MAX = 256;
   private static final int BYTES_MAX = 256 << 10;
 
@@ -31,7 +35,13 @@ final class Batch {
   final List<ApplyChanges.Change> changes = new ArrayList<>();
 
   /** The directories that it changes or makes. Empty if it only gives delegations back. */
-  final Set<Long> directories = new LinkedHashSet<>();
+  final Set<Long> directories = ConcurrentHashMap.newKeySet();
+
+  /** The inodes that it makes, or whose attributes it sets. */
+  final Set<Long> inodes = ConcurrentHashMap.newKeySet();
+
+  /** The names that it makes or removes. */
+  final Set<Name> names = ConcurrentHashMap.newKeySet();
 
   /** One for each new file. Completed when the file has its lease, or has lost its bytes. */
   final List<CompletableFuture<Void>> leases = new ArrayList<>();
@@ -45,6 +55,14 @@ final class Batch {
   void add(ApplyChanges.Change change) {
     changes.add(change);
     sizeBytes += change.getSerializedSize();
+    if (change.hasCreateInode()) {
+      inodes.add(change.getInode());
+      names.add(new Name(change.getCreateInode().getParent(), change.getCreateInode().getName()));
+    } else if (change.hasRemoveEntry()) {
+      names.add(new Name(change.getRemoveEntry().getParent(), change.getRemoveEntry().getName()));
+    } else if (change.hasSetAttributes()) {
+      inodes.add(change.getSetAttributes().getInode());
+    }
   }
 
   boolean isFull() {

@@ -14,6 +14,16 @@ public class BehindRules {
     return true;
   }
 
+  /** Whether a lookup waits for the changes of its name. */
+  protected boolean lookupWaitsForItsName() {
+    return true;
+  }
+
+  /** Whether a lookup is repeated if it has overtaken a change of the inode that it found. */
+  protected boolean repeatsOutdatedLookup() {
+    return true;
+  }
+
   /** Whether a delegation is given back only when the new files before it have their leases. */
   protected boolean givesBackAfterLeases() {
     return true;
@@ -22,6 +32,16 @@ public class BehindRules {
   /** Whether a grant is used although its recall has overtaken it. */
   protected boolean takesRecalledGrant() {
     return false;
+  }
+
+  /** Whether a change is answered while another change of its inodes is at the master. */
+  protected boolean answersBesideARequest() {
+    return false;
+  }
+
+  /** Whether rmdir needs the delegation of the removed directory, beside that of its parent. */
+  protected boolean holdsWhatItRemoves() {
+    return true;
   }
 
   /** Whether programs hear of lost changes. */

@@ -12,7 +12,6 @@ import io.lockstep.wire.message.Delegation;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.Reply;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -20,6 +19,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -40,7 +40,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class ChangeQueue {
   private static final Logger LOG = LoggerFactory.getLogger(ChangeQueue.class);
-  private static final long GATHER_NS = TimeUnit.MILLISECONDS.toNanos(20);
+  private static final long GATHER_NS = TimeUnit.MILLISECONDS.toNanos(100);
   private static final long AGE_MAX_NS = TimeUnit.SECONDS.toNanos(1);
   private static final long TICK_NS = TimeUnit.MILLISECONDS.toNanos(500);
   private static final int BATCHES_MAX = 16;
@@ -181,6 +181,16 @@ public final class ChangeQueue {
     }
   }
 
+  /** The parent of the directory that programs have just removed; 0 = none. */
+  public long shrinking() {
+    lock.lock();
+    try {
+      return delegations.shrinking();
+    } finally {
+      lock.unlock();
+    }
+  }
+
   public void onRefused(long directory) {
     lock.lock();
     try {
@@ -272,16 +282,18 @@ public final class ChangeQueue {
    * Accepts a change if this mount holds its directories and the master keeps up. Otherwise returns
    * null, and the change has to go the usual way.
    *
+   * @param alone whether no other change of its inodes is under way
    * @param directories its own, then the one that it removes, if any
    */
   public @Nullable Queued tryAdd(
-      long taken, List<Long> directories, ApplyChanges.Change.Builder change) {
+      long taken, boolean alone, List<Long> directories, ApplyChanges.Change.Builder change) {
     Batch batch;
     Queued queued;
     boolean first;
     lock.lock();
     try {
-      if (taken != ticket || !mayAdd(directories, change.hasCreateInode())) {
+      boolean sure = (taken == ticket && alone) || rules.answersBesideARequest();
+      if (!sure || !mayAdd(directories, change.hasCreateInode())) {
         return null;
       }
       batch = open(false);
@@ -299,7 +311,7 @@ public final class ChangeQueue {
   @GuardedBy("lock")
   private boolean mayAdd(List<Long> directories, boolean creates) {
     Batch oldest = sent == null ? waiting.peek() : sent;
-    for (long directory : directories) {
+    for (long directory : rules.holdsWhatItRemoves() ? directories : directories.subList(0, 1)) {
       if (!delegations.holds(directory)) {
         return false;
       }
@@ -322,7 +334,7 @@ public final class ChangeQueue {
       change.setDelegation(delegations.onMade(change.getInode(), nowNs()));
       batch.directories.add(change.getInode());
     } else if (change.getRemoveEntry().getDirectory()) {
-      delegations.onRemoved(directories.get(1));
+      delegations.onRemoved(directories.get(0), directories.get(1));
     }
     batch.add(change.build());
     batch.directories.addAll(directories);
@@ -378,18 +390,29 @@ public final class ChangeQueue {
     return done;
   }
 
-  /** As {@link #beforeRequest}, for a listing: it needs only the changes in its directory. */
-  public CompletableFuture<Boolean> beforeListing(long directory) {
-    boolean changed;
+  /** Completed when the changes so far are done or lost. Does not hurry them. */
+  public CompletableFuture<?> whenDone() {
     lock.lock();
     try {
-      changed =
-          (sent != null && sent.directories.contains(directory))
-              || waiting.stream().anyMatch(batch -> batch.directories.contains(directory));
+      return last;
     } finally {
       lock.unlock();
     }
-    return changed ? beforeRequest(false) : CompletableFuture.completedFuture(true);
+  }
+
+  /** What the master may not have executed yet. */
+  public Backlog backlog() {
+    lock.lock();
+    try {
+      return last.isDone() ? Backlog.NONE : new Backlog(batches(), rules);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  @GuardedBy("lock")
+  private List<Batch> batches() {
+    return Stream.concat(Stream.ofNullable(sent), waiting.stream()).toList();
   }
 
   // ---- sending, on the agent
@@ -477,13 +500,10 @@ public final class ChangeQueue {
 
   /** Drops all batches and delegations. Returns whether changes were among them. */
   private boolean lose() {
-    List<Batch> batches = new ArrayList<>();
+    List<Batch> batches;
     lock.lock();
     try {
-      if (sent != null) {
-        batches.add(sent);
-      }
-      batches.addAll(waiting);
+      batches = batches();
       sent = null;
       waiting.clear();
       givingBack.clear();

@@ -42,10 +42,14 @@ final class HeldDelegations {
   private int burst;
   private long changedNs;
 
+  /** The parent of the last directory that this burst has removed; 0 = none. */
+  private long shrinking;
+
   /** A program wants to make a change. */
   void onChange(long nowNs) {
     burst = nowNs - changedNs < BURST_GAP_NS ? Math.min(burst + 1, BURST) : 0;
     changedNs = nowNs;
+    shrinking = burst == 0 ? 0 : shrinking;
   }
 
   boolean holds(long directory) {
@@ -103,8 +107,13 @@ final class HeldDelegations {
   }
 
   /** The delegation of a directory ends with its name. */
-  void onRemoved(long directory) {
+  void onRemoved(long parent, long directory) {
     held.remove(directory);
+    shrinking = parent;
+  }
+
+  long shrinking() {
+    return shrinking;
   }
 
   void onUsed(long directory, long nowNs) {

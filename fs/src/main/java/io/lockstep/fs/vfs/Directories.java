@@ -16,7 +16,6 @@ import org.jspecify.annotations.Nullable;
  * "..", and higher ones are the master's own cursors plus 2. Immutable.
  */
 public final class Directories {
-  private static final int ENTRIES_MAX = 512;
   private static final ByteString SELF = ByteString.copyFromUtf8(".");
   private static final ByteString PARENT = ByteString.copyFromUtf8("..");
   private static final long BEHIND_DOTS = 2;
@@ -101,10 +100,10 @@ public final class Directories {
       // Those of a subdirectory depend on the changes in it.
       lookups.awaitChanges();
     }
-    // A listing from the start asks the master again, because the last page may be old.
-    Page page = cursor == 0 ? fetch(directory, 0, null) : directory.page;
+    // A listing from the start does not use the last page, which may be old.
+    Page page = cursor == 0 ? null : directory.page;
     if (page == null) {
-      page = fetch(directory, 0, null);
+      page = keep(directory, 0, lookups.listFromStart(directory.inode, withAttributes));
     }
     if (!dots(directory, page, cursor, sink)) {
       return;
@@ -157,7 +156,10 @@ public final class Directories {
    */
   private Page fetch(OpenDirectory directory, long cursor, @Nullable Page before) throws Outcome {
     NameCache.Listing soFar = before != null && isEndOf(before, cursor) ? before.listing : null;
-    Lookups.Page fetched = lookups.list(directory.inode, cursor, ENTRIES_MAX, soFar);
+    return keep(directory, cursor, lookups.list(directory.inode, cursor, soFar));
+  }
+
+  private static Page keep(OpenDirectory directory, long cursor, Lookups.Page fetched) {
     ReadDirectoryReply reply = fetched.entries();
     boolean end = reply.getEnd() || reply.getEntriesCount() == 0;
     Page page = new Page(cursor, reply.getEntriesList(), end, reply.getParent(), fetched.listing());

@@ -2,12 +2,15 @@ package io.lockstep.fs.vfs;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.ReadDirectoryReply;
 import io.lockstep.wire.message.ReleaseNames;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,6 +30,15 @@ final class LeasedNames {
     /** Every entry is known: a name that is not among them does not exist. */
     boolean complete;
 
+    /** The whole listing, without attributes, as long as nothing in the directory has changed. */
+    @Nullable ReadDirectoryReply listing;
+
+    /** The subdirectories that listings have shown, in their order. Only a hint. */
+    final Set<Long> subdirectories = new LinkedHashSet<>();
+
+    /** Lookups since the last listing that a listing would have spared. */
+    private int misses;
+
     private @Nullable Attributes own;
     private final Map<ByteString, Long> entries = new HashMap<>();
 
@@ -44,6 +56,11 @@ final class LeasedNames {
     final Directory directory;
     @Nullable Attributes attributes;
 
+    /**
+     * This mount has dropped the attributes, so the master would tell new ones that may be kept.
+     */
+    boolean dropped;
+
     FileNote(Directory directory) {
       this.directory = directory;
     }
@@ -51,6 +68,11 @@ final class LeasedNames {
 
   /** In place of an inode: there is no such name. */
   static final long ABSENT = 0;
+
+  /** A listing costs about as much as this many lookups, and one more for so many entries. */
+  private static final int LISTING_MISSES = 2;
+
+  private static final int ENTRIES_PER_MISS = 16;
 
   private final int entriesMax;
   private final LinkedHashMap<Long, Directory> directories = new LinkedHashMap<>(16, 0.75f, true);
@@ -99,6 +121,40 @@ final class LeasedNames {
     return inode == null && directory.complete ? Long.valueOf(ABSENT) : inode;
   }
 
+  /** Counts a lookup that has to go to the master. True if a listing is worth its cost now. */
+  boolean onMiss(Directory directory, ByteString name) {
+    Long inode = entry(directory, name);
+    FileNote file = inode == null ? null : files.get(inode);
+    if (inode != null && (file == null || !file.dropped)) {
+      return false;
+    }
+    directory.misses++;
+    if (directory.misses <= LISTING_MISSES + directory.entries.size() / ENTRIES_PER_MISS) {
+      return false;
+    }
+    directory.misses = 0;
+    return true;
+  }
+
+  /** Up to {@code max} known directories below this one, in the order in which rm meets them. */
+  List<Long> below(long top, int max) {
+    Set<Long> found = new LinkedHashSet<>();
+    addBelow(top, found, max);
+    return List.copyOf(found);
+  }
+
+  private void addBelow(long inode, Set<Long> found, int max) {
+    Directory directory = directories.get(inode);
+    for (long child : directory == null ? Set.<Long>of() : directory.subdirectories) {
+      if (found.size() == max) {
+        return;
+      }
+      if (found.add(child)) {
+        addBelow(child, found, max);
+      }
+    }
+  }
+
   @Nullable Attributes attributes(long inode) {
     Directory directory = directories.get(inode);
     if (directory != null) {
@@ -136,6 +192,7 @@ final class LeasedNames {
       }
     } else if (before != inode) {
       forgetFile(directory, before);
+      directory.subdirectories.remove(before);
     }
   }
 
@@ -155,6 +212,7 @@ final class LeasedNames {
       files.put(attributes.getInode(), file);
     }
     file.attributes = covered ? attributes : null;
+    file.dropped = false;
   }
 
   /** Stores the attributes of a directory; null = the master has to be asked. */
@@ -170,10 +228,15 @@ final class LeasedNames {
     Directory directory = directories.get(inode);
     if (directory != null) {
       directory.own = null;
+      // It may have moved, which changes "..".
+      directory.listing = null;
     }
     FileNote file = files.get(inode);
     if (file != null) {
       file.attributes = null;
+      file.dropped = true;
+      // The next listing brings them anew.
+      file.directory.listing = null;
     }
     lent.onForgotten(inode);
   }
@@ -194,6 +257,7 @@ final class LeasedNames {
     entries -= 1 + directory.entries.size();
     directory.entries.clear();
     directory.complete = false;
+    directory.listing = null;
     noteOwn(directory, null);
   }
 

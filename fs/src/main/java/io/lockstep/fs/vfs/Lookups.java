@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  * the answer. What is in a snapshot comes from the {@link SnapshotTree}. Immutable.
  */
 final class Lookups {
+  private static final int ENTRIES_MAX = 512;
   private static final ByteString SELF = ByteString.copyFromUtf8(".");
   private static final ByteString PARENT = ByteString.copyFromUtf8("..");
 
@@ -57,12 +58,25 @@ final class Lookups {
     if (snapshots.contains(parent, name)) {
       return snapshots.lookup(parent, name);
     }
-    NameCache.Found known = isSpecial(name) ? null : names.lookup(parent, name);
+    if (isSpecial(name)) {
+      return walk(parent, name);
+    }
+    Attributes shown = cached(parent, name);
+    if (shown == null && names.cache().onMiss(parent, name)) {
+      // A program that has asked for some names will ask for more, as git status and make do.
+      list(parent, 0, null);
+      shown = cached(parent, name);
+    }
+    return shown == null ? walk(parent, name) : shown;
+  }
+
+  /** Null if the master has to be asked. */
+  private @Nullable Attributes cached(long parent, ByteString name) throws Outcome {
+    NameCache.Found known = names.lookup(parent, name);
     if (known != null && known.attributes() == null) {
       throw new Outcome(ErrorCode.NOT_FOUND, "no such name");
     }
-    Attributes shown = known == null ? null : current(known.attributes());
-    return shown == null ? walk(parent, name) : shown;
+    return known == null ? null : current(known.attributes());
   }
 
   /** Whether the name is "." or "..", which the cache does not keep. */
@@ -121,21 +135,26 @@ final class Lookups {
     return names.isCurrent(known) ? shown : null;
   }
 
+  /** The first page of a directory. It comes from the cache if no attributes are needed. */
+  Page listFromStart(long inode, boolean withAttributes) throws Outcome {
+    ReadDirectoryReply kept = withAttributes ? null : names.listing(inode);
+    return kept == null ? list(inode, 0, null) : new Page(kept, null);
+  }
+
   /**
    * The entries behind {@code cursor}, with attributes, so that {@code ls -l} does not need a
    * message for each entry.
    */
-  Page list(long inode, long cursor, int entriesMax, NameCache.@Nullable Listing soFar)
-      throws Outcome {
+  Page list(long inode, long cursor, NameCache.@Nullable Listing soFar) throws Outcome {
     if (SnapshotTree.contains(inode)) {
-      return new Page(snapshots.list(inode, cursor, entriesMax), null);
+      return new Page(snapshots.list(inode, cursor, ENTRIES_MAX), null);
     }
     PendingLookup ask = names.ask(inode, false);
     ReadDirectory.Builder read =
         ReadDirectory.newBuilder()
             .setInode(inode)
             .setCursor(cursor)
-            .setEntriesMax(entriesMax)
+            .setEntriesMax(ENTRIES_MAX)
             .setWithAttributes(true);
     Reply reply = names.send(master, ask, Request.newBuilder().setReadDirectory(read));
     if (!Replies.isOk(reply)) {

@@ -3,6 +3,7 @@ package io.lockstep.fs.vfs;
 import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.behind.Backlog;
 import io.lockstep.fs.behind.ChangeQueue;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Reply;
@@ -15,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * Sends requests to the master, with the deadline of one operation. A request that met another
  * change, or a closed replica set, was not executed. It is sent again as a new request, with
  * growing pauses, until the deadline. The {@link MasterPort} repeats after other failures. A
- * question first waits until the master has the changes that this mount has answered itself (P18).
+ * question waits for the changes that this mount has answered itself, if they concern it (P18).
  * Immutable.
  */
 final class MasterCalls {
@@ -37,17 +38,23 @@ final class MasterCalls {
   }
 
   Reply ask(Request request) throws Outcome {
-    awaitChanges(false);
-    return call(timeoutNs -> master.ask(request, timeoutNs));
+    return Replies.orThrow(askAny(request));
   }
 
   /** Like {@link #ask}, but a final refusal is returned as a reply, not thrown. */
   Reply askAny(Request request) throws Outcome {
-    if (queue != null && request.hasReadDirectory()) {
-      await(queue.beforeListing(request.getReadDirectory().getInode()));
-    } else {
-      awaitChanges(false);
+    Backlog backlog = queue == null ? Backlog.NONE : queue.backlog();
+    if (!backlog.concerns(request)) {
+      Reply reply = askNow(request);
+      if (!backlog.outdates(reply)) {
+        return reply;
+      }
     }
+    awaitChanges(false);
+    return askNow(request);
+  }
+
+  private Reply askNow(Request request) throws Outcome {
     return call(
         timeoutNs -> {
           Reply reply = master.askAny(request, timeoutNs);
@@ -63,6 +70,13 @@ final class MasterCalls {
   void awaitChanges(boolean relies) throws Outcome {
     if (queue != null && !await(queue.beforeRequest(relies)) && relies) {
       throw new Outcome(ErrorCode.IO_ERROR, "earlier changes are lost");
+    }
+  }
+
+  /** Waits until the changes so far have gone to the master in their own time, or a timeout. */
+  void letChangesPass(long timeoutNs) {
+    if (queue != null) {
+      threads.waits().await(queue.whenDone(), timeoutNs);
     }
   }
 

@@ -112,6 +112,40 @@ final class NameCache {
     }
   }
 
+  /** All entries of the directory, without their attributes. Null if the master has to be asked. */
+  @Nullable ReadDirectoryReply listing(long inode) {
+    lock.lock();
+    try {
+      Directory directory = names.directory(inode);
+      ReadDirectoryReply kept = directory == null ? null : directory.listing;
+      // A change of the parent whose outcome is not known may have moved it, which changes "..".
+      return kept != null && changes.isQuietSince(kept.getParent(), Long.MAX_VALUE) ? kept : null;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Counts a lookup that has to go to the master. True if a listing is worth its cost now. */
+  boolean onMiss(long parent, ByteString name) {
+    lock.lock();
+    try {
+      Directory directory = names.directory(parent);
+      return directory != null && names.onMiss(directory, name);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** See {@link LeasedNames#below}. */
+  List<Long> below(long top, int max) {
+    lock.lock();
+    try {
+      return names.below(top, max);
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** Whether the directory is known to have no entries. */
   boolean isEmpty(long inode) {
     lock.lock();
@@ -308,7 +342,9 @@ final class NameCache {
       if (directory != null && isQuiet(ask.directory, ask)) {
         for (DirectoryEntry entry : page.getEntriesList()) {
           names.put(directory, entry.getName(), entry.getInode());
-          if (entry.hasAttributes()) {
+          if (entry.getType() == FileType.DIRECTORY) {
+            directory.subdirectories.add(entry.getInode());
+          } else if (entry.hasAttributes()) {
             noteFile(ask, directory, entry.getAttributes(), false);
           }
         }
@@ -317,6 +353,7 @@ final class NameCache {
         if (names.isLive(directory) && (first || follows)) {
           listing = first ? new Listing(directory) : soFar;
           directory.complete |= page.getEnd();
+          directory.listing = first && page.getEnd() ? withoutAttributes(page) : null;
         }
       }
       end(ask);
@@ -324,6 +361,12 @@ final class NameCache {
     } finally {
       lock.unlock();
     }
+  }
+
+  private static ReadDirectoryReply withoutAttributes(ReadDirectoryReply page) {
+    ReadDirectoryReply.Builder bare = page.toBuilder();
+    bare.getEntriesBuilderList().forEach(DirectoryEntry.Builder::clearAttributes);
+    return bare.build();
   }
 
   /**
@@ -606,6 +649,9 @@ final class NameCache {
           // after.
           names.forget(inode);
           return null;
+        }
+        if (known != null && rules.changeEndsListing()) {
+          known.listing = null;
         }
         return known;
       }

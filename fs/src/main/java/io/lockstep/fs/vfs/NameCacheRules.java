@@ -12,6 +12,11 @@ class NameCacheRules {
     return lease <= recalled;
   }
 
+  /** Whether a kept listing is dropped when this mount changes an entry of its directory. */
+  boolean changeEndsListing() {
+    return true;
+  }
+
   /** Whether a thread tells the kernel of attributes that another one is about to tell it of. */
   boolean staysOutdatedUntilDropped() {
     return true;

@@ -9,6 +9,7 @@ import io.lockstep.fs.behind.ChangeQueue;
 import io.lockstep.wire.SessionEvents;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Push;
+import io.lockstep.wire.message.ReadDirectoryReply;
 import io.lockstep.wire.message.ReleaseNames;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -130,6 +131,11 @@ public final class Names implements SessionEvents {
   /** Null if the master has to be asked. */
   @Nullable Attributes attributes(long inode) {
     return isValid() ? cache.attributes(inode) : null;
+  }
+
+  /** Null if the master has to be asked. */
+  @Nullable ReadDirectoryReply listing(long directory) {
+    return isValid() ? cache.listing(directory) : null;
   }
 
   /** Whether the cache still has this very object, and not only equal attributes. */

@@ -229,7 +229,7 @@ final class OpenInodes {
       entry.descriptors--;
       if (entry.descriptors == 0 && entry.state != State.OPENING) {
         becomeDue(inode, entry);
-        change = takeDue();
+        change = takeDueSignal();
       }
     } finally {
       lock.unlock();
@@ -253,24 +253,34 @@ final class OpenInodes {
   }
 
   @GuardedBy("lock")
-  private CompletableFuture<Void> takeDue() {
+  private CompletableFuture<Void> takeDueSignal() {
     CompletableFuture<Void> taken = due;
     due = new CompletableFuture<>();
     return taken;
   }
 
   /**
-   * Waits for closed inodes, then a moment for more of them, and takes up to {@code max}. An inode
-   * that is opened again in that moment costs no message. Empty after the timeout, or after {@link
-   * #close} if none is left.
+   * Waits for closed inodes, then a moment for more of them. An inode that is opened again in that
+   * moment costs no message. Returns how many there are, up to {@code max}: 0 after the timeout, or
+   * after {@link #close} if none is left.
    */
-  List<Long> takeDue(int max, long timeoutNs) {
+  int gatherDue(int max, long timeoutNs) {
     awaitDue(1, timeoutNs);
     awaitDue(max, GATHER_NS);
     lock.lock();
     try {
+      return Math.min(max, dueInodes.size());
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Takes those of the first {@code count} closed inodes that were not opened again. */
+  List<Long> takeDue(int count) {
+    lock.lock();
+    try {
       List<Long> taken = new ArrayList<>();
-      while (!dueInodes.isEmpty() && taken.size() < max) {
+      for (int i = 0; i < count && !dueInodes.isEmpty(); i++) {
         long inode = dueInodes.poll();
         Entry entry = entries.get(inode);
         if (entry != null && entry.state == State.DUE) {
@@ -350,7 +360,7 @@ final class OpenInodes {
     lock.lock();
     try {
       closed = true;
-      change = takeDue();
+      change = takeDueSignal();
     } finally {
       lock.unlock();
     }

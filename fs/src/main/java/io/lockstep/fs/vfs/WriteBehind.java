@@ -2,6 +2,7 @@ package io.lockstep.fs.vfs;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.behind.ChangeQueue;
 import io.lockstep.fs.behind.UnreportedLosses;
@@ -261,8 +262,8 @@ final class WriteBehind {
       boolean known,
       List<Long> directories,
       ApplyChanges.Change.Builder change) {
-    boolean sure = known && names.cache().isAlone(pending, directories.get(0));
-    ChangeQueue.Queued queued = sure ? queue.tryAdd(ticket, directories, change) : null;
+    boolean alone = names.cache().isAlone(pending, directories.get(0));
+    ChangeQueue.Queued queued = known ? queue.tryAdd(ticket, alone, directories, change) : null;
     if (queued == null) {
       names.cache().onRefused(pending);
     }
@@ -294,6 +295,7 @@ final class WriteBehind {
     DelegateReply reply;
     try {
       Delegate.Builder delegate = Delegate.newBuilder().setDirectory(directory).setId(id);
+      delegate.addAllAlso(creates ? List.of() : removedNext(directory));
       reply = master.mutate(Request.newBuilder().setDelegate(delegate)).getDelegate();
     } catch (Outcome e) {
       queue.onRefused(directory);
@@ -302,11 +304,29 @@ final class WriteBehind {
       }
       throw e;
     }
+    onGranted(directory, id, reply);
+    for (long further : reply.getAlsoList()) {
+      onGranted(further, id, reply);
+    }
+  }
+
+  private void onGranted(long directory, long id, DelegateReply reply) {
     if (reply.getRecallPending() || !names.isTerm(reply.getLockdTerm())) {
       names.cache().distrust(directory);
       names.release();
     }
     queue.onGranted(Delegation.newBuilder().setDirectory(directory).setId(id).build(), reply);
+  }
+
+  /**
+   * The directories that will probably be emptied after this one. A program that has removed one
+   * subtree, and goes on in another below the same parent, usually removes them all.
+   */
+  private List<Long> removedNext(long directory) {
+    List<Long> below = names.cache().below(queue.shrinking(), Limits.DELEGATE_ALSO_MAX);
+    return below.contains(directory)
+        ? below.stream().filter(other -> other != directory).toList()
+        : List.of();
   }
 
   // ---- close, fsync and losses

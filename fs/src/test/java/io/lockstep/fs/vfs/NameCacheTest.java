@@ -181,6 +181,50 @@ class NameCacheTest {
   }
 
   @Test
+  void ownChangeEndsAKeptListing() {
+    assertThat(listingAfterACreate()).isNull();
+  }
+
+  @Test
+  void mutantThatKeepsAListingAfterAChangeIsCaught() {
+    cache =
+        new NameCache(
+            100,
+            new NameCacheRules() {
+              @Override
+              boolean changeEndsListing() {
+                return false;
+              }
+            });
+    assertThat(listingAfterACreate().getEntriesCount()).as("the new file is missing").isOne();
+  }
+
+  private ReadDirectoryReply listingAfterACreate() {
+    cache.onListed(cache.ask(D, true, false), null, 0, page(true, file(1, 7)), ASKED);
+    assertThat(cache.listing(D).getEntriesCount()).isOne();
+    cache.onMade(cache.change(false, D), D, X, file(FILE, 7), NOTHING);
+    return cache.listing(D);
+  }
+
+  @Test
+  void keptListingIsNotUsedIfItsDirectoryMayHaveMoved() {
+    long parent = 99;
+    ReadDirectoryReply page = page(true).toBuilder().setParent(parent).build();
+    cache.onListed(cache.ask(D, true, false), null, 0, page, ASKED);
+    assertThat(cache.listing(D)).isEqualTo(page);
+    cache.onUnknown(cache.change(false, parent));
+    assertThat(cache.listing(D)).isNull();
+  }
+
+  @Test
+  void listingOfSeveralPagesIsNotKept() {
+    PendingLookup first = cache.ask(D, true, false);
+    NameCache.Listing listing = cache.onListed(first, null, 0, page(false, file(1, 7)), ASKED);
+    cache.onListed(cache.ask(D, true, false), listing, 1, page(true, file(2, 7)), NOTHING);
+    assertThat(cache.listing(D)).isNull();
+  }
+
+  @Test
   void secondHalfOfAListingAloneIsNotTheWhole() {
     cache.onListed(cache.ask(D, true, false), null, 5, page(true, file(2, 7)), ASKED);
     assertThat(cache.lookup(D, X)).isNull();

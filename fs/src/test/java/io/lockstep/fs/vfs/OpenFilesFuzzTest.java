@@ -145,7 +145,7 @@ class OpenFilesFuzzTest {
 
     /** Does the work of {@link OpenInodeCloser} first. */
     private void tellMasterAndCompare() throws Outcome {
-      List<Long> due = openInodes.takeDue(Integer.MAX_VALUE, 0);
+      List<Long> due = openInodes.takeDue(Integer.MAX_VALUE);
       CloseInodes close = CloseInodes.newBuilder().addAllInodes(due).build();
       master.ask(Request.newBuilder().setCloseInodes(close).build(), 0);
       openInodes.closed(due);

@@ -32,7 +32,7 @@ class OpenInodesTest {
     inodes.registered(INODE);
     inodes.leave(INODE);
     assertThat(inodes.enter(INODE, in(1000))).isFalse();
-    assertThat(inodes.takeDue(10, 0)).isEmpty();
+    assertThat(inodes.takeDue(10)).isEmpty();
     assertThat(inodes.all()).containsExactly(INODE);
   }
 
@@ -41,7 +41,7 @@ class OpenInodesTest {
     inodes.enter(INODE, in(1000));
     inodes.registered(INODE);
     inodes.leave(INODE);
-    List<Long> due = inodes.takeDue(10, 0);
+    List<Long> due = inodes.takeDue(10);
     assertThat(due).containsExactly(INODE);
     Outcome late = catchThrowableOfType(Outcome.class, () -> inodes.enter(INODE, in(20)));
     assertThat(late.code()).isEqualTo(ErrorCode.TIMED_OUT);
@@ -71,7 +71,7 @@ class OpenInodesTest {
   void anUnansweredRegistrationIsClosed() throws Outcome {
     inodes.enter(INODE, in(1000));
     inodes.abandon(INODE, true);
-    assertThat(inodes.takeDue(10, 0)).containsExactly(INODE);
+    assertThat(inodes.takeDue(10)).containsExactly(INODE);
   }
 
   /** The master would delete the file with its last name, although it is open. */
@@ -80,9 +80,9 @@ class OpenInodesTest {
     inodes.enter(INODE, in(1000));
     inodes.abandon(INODE, true);
     assertThat(inodes.enter(INODE, in(1000))).isTrue();
-    assertThat(inodes.takeDue(10, 0)).isEmpty();
+    assertThat(inodes.takeDue(10)).isEmpty();
     inodes.abandon(INODE, false);
-    assertThat(inodes.takeDue(10, 0)).containsExactly(INODE);
+    assertThat(inodes.takeDue(10)).containsExactly(INODE);
   }
 
   @Test
@@ -90,10 +90,10 @@ class OpenInodesTest {
     assertThat(inodes.enter(INODE, in(1000))).isTrue();
     assertThat(inodes.enterCreated(INODE, inodes.reports())).isTrue();
     inodes.leave(INODE);
-    assertThat(inodes.takeDue(10, 0)).isEmpty();
+    assertThat(inodes.takeDue(10)).isEmpty();
     inodes.registered(INODE);
     inodes.leave(INODE);
-    assertThat(inodes.takeDue(10, 0)).containsExactly(INODE);
+    assertThat(inodes.takeDue(10)).containsExactly(INODE);
   }
 
   @Test
@@ -103,7 +103,7 @@ class OpenInodesTest {
     inodes.abandon(INODE, false);
     assertThat(inodes.all()).containsExactly(INODE);
     inodes.leave(INODE);
-    assertThat(inodes.takeDue(10, 0)).containsExactly(INODE);
+    assertThat(inodes.takeDue(10)).containsExactly(INODE);
   }
 
   @Test
@@ -111,7 +111,7 @@ class OpenInodesTest {
     inodes.enter(INODE, in(1000));
     inodes.registered(INODE);
     inodes.leave(INODE);
-    List<Long> due = inodes.takeDue(10, 0);
+    List<Long> due = inodes.takeDue(10);
     assertThat(inodes.enterCreated(INODE, inodes.reports())).isFalse();
     inodes.closed(due);
     assertThat(inodes.enter(INODE, in(1000))).isTrue();

@@ -1,6 +1,7 @@
 package io.lockstep.metadata.catalogue;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
 import io.lockstep.metadata.catalogue.Delegations.Account;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
@@ -60,17 +61,24 @@ final class DelegationOperations {
   Reply delegate(KvTransaction state, LogOperation operation) {
     long session = operation.getSession();
     Delegate asked = operation.getMutation().getDelegate();
-    Attributes directory = namespace.attributes(state, asked.getDirectory());
-    boolean free =
-        directory != null
-            && directory.getType() == FileType.DIRECTORY
-            && directory.getNlink() > 0
-            && Delegations.ofOthers(state, session, List.of(asked.getDirectory())).isEmpty();
-    if (!free || Delegations.account(state, session).count() >= DELEGATIONS_MAX) {
+    if (asked.getAlsoCount() > Limits.DELEGATE_ALSO_MAX) {
+      return Replies.failure(
+          ErrorCode.BAD_REQUEST,
+          asked.getAlsoCount()
+              + " more directories, expected "
+              + Limits.DELEGATE_ALSO_MAX
+              + " at most");
+    }
+    if (!tryGrant(state, session, asked.getDirectory(), asked.getId())) {
       return Replies.failure(
           ErrorCode.RESOURCE_BUSY, "directory " + asked.getDirectory() + " is not delegated now");
     }
-    Delegations.grant(state, session, asked.getDirectory(), asked.getId());
+    DelegateReply.Builder granted = DelegateReply.newBuilder().setSet(operation.getSet());
+    for (long directory : asked.getAlsoList()) {
+      if (tryGrant(state, session, directory, asked.getId())) {
+        granted.addAlso(directory);
+      }
+    }
     Account account = Delegations.account(state, session);
     if (account.nextInode() == account.endInode()) {
       long first = namespace.nextInode(state);
@@ -78,13 +86,22 @@ final class DelegationOperations {
       account = account.withInodes(first, first + INODES);
       Delegations.put(state, session, account);
     }
-    return Reply.newBuilder()
-        .setDelegate(
-            DelegateReply.newBuilder()
-                .setFirstInode(account.nextInode())
-                .setEndInode(account.endInode())
-                .setSet(operation.getSet()))
-        .build();
+    granted.setFirstInode(account.nextInode()).setEndInode(account.endInode());
+    return Reply.newBuilder().setDelegate(granted).build();
+  }
+
+  private boolean tryGrant(KvTransaction state, long session, long inode, long id) {
+    Attributes directory = namespace.attributes(state, inode);
+    boolean free =
+        directory != null
+            && directory.getType() == FileType.DIRECTORY
+            && directory.getNlink() > 0
+            && Delegations.ofOthers(state, session, List.of(inode)).isEmpty()
+            && Delegations.account(state, session).count() < DELEGATIONS_MAX;
+    if (free) {
+      Delegations.grant(state, session, inode, id);
+    }
+    return free;
   }
 
   /** Executes the changes in order, up to the first that is refused. */

@@ -6,6 +6,7 @@ import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ApplyChanges;
+import io.lockstep.wire.message.Delegate;
 import io.lockstep.wire.message.Delegation;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SessionRecord;
@@ -13,6 +14,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -102,6 +104,11 @@ public final class Delegations {
     return Replies.failure(ErrorCode.CONFLICT, "a mount has yet to send its changes").toBuilder()
         .addAllInTheWay(held)
         .build();
+  }
+
+  /** All directories that a request asks for. */
+  public static List<Long> directories(Delegate asked) {
+    return Stream.concat(Stream.of(asked.getDirectory()), asked.getAlsoList().stream()).toList();
   }
 
   /** The inodes that these changes make, in order. */

@@ -50,7 +50,7 @@ public record NamedObjects(List<Long> inodes, List<Long> sets, long volume) {
                   .map(RefreshInodes.Update::getInode)
                   .toList());
       case SET_XATTR -> inode(r.getSetXattr().getInode());
-      case DELEGATE -> inode(r.getDelegate().getDirectory());
+      case DELEGATE -> inodes(Delegations.directories(r.getDelegate()));
       case REMOVE_XATTR -> inode(r.getRemoveXattr().getInode());
 
       case ACQUIRE_LEASE ->

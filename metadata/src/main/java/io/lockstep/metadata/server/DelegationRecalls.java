@@ -2,6 +2,7 @@ package io.lockstep.metadata.server;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.metadata.catalogue.Delegations;
+import io.lockstep.wire.message.Delegate;
 import io.lockstep.wire.message.Delegation;
 import io.lockstep.wire.message.Push;
 import java.util.ArrayList;
@@ -12,6 +13,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongPredicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Recalls delegations for the requests that wait for them, and decides whether a directory is
@@ -66,18 +68,23 @@ final class DelegationRecalls {
     dropped.forEach(waiter -> waiter.then.accept(ErrorCode.NOT_LEADER));
   }
 
-  /**
-   * By any thread. Asks whether a session may hold a directory now.
-   *
-   * @param directory 0 = any
-   */
-  void mayHold(long session, long directory, Consumer<Boolean> then) {
+  /** By any thread. Asks whether a session may hold any directory now. */
+  void mayHold(long session, Consumer<Boolean> then) {
+    ports.enter(() -> then.accept(mayHold(session)));
+  }
+
+  /** By any thread. {@code then} gets what the session may ask the log for now; null = nothing. */
+  void admit(long session, Delegate asked, Consumer<@Nullable Delegate> then) {
     ports.enter(
-        () ->
-            then.accept(
-                sessions.volume(session) != cutting
-                    && !isPaused(directory)
-                    && hasRoom.test(sessions.set(session))));
+        () -> {
+          boolean may = mayHold(session) && !isPaused(asked.getDirectory());
+          List<Long> also = asked.getAlsoList().stream().filter(each -> !isPaused(each)).toList();
+          then.accept(may ? asked.toBuilder().clearAlso().addAllAlso(also).build() : null);
+        });
+  }
+
+  private boolean mayHold(long session) {
+    return sessions.volume(session) != cutting && hasRoom.test(sessions.set(session));
   }
 
   private boolean isPaused(long directory) {

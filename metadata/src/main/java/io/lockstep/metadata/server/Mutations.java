@@ -99,12 +99,12 @@ final class Mutations {
       submit(id, request);
       return;
     }
-    delegations.mayHold(
+    delegations.admit(
         id.session,
-        request.getDelegate().getDirectory(),
-        may -> {
-          if (may) {
-            submit(id, request);
+        request.getDelegate(),
+        admitted -> {
+          if (admitted != null) {
+            submit(id, request.toBuilder().setDelegate(admitted).build());
           } else {
             answer(id, Replies.failure(ErrorCode.RESOURCE_BUSY, "it is not delegated now"));
           }
@@ -264,15 +264,17 @@ final class Mutations {
    * own cache may miss a change whose recall is still under way, or was lost with a former lockd.
    */
   private void onDelegated(Id id, long directory, DelegateReply.Builder granted) {
+    Set<Long> directories = new LinkedHashSet<>(granted.getAlsoList());
+    directories.add(directory);
     lock.lock();
     try {
-      granted.setRecallPending(unrecalled.containsKey(directory));
+      granted.setRecallPending(directories.stream().anyMatch(unrecalled::containsKey));
     } finally {
       lock.unlock();
     }
     lockd.recallNames(
         id.session,
-        Set.of(directory),
+        directories,
         NAMES_NS,
         code -> {
           granted.setLockdTerm(lockdTerm.getAsLong());
@@ -304,7 +306,6 @@ final class Mutations {
         leases ->
             delegations.mayHold(
                 id.session,
-                0,
                 may ->
                     answer(
                         id,

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.kv.MemoryKvStore;
 import io.lockstep.metadata.namespace.Namespace;
@@ -28,6 +29,7 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionReply;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.UUID;
 import org.junit.jupiter.api.BeforeEach;
@@ -141,6 +143,22 @@ class DelegationOperationsTest {
     assertThat(Replies.code(delegate(other, root, 1))).isEqualTo(ErrorCode.RESOURCE_BUSY);
     assertThat(send(holder, made("x", 0), giveBack(root, 1))).isEqualTo(ErrorCode.OK);
     assertThat(Replies.code(apply(create))).isEqualTo(ErrorCode.EXISTS);
+  }
+
+  @Test
+  void furtherDirectoriesAreDelegatedIfTheyAreFree() {
+    long free = reserved.getFirstInode();
+    long held = free + 1;
+    long missing = free + 2;
+    send(holder, made("free", 0), made("held", 1), giveBack(root, 1), giveBack(free, 1));
+    Delegate.Builder ask =
+        Delegate.newBuilder().setDirectory(root).setId(1).addAllAlso(List.of(free, held, missing));
+    Reply reply = apply(of(other, Request.newBuilder().setDelegate(ask)));
+    assertThat(reply.getDelegate().getAlsoList()).containsExactly(free);
+    assertThat(Replies.code(delegate(holder, free, 2))).isEqualTo(ErrorCode.RESOURCE_BUSY);
+    ask.addAllAlso(Collections.nCopies(Limits.DELEGATE_ALSO_MAX, free));
+    assertThat(Replies.code(apply(of(other, Request.newBuilder().setDelegate(ask)))))
+        .isEqualTo(ErrorCode.BAD_REQUEST);
   }
 
   @Test

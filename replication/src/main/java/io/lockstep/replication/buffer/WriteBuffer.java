@@ -42,6 +42,9 @@ public final class WriteBuffer {
   private boolean owned;
 
   @GuardedBy("lock")
+  private boolean wasOwned;
+
+  @GuardedBy("lock")
   private final HeldTimes times = new HeldTimes();
 
   @GuardedBy("lock")
@@ -190,6 +193,7 @@ public final class WriteBuffer {
       told = version;
       sizeLeftToMembers = false;
       owned = exclusive;
+      wasOwned |= exclusive;
       if (exclusive) {
         token = newToken;
       }
@@ -204,6 +208,7 @@ public final class WriteBuffer {
     try {
       size = Math.max(size, attributes.getSize());
       owned = true;
+      wasOwned = true;
       token = newToken;
     } finally {
       lock.unlock();
@@ -229,6 +234,16 @@ public final class WriteBuffer {
     lock.lock();
     try {
       return sizeLeftToMembers;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Whether {@link #overlay} may ever have changed anything. Not for a file that was only read. */
+  public boolean wasOwned() {
+    lock.lock();
+    try {
+      return wasOwned;
     } finally {
       lock.unlock();
     }

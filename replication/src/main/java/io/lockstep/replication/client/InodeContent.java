@@ -156,7 +156,7 @@ final class InodeContent implements FileContent {
         session.counters().add(Counters.Phase.BUFFERED_WRITES);
         budget.give(length - written.grownBytes());
         if (written.requestReady()) {
-          file.writeBack().notePending();
+          file.onRequestReady();
         }
         return written.offset();
       }

@@ -479,7 +479,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
             return entry;
           }
           rides.raise(lease.lastLease());
-          attributesListener.accept(id);
+          entry.content.file().outdateAttributes();
           return null;
         });
   }

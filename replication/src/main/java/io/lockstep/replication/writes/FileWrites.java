@@ -121,6 +121,15 @@ public final class FileWrites implements LeaseUser {
     return unleased != null;
   }
 
+  /** By any thread. The buffer has a full request, so a new file needs its lease now. */
+  public void onRequestReady() {
+    NewFile created = unleased;
+    if (created != null) {
+      created.hurry().run();
+    }
+    writeBack.notePending();
+  }
+
   /** By any thread. Waits until the file is like any other. */
   public void awaitFirstLease() throws Outcome {
     NewFile created = unleased;
@@ -243,7 +252,14 @@ public final class FileWrites implements LeaseUser {
 
   @Override
   public void onReleased() {
-    shared.attributesListener().accept(buffer.inode());
+    outdateAttributes();
+  }
+
+  /** Tells the listener that size and times have to come from the master again. */
+  public void outdateAttributes() {
+    if (buffer.wasOwned()) {
+      shared.attributesListener().accept(buffer.inode());
+    }
   }
 
   // ---- the cluster

@@ -315,7 +315,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
 
     @Override
     public void onPush(Push push) {
-      if (isCurrent()) {
+      if (isCurrent() && variants.pushes.test(push)) {
         names.onPush(push);
         files.onPush(push);
         locks.onPush(push);

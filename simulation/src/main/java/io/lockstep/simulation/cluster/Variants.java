@@ -16,10 +16,12 @@ import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.store.RowStore;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.RequestHandler;
+import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.netty.SessionConnectionTable;
 import java.nio.file.Path;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -43,6 +45,7 @@ public final class Variants {
 
   LeaseWatcher leases = mount -> EagerLockHooks.PRODUCTION;
   PeersWrapper peers = (role, peers) -> peers;
+  Predicate<Push> pushes = push -> true;
   UnaryOperator<RowStore> rows = UnaryOperator.identity();
   Consumer<Path> directory = root -> {};
   UnaryOperator<ReplicatedLog> log = UnaryOperator.identity();
@@ -152,6 +155,12 @@ public final class Variants {
   public Variants withPeers(PeersWrapper wrapper) {
     PeersWrapper before = peers;
     peers = (role, direct) -> wrapper.wrap(role, before.wrap(role, direct));
+    return this;
+  }
+
+  /** Loses the pushes to mounts that do not pass this test. */
+  public Variants withPushes(Predicate<Push> arrives) {
+    pushes = arrives;
     return this;
   }
 

@@ -3,14 +3,21 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Times;
 import io.lockstep.fs.behind.BehindRules;
+import io.lockstep.fs.behind.ChangeQueue;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
+import io.lockstep.fs.vfs.Names;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
+import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.CreateInode;
@@ -20,13 +27,16 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
 import io.lockstep.wire.message.Timestamp;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.EnumSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -42,7 +52,13 @@ class NamesBehindTest {
   private final Set<BodyCase> holding = EnumSet.noneOf(BodyCase.class);
 
   private final List<Runnable> held = new ArrayList<>();
-  private boolean leasesRide = true;
+  private final List<Names> caches = new ArrayList<>();
+
+  /** Makes a mutant of each change that a mount sends. */
+  private Consumer<ApplyChanges.Change.Builder> tamper = change -> {};
+
+  private boolean hidesPendingRecall;
+  private boolean recallsArrive = true;
   private Cluster cluster;
   private Applications applications;
   private MountNode first;
@@ -56,7 +72,9 @@ class NamesBehindTest {
 
   /** Afterwards the first mount holds the delegation of {@link #directory}, and has sent all. */
   private void start(BehindRules rules) {
-    cluster = new Cluster(1, 3, 2, Variants.production().with(rules).withPeers(this::wrap));
+    Variants variants = Variants.production().with(rules).withPeers(this::wrap);
+    variants.withNames(this::newCache).withPushes(push -> recallsArrive || !push.hasRecallNames());
+    cluster = new Cluster(1, 3, 2, variants);
     cluster.start();
     applications = new Applications(cluster);
     first = cluster.mounts().get(0);
@@ -79,14 +97,21 @@ class NamesBehindTest {
     sent.clear();
   }
 
+  private Names newCache(Clock clock, Times times, Consumer<Request> tell, ChangeQueue queue) {
+    Names names = new Names(clock, times, tell, queue);
+    caches.add(names);
+    return names;
+  }
+
   private PeerDirectory wrap(String role, PeerDirectory peers) {
     return !role.equals("mount")
         ? peers
         : address ->
             (request, payload, timeoutNs, onReply) -> {
               sent.merge(request.getBodyCase(), 1, Integer::sum);
+              Peer.ReplyHandler hear = (reply, bytes) -> onReply.onReply(tampered(reply), bytes);
               Runnable send =
-                  () -> peers.peer(address).call(withLeases(request), payload, timeoutNs, onReply);
+                  () -> peers.peer(address).call(tampered(request), payload, timeoutNs, hear);
               if (holding.contains(request.getBodyCase())) {
                 held.add(send);
               } else {
@@ -95,13 +120,18 @@ class NamesBehindTest {
             };
   }
 
-  private Request withLeases(Request request) {
+  private Request tampered(Request request) {
     Request.Builder changed = request.toBuilder();
-    if (!leasesRide && request.hasApplyChanges()) {
-      changed
-          .getApplyChangesBuilder()
-          .getChangesBuilderList()
-          .forEach(change -> change.clearLease());
+    if (request.hasApplyChanges()) {
+      changed.getApplyChangesBuilder().getChangesBuilderList().forEach(tamper);
+    }
+    return changed.build();
+  }
+
+  private Reply tampered(Reply reply) {
+    Reply.Builder changed = reply.toBuilder();
+    if (hidesPendingRecall && reply.hasDelegate()) {
+      changed.getDelegateBuilder().clearRecallPending();
     }
     return changed.build();
   }
@@ -167,6 +197,21 @@ class NamesBehindTest {
         .containsEntry(BodyCase.APPLY_CHANGES, 1)
         .containsEntry(BodyCase.WRITE_OBJECT, 150)
         .doesNotContainKeys(BodyCase.CREATE_INODE, BodyCase.ACQUIRE_LEASE);
+  }
+
+  @Test
+  void largeNewFileDoesNotWaitForItsBatchToFill() {
+    start(BehindRules.PRODUCTION);
+    run(
+        first,
+        () -> {
+          Files files = first.vfs().files();
+          long handle =
+              files.create(ROOT, directory, name("f"), 0644, OpenMode.READ_WRITE).handle();
+          files.write(handle, 0, ByteBuffer.allocate(Limits.PAYLOAD_BYTES_MAX), false);
+        });
+    pass(0.04);
+    assertThat(sent).containsKey(BodyCase.WRITE_OBJECT);
   }
 
   @Test
@@ -244,7 +289,7 @@ class NamesBehindTest {
 
   private String readWhileTheLeaseIsLate(BehindRules rules) {
     start(rules);
-    leasesRide = false;
+    tamper = ApplyChanges.Change.Builder::clearLease;
     holding.add(BodyCase.ACQUIRE_LEASE);
     run(first, () -> write("file"));
     String[] seen = new String[1];
@@ -298,6 +343,16 @@ class NamesBehindTest {
             assertThat(second.vfs().lookup(directory, name("file")).getMtime()).isEqualTo(chosen));
   }
 
+  /** Otherwise a slow member would end the session of a healthy mount. */
+  @Test
+  void recallOfADirectoryWaitsForNoBytes() {
+    start(BehindRules.PRODUCTION);
+    holding.add(BodyCase.WRITE_OBJECT);
+    run(first, () -> write("file"));
+    run(second, () -> assertThat(list(second, directory)).contains("file"));
+    assertThat(held).isNotEmpty();
+  }
+
   @Test
   void fsyncOfAnyFileWaitsForTheNames() {
     start(BehindRules.PRODUCTION);
@@ -329,8 +384,24 @@ class NamesBehindTest {
 
   @Test
   void openFileOutlivesItsNameInTheSameBatch() {
+    assertThat(useAfterUnlink()).isEqualTo(ErrorCode.OK);
+    assertThat(sent).doesNotContainKey(BodyCase.REMOVE_ENTRY);
+  }
+
+  @Test
+  void batchThatOpensNoFileIsCaught() {
+    tamper =
+        change -> {
+          if (change.hasCreateInode()) {
+            change.getCreateInodeBuilder().clearOpen();
+          }
+        };
+    assertThat(useAfterUnlink()).isNotEqualTo(ErrorCode.OK);
+  }
+
+  private ErrorCode useAfterUnlink() {
     start(BehindRules.PRODUCTION);
-    run(
+    return outcome(
         first,
         () -> {
           long handle =
@@ -345,8 +416,240 @@ class NamesBehindTest {
           first.vfs().files().fsync(handle, true);
           assertThat(Applications.read(first, handle)).isEqualTo("late");
         });
-    assertThat(sent).doesNotContainKey(BodyCase.REMOVE_ENTRY);
   }
+
+  // ---- two makers of one name
+
+  @Test
+  void newHolderDistrustsACacheWhoseRecallIsUnderWay() {
+    assertThat(makeWhatTheOtherMountHasMade()).isEqualTo(ErrorCode.EXISTS);
+  }
+
+  @Test
+  void trustingACacheWhoseRecallIsUnderWayIsCaught() {
+    hidesPendingRecall = true;
+    assertThat(makeWhatTheOtherMountHasMade()).isEqualTo(ErrorCode.OK);
+  }
+
+  private ErrorCode makeWhatTheOtherMountHasMade() {
+    start(BehindRules.PRODUCTION);
+    pass(3);
+    recallsArrive = false;
+    applications.on(second, () -> second.vfs().makeDirectory(ROOT, directory, name("x"), 0755));
+    pass(0.1);
+    return outcome(
+        first,
+        () -> {
+          // A burst elsewhere, so that the next change asks for a delegation.
+          for (int i = 0; i < 10; i++) {
+            first.vfs().symlink(ROOT, first.vfs().options().root(), name("l" + i), name("target"));
+          }
+          first.vfs().makeDirectory(ROOT, directory, name("x"), 0755);
+        });
+  }
+
+  @Test
+  void nothingIsAnsweredBesideAnOwnRequestInItsDirectory() {
+    assertThat(makeWhileALinkIsAtTheMaster(BehindRules.PRODUCTION))
+        .containsExactlyInAnyOrder(ErrorCode.OK, ErrorCode.EXISTS);
+  }
+
+  @Test
+  void answeringBesideAnOwnRequestIsCaught() {
+    BehindRules careless =
+        new BehindRules() {
+          @Override
+          protected boolean answersBesideARequest() {
+            return true;
+          }
+        };
+    assertThat(makeWhileALinkIsAtTheMaster(careless)).containsExactly(ErrorCode.OK, ErrorCode.OK);
+  }
+
+  private List<ErrorCode> makeWhileALinkIsAtTheMaster(BehindRules rules) {
+    start(rules);
+    Vfs vfs = first.vfs();
+    int before = applications.codes().size();
+    holding.addAll(Set.of(BodyCase.LINK_INODE, BodyCase.APPLY_CHANGES));
+    applications.on(
+        first,
+        () ->
+            vfs.link(ROOT, vfs.lookup(directory, name("link0")).getInode(), directory, name("x")));
+    pass(0.01);
+    applications.on(first, () -> vfs.makeDirectory(ROOT, directory, name("x"), 0755));
+    pass(0.01);
+    letGo();
+    applications.await(before + 2);
+    return applications.codes().subList(before, before + 2);
+  }
+
+  // ---- questions that overtake the queue
+
+  @Test
+  void questionsAboutOtherFilesOvertakeTheQueue() {
+    start(BehindRules.PRODUCTION);
+    run(first, () -> write("old"));
+    pass(1);
+    holding.add(BodyCase.APPLY_CHANGES);
+    sent.clear();
+    run(
+        first,
+        () -> {
+          forgetAttributes(first.vfs().lookup(directory, name("old")).getInode());
+          write("new");
+          assertThat(read(first, "old")).isEqualTo("old");
+        });
+    assertThat(sent).containsKeys(BodyCase.WALK, BodyCase.OPEN_INODE);
+  }
+
+  private void forgetAttributes(long inode) {
+    caches.forEach(names -> names.touched(inode));
+  }
+
+  @Test
+  void lookupWaitsForTheChangeOfItsName() {
+    assertThat(lookUpANewName(BehindRules.PRODUCTION)).isEqualTo(ErrorCode.OK);
+  }
+
+  @Test
+  void lookupThatOvertakesTheChangeOfItsNameIsCaught() {
+    BehindRules hasty =
+        new BehindRules() {
+          @Override
+          protected boolean lookupWaitsForItsName() {
+            return false;
+          }
+        };
+    assertThat(lookUpANewName(hasty)).isEqualTo(ErrorCode.NOT_FOUND);
+  }
+
+  private ErrorCode lookUpANewName(BehindRules rules) {
+    start(rules);
+    return outcome(
+        first,
+        () -> {
+          forgetAttributes(write("new").getInode());
+          first.vfs().lookup(directory, name("new"));
+        });
+  }
+
+  @Test
+  void lookupIsRepeatedIfTheQueueChangesWhatItFound() {
+    assertThat(ownerAfterChown(BehindRules.PRODUCTION)).isEqualTo(5);
+  }
+
+  @Test
+  void keepingAnOutdatedLookupIsCaught() {
+    BehindRules trusting =
+        new BehindRules() {
+          @Override
+          protected boolean repeatsOutdatedLookup() {
+            return false;
+          }
+        };
+    assertThat(ownerAfterChown(trusting)).isZero();
+  }
+
+  private int ownerAfterChown(BehindRules rules) {
+    start(rules);
+    int[] owner = new int[1];
+    run(
+        first,
+        () -> {
+          long inode = first.vfs().lookup(directory, name("link9")).getInode();
+          first.vfs().setAttributes(ROOT, inode, new AttributeChange().uid(5));
+          forgetAttributes(inode);
+          owner[0] = first.vfs().lookup(directory, name("link9")).getUid();
+        });
+    return owner[0];
+  }
+
+  // ---- whole directories and trees
+
+  private static List<String> list(MountNode mount, long inode) throws Outcome {
+    List<String> names = new ArrayList<>();
+    long handle = mount.vfs().directories().open(inode);
+    mount
+        .vfs()
+        .directories()
+        .read(handle, 2, false, (name, child, type, next, shown) -> names.add(name.toStringUtf8()));
+    mount.vfs().directories().release(handle);
+    return names;
+  }
+
+  @Test
+  void listingIsKeptUntilAnyMountChangesTheDirectory() {
+    start(BehindRules.PRODUCTION);
+    run(second, () -> list(second, directory));
+    sent.clear();
+    run(second, () -> assertThat(list(second, directory)).hasSize(10));
+    assertThat(sent).doesNotContainKey(BodyCase.READ_DIRECTORY);
+    run(first, () -> write("theirs"));
+    run(second, () -> assertThat(list(second, directory)).contains("theirs"));
+    run(second, () -> second.vfs().unlink(ROOT, directory, name("link0")));
+    run(second, () -> assertThat(list(second, directory)).doesNotContain("link0"));
+  }
+
+  @Test
+  void someLookupsInOneDirectoryBringAllOfIt() {
+    start(BehindRules.PRODUCTION);
+    pass(3);
+    run(
+        second,
+        () -> {
+          for (int i = 0; i < 10; i++) {
+            second.vfs().lookup(directory, name("link" + i));
+          }
+        });
+    assertThat(outcome(second, () -> second.vfs().lookup(directory, name("none"))))
+        .isEqualTo(ErrorCode.NOT_FOUND);
+    assertThat(sent).containsEntry(BodyCase.WALK, 3).containsEntry(BodyCase.READ_DIRECTORY, 1);
+  }
+
+  @Test
+  void fileThatWasOnlyReadKeepsItsAttributes() {
+    start(BehindRules.PRODUCTION);
+    run(first, () -> write("file"));
+    pass(30);
+    run(second, () -> read(second, "file"));
+    pass(30);
+    sent.clear();
+    run(second, () -> second.vfs().lookup(directory, name("file")));
+    assertThat(sent).doesNotContainKey(BodyCase.WALK);
+  }
+
+  @Test
+  void removingATreeAsksForManyDirectoriesAtOnceAndOthersSeeIt() {
+    start(BehindRules.PRODUCTION);
+    Vfs vfs = first.vfs();
+    Map<String, Long> made = new LinkedHashMap<>();
+    run(
+        first,
+        () -> {
+          for (int i = 0; i < 10; i++) {
+            made.put("d" + i, vfs.makeDirectory(ROOT, directory, name("d" + i), 0755).getInode());
+            vfs.symlink(ROOT, made.get("d" + i), name("link"), name("target"));
+          }
+        });
+    pass(3);
+    run(second, () -> assertThat(list(second, made.get("d0"))).containsExactly("link"));
+    sent.clear();
+    run(
+        first,
+        () -> {
+          list(first, directory);
+          for (int i = 9; i > 0; i--) {
+            vfs.unlink(ROOT, made.get("d" + i), name("link"));
+            vfs.removeDirectory(ROOT, directory, name("d" + i));
+          }
+          vfs.unlink(ROOT, made.get("d0"), name("link"));
+        });
+    assertThat(sent.get(BodyCase.DELEGATE)).isLessThanOrEqualTo(3);
+    assertThat(sent.get(BodyCase.REMOVE_ENTRY)).as("only until it is a burst").isEqualTo(8);
+    run(second, () -> assertThat(list(second, made.get("d0"))).isEmpty());
+  }
+
+  // ---- losses
 
   private void loseAFile(BehindRules rules) {
     start(rules);

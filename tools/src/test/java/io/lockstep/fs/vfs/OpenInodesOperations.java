@@ -39,7 +39,7 @@ public class OpenInodesOperations {
 
   @Operation
   public List<Long> takeDue() {
-    return inodes.takeDue(1, 0);
+    return inodes.takeDue(1);
   }
 
   @Operation
