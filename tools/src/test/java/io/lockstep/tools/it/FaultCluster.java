@@ -57,7 +57,8 @@ final class FaultCluster implements AutoCloseable {
     this.disks =
         new PowerDisks(
             cluster.directory(),
-            List.of(master(1), master(2), master(3), storage(1), storage(2), storage(3)));
+            List.of(master(1), master(2), master(3), storage(1), storage(2), storage(3)),
+            256L << 20);
     cluster.closes(disks);
     this.network = new PrivateNetwork(groups);
   }

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.lockstep.tools.it.TestCluster.Said;
 import java.io.BufferedReader;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -21,43 +20,19 @@ import org.junit.jupiter.api.Test;
 /** Tests real mounts that answer changes of names themselves (P18). */
 class NamesBehindIT extends ClusterCase {
   private static final int KILLS = Integer.getInteger("behind.kills", 5);
-  private static final int DIRECTORIES = 20;
-  private static final int FILES = 20;
-  private static final int RECORD_BYTES = 10_240;
 
-  private static Path source;
-  private static Path archive;
+  private static TarTree tree;
   private static Path halfArchive;
-
-  /** The paths in the archive, in the order in which tar makes them. */
-  private static List<String> order;
-
   private static Path other;
 
   @BeforeAll
   static void start() throws Exception {
     start("behind", 2);
-    source = Files.createDirectory(cluster.top().resolve("source"));
-    for (int d = 0; d < DIRECTORIES; d++) {
-      Path directory = Files.createDirectories(source.resolve("tree/d" + d));
-      for (int f = 0; f < FILES; f++) {
-        Files.writeString(directory.resolve("f" + f), (d + "/" + f + "\n").repeat(10 * f + 1));
-      }
-    }
-    archive = cluster.top().resolve("tree.tar");
-    order =
-        TestCluster.shell("tar -cvf \"$1\" -C \"$2\" tree | sed 's,/$,,'", archive, source)
-            .lines()
-            .toList();
-    byte[] whole = Files.readAllBytes(archive);
+    tree = TarTree.make(cluster.top());
+    byte[] whole = Files.readAllBytes(tree.archive());
     halfArchive =
         Files.write(cluster.top().resolve("half.tar"), Arrays.copyOf(whole, whole.length / 2));
     other = cluster.mount("mount-other", VOLUME);
-  }
-
-  private static ProcessBuilder untar(String from, Path into) {
-    return new ProcessBuilder("tar", "-xvf", from, "-C", into.toString())
-        .redirectError(ProcessBuilder.Redirect.DISCARD);
   }
 
   /** All mounts are killed first, so that their sessions run out together. */
@@ -76,28 +51,12 @@ class NamesBehindIT extends ClusterCase {
     }
     for (int kill = 0; kill < KILLS; kill++) {
       Path into = other.resolve("kill" + kill);
-      List<String> there = TestCluster.shell("cd \"$1\" && find tree", into).lines().toList();
+      int there = tree.assertPrefixIn(into, synced.get(kill));
       System.out.println(
-          "kill " + kill + ": " + synced.get(kill) + " names synced, " + there.size() + " there");
-      assertThat(there)
-          .hasSizeBetween(synced.get(kill), order.size() - 1)
-          .containsExactlyInAnyOrderElementsOf(order.subList(0, there.size()));
-      for (String path : there.stream().filter(path -> path.contains("/f")).toList()) {
-        String whole = Files.readString(source.resolve(path));
-        assertThat(Files.readString(into.resolve(path)))
-            .as(path)
-            .isIn("", firstWrite(whole), whole);
-      }
+          "kill " + kill + ": " + synced.get(kill) + " names synced, " + there + " there");
       assertThat(into.resolve("renamed")).hasContent("whole");
     }
     provesEqual();
-  }
-
-  /** What tar writes of a file at first: it stops at the end of each record of the archive. */
-  private static String firstWrite(String whole) throws IOException {
-    int start = Files.readString(archive).indexOf("\0" + whole) + 1;
-    assertThat(start).as("the bytes are in the archive").isPositive();
-    return whole.substring(0, Math.min(whole.length(), RECORD_BYTES - start % RECORD_BYTES));
   }
 
   /** Returns how many names tar had made before an fsync. */
@@ -109,12 +68,12 @@ class NamesBehindIT extends ClusterCase {
     // tar must not finish before the kill: it gets half of the archive, and waits for the rest.
     List<Process> pipeline =
         ProcessBuilder.startPipeline(
-            List.of(new ProcessBuilder("cat", halfArchive.toString(), "-"), untar("-", into)));
+            List.of(
+                new ProcessBuilder("cat", halfArchive.toString(), "-"), TarTree.untar("-", into)));
     try (BufferedReader names = pipeline.get(1).inputReader()) {
-      // tar prints a name before it makes it.
-      skip(names, synced + 1);
+      TarTree.skip(names, synced + 1);
       TestCluster.shell("cd \"$1\" && sync . && echo whole > new && mv new renamed", into);
-      skip(names, killed - synced);
+      TarTree.skip(names, killed - synced);
       cluster.kill(role);
     } finally {
       for (Process process : pipeline) {
@@ -122,12 +81,6 @@ class NamesBehindIT extends ClusterCase {
       }
     }
     return synced;
-  }
-
-  private static void skip(BufferedReader lines, int count) throws IOException {
-    for (int i = 0; i < count; i++) {
-      assertThat(lines.readLine()).as("tar goes on").isNotNull();
-    }
   }
 
   @Test
@@ -142,13 +95,13 @@ class NamesBehindIT extends ClusterCase {
     threads.join(180);
     TestCluster.shell(
         "diff -r \"$1\" \"$2\" && diff -r \"$1\" \"$3\"",
-        source,
+        tree.source(),
         other.resolve("both/a"),
         first.resolve("both/b"));
     TestCluster.shell("rm -r \"$1\"/both/a/tree && test ! -e \"$2\"/both/a/tree", first, other);
     List<JsonNode> behind =
         cluster.ask("lock", "dump", "--output=json").json().findValues("changes_behind");
-    assertThat(behind).hasSize(2).allMatch(count -> count.asLong() > order.size() / 2);
+    assertThat(behind).hasSize(2).allMatch(count -> count.asLong() > tree.order().size() / 2);
     assertThat(sessions()).as("no session has ended").isEqualTo(sessions);
     Said umount = TestCluster.run(Map.of(), List.of("umount", first.toString()));
     assertThat(umount.exitCode()).as(umount.err()).isZero();
@@ -188,14 +141,14 @@ class NamesBehindIT extends ClusterCase {
 
   /** Now and then, reads on the other mount the last file that tar has closed. */
   private static void unpackAndWatch(Path into, Path seenAt) throws Exception {
-    Process tar = untar(archive.toString(), into).start();
+    Process tar = TarTree.untar(tree.archive().toString(), into).start();
     long longestMs = 0;
     try (BufferedReader names = tar.inputReader()) {
       for (int i = 0; names.readLine() != null; i++) {
-        if (i % 25 == 24 && order.get(i - 1).contains("/f")) {
+        if (i % 25 == 24 && tree.order().get(i - 1).contains("/f")) {
           long startNs = System.nanoTime();
-          assertThat(seenAt.resolve(order.get(i - 1)))
-              .hasSameBinaryContentAs(source.resolve(order.get(i - 1)));
+          assertThat(seenAt.resolve(tree.order().get(i - 1)))
+              .hasSameBinaryContentAs(tree.source().resolve(tree.order().get(i - 1)));
           longestMs =
               Math.max(longestMs, TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNs));
         }

@@ -24,17 +24,16 @@ import java.util.List;
  * <p>Confined to its test.
  */
 final class PowerDisks implements Closeable {
-  private static final long PART_BYTES = 256L << 20;
-  private static final long HOST_BYTES = 3L << 30;
-
   private final Path host;
   private final Path disks;
   private final ClusterDirectory directory;
   private final List<String> roles;
+  private final long partBytes;
   private int cuts;
 
   /** Creates and mounts the disks. */
-  PowerDisks(ClusterDirectory directory, List<String> roles) throws IOException {
+  PowerDisks(ClusterDirectory directory, List<String> roles, long partBytes) throws IOException {
+    this.partBytes = partBytes;
     this.directory = directory;
     this.roles = List.copyOf(roles);
     this.host = directory.top().resolve("host");
@@ -51,14 +50,14 @@ final class PowerDisks implements Closeable {
         "truncate -s $2 \"$1.img\"; mkfs.xfs -q -m reflink=1 \"$1.img\";"
             + " mount -o loop \"$1.img\" \"$1\"; truncate -s $3 \"$1/disks.img\"",
         host,
-        HOST_BYTES,
-        PART_BYTES * roles.size());
+        2 * partBytes * roles.size(),
+        partBytes * roles.size());
     for (int i = 0; i < roles.size(); i++) {
       TestCluster.shell(
           "mkfs.ext4 -q -F -m 0 -E offset=$2,nodiscard \"$1\" $3k",
           disks,
-          PART_BYTES * i,
-          PART_BYTES >> 10);
+          partBytes * i,
+          partBytes >> 10);
     }
     mountAll();
     for (String role : roles) {
@@ -72,8 +71,8 @@ final class PowerDisks implements Closeable {
       TestCluster.shell(
           "mount -o loop,offset=$2,sizelimit=$3,commit=600 \"$1\" \"$4\"",
           disks,
-          PART_BYTES * i,
-          PART_BYTES,
+          partBytes * i,
+          partBytes,
           directory.data(roles.get(i)));
     }
   }
