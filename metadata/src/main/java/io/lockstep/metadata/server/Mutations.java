@@ -20,6 +20,7 @@ import io.lockstep.wire.message.RenameEntryReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -268,7 +269,7 @@ final class Mutations {
     directories.add(directory);
     lock.lock();
     try {
-      granted.setRecallPending(directories.stream().anyMatch(unrecalled::containsKey));
+      granted.setRecallPending(!Collections.disjoint(unrecalled.keySet(), directories));
     } finally {
       lock.unlock();
     }
