@@ -37,7 +37,7 @@ final class FuseOperations {
   private final KernelCache kernelCache;
   private final SizeNotices sizes;
   private final double keepSeconds;
-  private final AttributeTimeouts timeouts;
+  private final Timeouts timeouts;
   private final LockOperations locks;
   private final XattrOperations xattrs;
   private final MovedDirectories moved;
@@ -63,13 +63,13 @@ final class FuseOperations {
     this.moved =
         new MovedDirectories(PLACES_MAX, () -> MountTable.mayHaveMountsBelow(options.mountPoint()));
     this.frame = new RequestFrame(fuse, vfs, moved);
-    this.timeouts = new AttributeTimeouts(vfs, frame, moved, device, keepSeconds);
+    this.timeouts = new Timeouts(vfs, frame, moved, device, keepSeconds);
     this.locks = new LockOperations(fuse, frame, vfs.locks(), journal);
     this.xattrs = new XattrOperations(fuse, frame, vfs);
     // Reads of a descriptor that lost a lock must fail, so the kernel may not answer them from its
     // pages.
     vfs.locks().onLost(inode -> kernelCache.drop(node(inode)));
-    vfs.onOutdated(inode -> kernelCache.dropAttributes(node(inode)));
+    vfs.loans().onOutdated(inode -> kernelCache.dropAttributes(node(inode)));
   }
 
   RequestFrame frame() {
@@ -93,6 +93,7 @@ final class FuseOperations {
         parent,
         t -> {
           ByteString asked = t.name(name);
+          vfs.loans().onQuestion(t.memory().pid());
           if (asked.equals(SELF)) {
             // The kernel has a file handle of a node that it has forgotten.
             entry(t, parent, vfs.byHandle(inode(parent)));
@@ -105,7 +106,7 @@ final class FuseOperations {
               kernelCache.dropAttributes(parent);
             }
             Attributes shown = sizes.beforeShowing(node, found);
-            reply(t, node, shown, timeouts.ofLookup(t.memory(), node, shown));
+            reply(t, node, shown, timeouts.ofLookup(t.memory(), parent, asked, node, shown));
           }
         });
   }
@@ -121,6 +122,8 @@ final class FuseOperations {
         request,
         node,
         t -> {
+          vfs.loans().onQuestion(t.memory().pid());
+          vfs.loans().awaitRightNames(inode(node));
           // The kernel sends a descriptor when a program reads behind the end that the kernel
           // knows.
           Attributes shown =
@@ -566,12 +569,12 @@ final class FuseOperations {
   }
 
   private void entry(FuseThread t, long node, Attributes found) {
-    reply(t, node, sizes.beforeShowing(node, found), keepSeconds);
+    reply(t, node, sizes.beforeShowing(node, found), timeouts.loose());
   }
 
-  private void reply(FuseThread t, long node, Attributes shown, double timeoutSeconds) {
+  private void reply(FuseThread t, long node, Attributes shown, Timeouts.Entry keep) {
     sizes.onTold(node, shown.getSize());
-    long entry = t.memory().entry(node, shown, keepSeconds, timeoutSeconds);
+    long entry = t.memory().entry(node, shown, keep.nameSeconds(), keep.attributeSeconds());
     t.replied(fuse.fuse_reply_entry(t.request(), entry));
   }
 

@@ -1,5 +1,6 @@
 package io.lockstep.fs.vfs;
 
+import java.util.Objects;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Check;
@@ -81,7 +82,22 @@ final class NameCache {
     this.rules = rules;
   }
 
+  NameCacheRules rules() {
+    return rules;
+  }
+
   // ---- answers
+
+  /** Whether the name is known to belong to this inode. */
+  boolean hasEntry(long parent, ByteString name, long inode) {
+    lock.lock();
+    try {
+      Directory directory = names.directory(parent);
+      return directory != null && Objects.equals(names.entry(directory, name), inode);
+    } finally {
+      lock.unlock();
+    }
+  }
 
   /** Null if the master has to be asked. */
   @Nullable Found lookup(long parent, ByteString name) {

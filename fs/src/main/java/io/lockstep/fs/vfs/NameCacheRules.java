@@ -1,7 +1,7 @@
 package io.lockstep.fs.vfs;
 
 /**
- * The decisions of the {@link NameCache} that tests replace, to show what goes wrong without them.
+ * The decisions of the {@link NameCache} and the {@link KernelLoans} that tests replace, to show what goes wrong without them.
  * Production always uses {@link #PRODUCTION}. Immutable.
  */
 class NameCacheRules {
@@ -19,6 +19,26 @@ class NameCacheRules {
 
   /** Whether a thread tells the kernel of attributes that another one is about to tell it of. */
   boolean staysOutdatedUntilDropped() {
+    return true;
+  }
+
+  /** Whether a stat of a directory waits while the kernel may have a wrong name in it. */
+  boolean waitsForWrongNames() {
+    return true;
+  }
+
+  /** Whether the attributes of a directory are lent only if all names lent in it are cached. */
+  boolean attributesGuardNames() {
+    return true;
+  }
+
+  /** Whether a lent name lasts from its thread's next question on, not from the answer. */
+  boolean countsFromNextQuestion() {
+    return true;
+  }
+
+  /** Whether a lent name that this mount renames counts as lent in its new directory. */
+  boolean loanMovesWithItsName() {
     return true;
   }
 }

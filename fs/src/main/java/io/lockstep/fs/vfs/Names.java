@@ -144,10 +144,19 @@ public final class Names implements SessionEvents {
     return attributes(attributes.getInode()) == attributes;
   }
 
-  /** See {@link Vfs#lend}. */
+  /** Whether the name is known to belong to this inode. */
+  boolean hasEntry(long parent, ByteString name, long inode) {
+    return isValid() && cache.hasEntry(parent, name, inode);
+  }
+
+  /** Whether the leases outlast anything that is lent now. */
+  boolean mayLend() {
+    return counting && leaseUntilNs - clock.nowNs() > holderLifeNs / 2;
+  }
+
+  /** See {@link KernelLoans#lend}. */
   long lend(Attributes shown) {
-    boolean lasts = counting && leaseUntilNs - clock.nowNs() > holderLifeNs / 2;
-    return lasts && cache.tryLend(shown) ? Math.min(LENT_NS, holderLifeNs / 4) : 0;
+    return mayLend() && cache.tryLend(shown) ? Math.min(LENT_NS, holderLifeNs / 4) : 0;
   }
 
   /**
@@ -159,7 +168,7 @@ public final class Names implements SessionEvents {
     cache.dropOutdated(kernel);
   }
 
-  /** See {@link Vfs#onOutdated}. */
+  /** See {@link KernelLoans#onOutdated}. */
   void onOutdated(LongConsumer drop) {
     kernel = drop;
   }

@@ -31,7 +31,6 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.LongConsumer;
 
 /**
  * The operations on names, attributes and extended attributes of one volume. {@link #files} and
@@ -57,6 +56,7 @@ public final class Vfs implements AutoCloseable {
   private final Lookups lookups;
   private final WriteBehind behind;
   private final Locks locks;
+  private final KernelLoans loans;
   private final NoSetuidCache unprivileged = new NoSetuidCache();
   private final OperationLog operations = new OperationLog();
 
@@ -89,6 +89,7 @@ public final class Vfs implements AutoCloseable {
     this.files = new Files(this.master, contents, lookups, names, openInodes, options);
     this.directories = new Directories(lookups, contents, options);
     this.locks = new Locks(fileLocks, files, this.master);
+    this.loans = new KernelLoans(names, lookups, contents, threads, options.process() == 0);
     closer.start();
   }
 
@@ -106,6 +107,10 @@ public final class Vfs implements AutoCloseable {
 
   public Locks locks() {
     return locks;
+  }
+
+  public KernelLoans loans() {
+    return loans;
   }
 
   public OperationLog operations() {
@@ -150,24 +155,6 @@ public final class Vfs implements AutoCloseable {
 
   public Attributes attributes(long inode) throws Outcome {
     return lookups.attributes(inode);
-  }
-
-  /**
-   * Returns for how many nanoseconds the caller may keep attributes that a query has just returned;
-   * 0 = not at all. If they change before, the listener of {@link #onOutdated} is called (P14).
-   */
-  public long lend(Attributes shown) {
-    // A successor could not take back what this process has lent (P17).
-    long lentNs = options.process() == 0 ? names.lend(shown) : 0;
-    // A write that has ended since the query found nothing to take back.
-    return lentNs > 0 && contents.overlay(shown).equals(shown) ? lentNs : 0;
-  }
-
-  /**
-   * Sets who drops the lent attributes of an inode. It is called on any thread, and must not wait.
-   */
-  public void onOutdated(LongConsumer drop) {
-    names.onOutdated(drop);
   }
 
   /**
@@ -277,6 +264,7 @@ public final class Vfs implements AutoCloseable {
 
   public void removeDirectory(Caller caller, long parent, ByteString name) throws Outcome {
     remove(caller, parent, name, true);
+    loans.onRemoved(parent, name);
   }
 
   private void remove(Caller caller, long parent, ByteString name, boolean directory)
@@ -333,6 +321,7 @@ public final class Vfs implements AutoCloseable {
         parent == newParent ? names.change(false, parent) : names.change(false, parent, newParent);
     Reply reply = names.send(master, change, Request.newBuilder().setRenameEntry(rename));
     names.cache().onRenamed(change, rename, reply.getRenameEntry(), reply.getNames());
+    loans.onRenamed(rename, reply.getRenameEntry());
     names.release();
     return reply.getRenameEntry();
   }

@@ -1,5 +1,6 @@
 package io.lockstep.fs.fuse;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.Attributes;
 import java.util.function.IntSupplier;
@@ -7,7 +8,7 @@ import jnr.ffi.LastError;
 import jnr.ffi.Runtime;
 
 /**
- * Decides for how long the kernel may keep the attributes in an answer, in seconds (P14).
+ * Decides for how long the kernel may keep the name and the attributes in an answer, in seconds (P14).
  *
  * <p>A notice to drop attributes may overtake the answer that brings them. The kernel then ignores
  * that answer, but only if it answers a lookup or a stat, and only if the kernel had the inode
@@ -16,8 +17,11 @@ import jnr.ffi.Runtime;
  *
  * <p>Immutable.
  */
-final class AttributeTimeouts {
+final class Timeouts {
   private static final int EINVAL = 22;
+
+  /** The timeouts in the answer to a lookup. */
+  record Entry(double nameSeconds, double attributeSeconds) {}
 
   private final Vfs vfs;
   private final RequestFrame frame;
@@ -30,7 +34,7 @@ final class AttributeTimeouts {
    * @param device the descriptor of /dev/fuse
    * @param looseSeconds how long the kernel may keep everything, without a lease; usually 0
    */
-  AttributeTimeouts(
+  Timeouts(
       Vfs vfs,
       RequestFrame frame,
       MovedDirectories moved,
@@ -47,14 +51,32 @@ final class AttributeTimeouts {
     if (looseSeconds > 0) {
       return looseSeconds;
     }
-    // A notice does not reach an alias. And a stat of the mount point must show a dead mount.
-    boolean plain = node == frame.node(shown.getInode()) && node != RequestFrame.ROOT_NODE;
-    return plain && !moved.isWatched(node) ? vfs.lend(shown) / 1e9 : 0;
+    // A stat of the mount point must show a dead mount.
+    return isPlain(node) && node != RequestFrame.ROOT_NODE ? vfs.loans().lend(shown) / 1e9 : 0;
   }
 
-  double ofLookup(FuseRequest request, long node, Attributes shown) {
+  /** For an answer that lends nothing. */
+  Entry loose() {
+    return new Entry(looseSeconds, looseSeconds);
+  }
+
+  Entry ofLookup(FuseRequest request, long parent, ByteString name, long node, Attributes shown) {
+    if (looseSeconds > 0 || !isPlain(node)) {
+      return loose();
+    }
+    long nameNs =
+        isPlain(parent) ? vfs.loans().lendName(request.pid(), frame.inode(parent), name, shown) : 0;
+    if (nameNs > 0) {
+      // Without attributes the thread asks again at once, which shows when the name's time began.
+      return new Entry(nameNs / 1e9, 0);
+    }
     double seconds = ofStat(node, shown);
-    return seconds > 0 && isKnown(request, node) ? seconds : looseSeconds;
+    return new Entry(0, seconds > 0 && isKnown(request, node) ? seconds : 0);
+  }
+
+  /** A notice does not reach an alias, and all questions about a watched node must arrive. */
+  private boolean isPlain(long node) {
+    return node == MovedDirectories.withoutAlias(node) && !moved.isWatched(node);
   }
 
   /**

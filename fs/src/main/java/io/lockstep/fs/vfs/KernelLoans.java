@@ -1,0 +1,144 @@
+package io.lockstep.fs.vfs;
+
+import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.Attributes;
+import java.util.function.LongConsumer;
+import io.lockstep.core.Outcome;
+import io.lockstep.wire.message.RenameEntryReply;
+import java.util.concurrent.TimeUnit;
+import io.lockstep.wire.message.RenameEntryOrBuilder;
+import com.google.protobuf.ByteString;
+/**
+ * Lends attributes, and names of directories, to the kernel while directory leases cover them
+ * (P14). See {@link LentAttributes} and {@link LentNames} for how each kind ends. Immutable.
+ */
+public final class KernelLoans {
+  private static final long PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(10);
+
+  private final Names names;
+  private final Lookups lookups;
+  private final Contents contents;
+  private final Threads threads;
+  private final NameCacheRules rules;
+  private final LentNames lent;
+
+  /** Not with a successor, which would not know what this process has lent (P17). */
+  private final boolean lends;
+
+  KernelLoans(Names names, Lookups lookups, Contents contents, Threads threads, boolean lends) {
+    this.names = names;
+    this.lookups = lookups;
+    this.contents = contents;
+    this.threads = threads;
+    this.lends = lends;
+    this.rules = names.cache().rules();
+    this.lent = new LentNames(rules, nowNs());
+  }
+
+  private long nowNs() {
+    return threads.clock().nowNs();
+  }
+
+  /**
+   * Sets who drops the lent attributes of an inode. It is called on any thread, and must not wait.
+   */
+  public void onOutdated(LongConsumer drop) {
+    names.onOutdated(drop);
+  }
+
+  /**
+   * Returns for how many nanoseconds the kernel may keep attributes that a query has just returned;
+   * 0 = not at all. If they change before, the listener of {@link #onOutdated} is called.
+   */
+  public long lend(Attributes shown) {
+    long lentNs = lends ? names.lend(shown) : 0;
+    // A write that has ended since the query found nothing to take back.
+    boolean current = lentNs > 0 && contents.overlay(shown).equals(shown);
+    return current && (!rules.attributesGuardNames() || areCached(shown.getInode())) ? lentNs : 0;
+  }
+
+  private boolean areCached(long directory) {
+    for (LentNames.Name name : lent.in(directory, nowNs())) {
+      if (!isCached(name)) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  private boolean isCached(LentNames.Name name) {
+    return names.hasEntry(name.parent(), name.name(), name.inode());
+  }
+
+  /**
+   * Returns for how many nanoseconds the kernel may keep the name that a lookup has just found; 0 =
+   * not at all.
+   *
+   * @param thread that has asked; 0 = the kernel does not say which
+   */
+  public long lendName(int thread, long parent, ByteString name, Attributes found) {
+    if (!lends || thread == 0 || found.getType() != FileType.DIRECTORY || !names.mayLend()) {
+      return 0;
+    }
+    LentNames.Name entry = new LentNames.Name(parent, name, found.getInode());
+    // The second look finds a recall that came before the loan was on record.
+    boolean granted = isCached(entry) && lent.tryLend(thread, entry, nowNs()) && isCached(entry);
+    return granted ? LentNames.LENT_NS : 0;
+  }
+
+  /** To be called when a thread looks a name up, or asks for attributes. */
+  public void onQuestion(int thread) {
+    lent.onQuestion(thread, nowNs());
+  }
+
+  /**
+   * To be called before the kernel gets the attributes of an inode that it has asked for. Waits
+   * until it has no wrong name in that directory: 150 ms as a rule, and 2.2 s at most.
+   */
+  public void awaitRightNames(long directory) {
+    for (LentNames.Name name : lent.in(directory, nowNs())) {
+      if (rules.waitsForWrongNames() && !isCached(name) && isLent(name) && !isRight(name)) {
+        while (isLent(name) && !isCached(name)) {
+          threads.pause(PAUSE_NS);
+        }
+      }
+    }
+  }
+
+  private boolean isLent(LentNames.Name name) {
+    return lent.in(name.parent(), nowNs()).contains(name);
+  }
+
+  private boolean isRight(LentNames.Name name) {
+    try {
+      return lookups.lookup(name.parent(), name.name()).getInode() == name.inode();
+    } catch (Outcome e) {
+      return false;
+    }
+  }
+
+  /** This mount has removed a directory, so the kernel forgets its name. */
+  void onRemoved(long parent, ByteString name) {
+    for (LentNames.Name gone : lent.in(parent, nowNs())) {
+      if (gone.name().equals(name)) {
+        lent.onMoved(gone, null);
+      }
+    }
+  }
+
+  /** This mount has renamed something. */
+  void onRenamed(RenameEntryOrBuilder asked, RenameEntryReply done) {
+    long moved = done.getMoved().getInode();
+    long other = done.getReplaced().getInode();
+    lent.onMoved(target(asked, other), asked.getExchange() ? source(asked, other) : null);
+    lent.onMoved(source(asked, moved), target(asked, moved));
+  }
+
+  private static LentNames.Name source(RenameEntryOrBuilder rename, long inode) {
+    return new LentNames.Name(rename.getParent(), rename.getName(), inode);
+  }
+
+  private static LentNames.Name target(RenameEntryOrBuilder rename, long inode) {
+    return new LentNames.Name(rename.getNewParent(), rename.getNewName(), inode);
+  }
+}
