@@ -390,16 +390,6 @@ public final class ChangeQueue {
     return done;
   }
 
-  /** Completed when the changes so far are done or lost. Does not hurry them. */
-  public CompletableFuture<?> whenDone() {
-    lock.lock();
-    try {
-      return last;
-    } finally {
-      lock.unlock();
-    }
-  }
-
   /** What the master may not have executed yet. */
   public Backlog backlog() {
     lock.lock();

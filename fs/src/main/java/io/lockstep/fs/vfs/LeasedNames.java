@@ -74,6 +74,8 @@ final class LeasedNames {
 
   private static final int ENTRIES_PER_MISS = 16;
 
+  private static final int REMOVED_MAX = 64;
+
   private final int entriesMax;
   private final LinkedHashMap<Long, Directory> directories = new LinkedHashMap<>(16, 0.75f, true);
   private final Map<Long, FileNote> files = new HashMap<>();
@@ -85,6 +87,7 @@ final class LeasedNames {
   private final Map<Long, Long> recalled = new HashMap<>();
 
   private final LentAttributes lent;
+  private final List<ReleaseNames.Item> removed = new ArrayList<>();
   private List<ReleaseNames.Item> released = new ArrayList<>();
   private int entries;
 
@@ -262,14 +265,30 @@ final class LeasedNames {
   }
 
   /** Drops a directory whose lease is to be released. */
-  void letGo(Directory directory) {
+  private void letGo(Directory directory) {
+    released.add(giveUp(directory));
+  }
+
+  /** Drops a directory that is gone. Nobody needs its lease, so many are released at once. */
+  void onRemoved(Directory directory) {
+    removed.add(giveUp(directory));
+    if (removed.size() == REMOVED_MAX) {
+      releaseRemoved();
+    }
+  }
+
+  void releaseRemoved() {
+    released.addAll(removed);
+    removed.clear();
+  }
+
+  private ReleaseNames.Item giveUp(Directory directory) {
     drop(directory);
     recalled.merge(directory.inode, directory.lease, Math::max);
-    released.add(
-        ReleaseNames.Item.newBuilder()
-            .setDirectory(directory.inode)
-            .setLease(directory.lease)
-            .build());
+    return ReleaseNames.Item.newBuilder()
+        .setDirectory(directory.inode)
+        .setLease(directory.lease)
+        .build();
   }
 
   private void forgetFile(Directory directory, long inode) {
@@ -322,6 +341,7 @@ final class LeasedNames {
     files.clear();
     lent.onAllForgotten();
     released.clear();
+    removed.clear();
     recalled.clear();
     entries = 0;
   }

@@ -73,13 +73,6 @@ final class MasterCalls {
     }
   }
 
-  /** Waits until the changes so far have gone to the master in their own time, or a timeout. */
-  void letChangesPass(long timeoutNs) {
-    if (queue != null) {
-      threads.waits().await(queue.whenDone(), timeoutNs);
-    }
-  }
-
   private boolean await(CompletableFuture<Boolean> changes) throws Outcome {
     OperationLog.phase("master");
     if (!changes.isDone() && !threads.waits().await(changes, leftNs())) {

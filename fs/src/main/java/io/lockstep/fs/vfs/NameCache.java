@@ -525,7 +525,7 @@ final class NameCache {
       }
       Directory gone = names.directory(removed.getInode());
       if (gone != null && removed.getNlink() == 0) {
-        names.letGo(gone);
+        names.onRemoved(gone);
       }
       noteOwn(change, alone, grant);
     } finally {
@@ -750,6 +750,16 @@ final class NameCache {
       if (session) {
         changes.endSession();
       }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Adds the leases of removed directories to those of {@link #takeReleased}. */
+  void releaseRemoved() {
+    lock.lock();
+    try {
+      names.releaseRemoved();
     } finally {
       lock.unlock();
     }

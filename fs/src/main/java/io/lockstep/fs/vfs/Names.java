@@ -271,6 +271,8 @@ public final class Names implements SessionEvents {
     term = lockdTerm;
     leaseUntilNs = counting ? Math.max(leaseUntilNs, sentNs + holderLifeNs) : sentNs + holderLifeNs;
     counting = true;
+    cache.releaseRemoved();
+    release();
   }
 
   @Override

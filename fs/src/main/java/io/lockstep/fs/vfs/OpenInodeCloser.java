@@ -39,12 +39,8 @@ final class OpenInodeCloser implements AutoCloseable {
   private void loop() {
     try {
       while (!openInodes.isClosed()) {
-        int count = openInodes.gatherDue(BATCH_MAX, WAIT_NS);
-        if (count < BATCH_MAX) {
-          // The master has to know a new file first. Nobody waits for that, so batches may fill.
-          master.letChangesPass(WAIT_NS);
-        }
-        List<Long> inodes = openInodes.takeDue(count);
+        openInodes.gatherDue(BATCH_MAX, WAIT_NS);
+        List<Long> inodes = openInodes.takeDue(BATCH_MAX);
         if (!inodes.isEmpty()) {
           tell(inodes);
         }

@@ -1,5 +1,6 @@
 package io.lockstep.fs.vfs;
 
+import org.jspecify.annotations.Nullable;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
@@ -53,7 +54,12 @@ final class OpenInodes {
     private int descriptors;
   }
 
+  /** A descriptor that is closed, and still counted. */
+  private record Lingering(long inode, long untilNs) {}
+
   private static final long GATHER_NS = TimeUnit.MILLISECONDS.toNanos(50);
+  private static final long LINGER_NS = TimeUnit.SECONDS.toNanos(2);
+  private static final int LINGERING_MAX = 4096;
 
   private final Threads threads;
   private final ReentrantLock lock = new ReentrantLock();
@@ -63,6 +69,9 @@ final class OpenInodes {
 
   @GuardedBy("lock")
   private final ArrayDeque<Long> dueInodes = new ArrayDeque<>();
+
+  @GuardedBy("lock")
+  private final ArrayDeque<Lingering> lingering = new ArrayDeque<>();
 
   /** How many leaders were sent the list of open inodes. */
   @GuardedBy("lock")
@@ -239,6 +248,38 @@ final class OpenInodes {
     }
   }
 
+  /** As {@link #leave}, but after 2 to 3 s. Until then, an open of the inode costs no message. */
+  void leaveLater(long inode) {
+    lock.lock();
+    try {
+      lingering.add(new Lingering(inode, threads.clock().nowNs() + LINGER_NS));
+    } finally {
+      lock.unlock();
+    }
+    endLingering();
+  }
+
+  private void endLingering() {
+    for (Lingering over = takeLingering(); over != null; over = takeLingering()) {
+      leave(over.inode);
+    }
+  }
+
+  private @Nullable Lingering takeLingering() {
+    lock.lock();
+    try {
+      Lingering oldest = lingering.peek();
+      boolean stays =
+          oldest == null
+              || (!closed
+                  && lingering.size() <= LINGERING_MAX
+                  && oldest.untilNs - threads.clock().nowNs() > 0);
+      return stays ? null : lingering.remove();
+    } finally {
+      lock.unlock();
+    }
+  }
+
   @GuardedBy("lock")
   private void becomeDue(long inode, Entry entry) {
     entry.state = State.DUE;
@@ -261,26 +302,20 @@ final class OpenInodes {
 
   /**
    * Waits for closed inodes, then a moment for more of them. An inode that is opened again in that
-   * moment costs no message. Returns how many there are, up to {@code max}: 0 after the timeout, or
-   * after {@link #close} if none is left.
+   * moment costs no message. Does not wait after {@link #close}.
    */
-  int gatherDue(int max, long timeoutNs) {
+  void gatherDue(int max, long timeoutNs) {
+    endLingering();
     awaitDue(1, timeoutNs);
     awaitDue(max, GATHER_NS);
-    lock.lock();
-    try {
-      return Math.min(max, dueInodes.size());
-    } finally {
-      lock.unlock();
-    }
   }
 
-  /** Takes those of the first {@code count} closed inodes that were not opened again. */
-  List<Long> takeDue(int count) {
+  /** Takes up to {@code max} closed inodes that were not opened again. */
+  List<Long> takeDue(int max) {
     lock.lock();
     try {
       List<Long> taken = new ArrayList<>();
-      for (int i = 0; i < count && !dueInodes.isEmpty(); i++) {
+      while (taken.size() < max && !dueInodes.isEmpty()) {
         long inode = dueInodes.poll();
         Entry entry = entries.get(inode);
         if (entry != null && entry.state == State.DUE) {
@@ -349,7 +384,7 @@ final class OpenInodes {
   boolean isClosed() {
     lock.lock();
     try {
-      return closed && dueInodes.isEmpty();
+      return closed && dueInodes.isEmpty() && lingering.isEmpty();
     } finally {
       lock.unlock();
     }

@@ -311,10 +311,14 @@ final class Opener {
 
   /** Ends a descriptor. */
   void leave(OpenFile file) {
+    boolean young = behind.isYoungAndSmall(file);
     try {
       file.content().close(file.descriptor());
     } finally {
-      if (!SnapshotTree.contains(file.inode())) {
+      if (young) {
+        // Compilers and git read what was just written.
+        openInodes.leaveLater(file.inode());
+      } else if (!SnapshotTree.contains(file.inode())) {
         openInodes.leave(file.inode());
       }
     }

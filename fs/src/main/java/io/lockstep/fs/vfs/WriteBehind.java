@@ -331,15 +331,19 @@ final class WriteBehind {
 
   // ---- close, fsync and losses
 
+  /** Whether this descriptor has just created its file without the master, and written little. */
+  boolean isYoungAndSmall(OpenFile file) {
+    OpenFile.Creation creation = file.creation();
+    return creation != null
+        && master.clock().nowNs() - creation.atNs() < YOUNG_NS
+        && contents.overlay(creation.attributes()).getSize() <= SMALL_BYTES;
+  }
+
   /**
    * Begins to send the bytes of a small new file that is being closed. False if the caller waits.
    */
   boolean tryCloseEarly(OpenFile file) throws Outcome {
-    OpenFile.Creation creation = file.creation();
-    if (creation == null
-        || master.clock().nowNs() - creation.atNs() >= YOUNG_NS
-        || contents.overlay(creation.attributes()).getSize() > SMALL_BYTES
-        || !names.isValid()) {
+    if (!isYoungAndSmall(file) || !names.isValid()) {
       return false;
     }
     CompletableFuture<Void> sent = new CompletableFuture<>();
@@ -350,7 +354,7 @@ final class WriteBehind {
       CompletableFuture<?> unused =
           file.content()
               .beginFlush(file.descriptor())
-              .thenAccept(received -> onSent(creation, received, sent));
+              .thenAccept(received -> onSent(file.creation(), received, sent));
       return true;
     } catch (Outcome e) {
       sent.complete(null);

@@ -146,19 +146,7 @@ public final class PostOpBatcher {
   }
 
   private void refresh() {
-    int[] left = {batch.size()};
-    boolean[] told = {true};
-    for (Item item : batch) {
-      refresher.refresh(
-          item.cycles.buffer(),
-          ok -> {
-            told[0] &= ok;
-            left[0]--;
-            if (left[0] == 0) {
-              onRefreshed(told[0]);
-            }
-          });
-    }
+    refresher.refresh(batch.stream().map(item -> item.cycles.buffer()).toList(), this::onRefreshed);
   }
 
   /**

@@ -38,7 +38,22 @@ final class Refresher {
    * {@code then} gets true when the master knows all changes before this call, false if it failed.
    */
   void refresh(WriteBuffer buffer, Consumer<Boolean> then) {
-    wanted.computeIfAbsent(buffer, b -> new ArrayList<>()).add(then);
+    refresh(List.of(buffer), then);
+  }
+
+  /** The same for at least one file. They share their message. */
+  void refresh(List<WriteBuffer> buffers, Consumer<Boolean> then) {
+    int[] left = {buffers.size()};
+    boolean[] told = {true};
+    Consumer<Boolean> onEach =
+        ok -> {
+          told[0] &= ok;
+          left[0]--;
+          if (left[0] == 0) {
+            then.accept(told[0]);
+          }
+        };
+    buffers.forEach(buffer -> wanted.computeIfAbsent(buffer, b -> new ArrayList<>()).add(onEach));
     pump();
   }
 
