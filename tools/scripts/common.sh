@@ -24,6 +24,7 @@ has_rsync() { has rsync; }
 has_sqlite3() { has sqlite3; }
 has_setfattr() { has setfattr; }
 has_git() { has git; }
+has_make() { has make; }
 has_filefrag() { has filefrag || [[ -x /usr/sbin/filefrag ]]; }
 
 has_iptables() { has iptables || [[ -x /usr/sbin/iptables ]]; }
@@ -36,7 +37,7 @@ need_build_tools() { need has_javac openjdk-17-jdk-headless; need has_mvn maven;
 need_mount_tools() { need has_libfuse2 libfuse2; need has_fusermount fuse3; }
 need_test_tools() {
   need has_fio fio; need has_rsync rsync; need has_sqlite3 sqlite3; need has_setfattr attr; need has_git git
-  need has_filefrag e2fsprogs
+  need has_filefrag e2fsprogs; need has_make make
   # Faults of real processes: networks that are cut, disks that lose power, errors of disks by a preloaded shim.
   need has_iptables iptables; need has_tc iproute2; need has_mkfs_xfs xfsprogs; need has_gcc gcc; need has_libc_headers libc6-dev
 }

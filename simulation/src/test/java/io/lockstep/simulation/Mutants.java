@@ -35,7 +35,7 @@ import java.util.function.UnaryOperator;
  * Lists the mutants of the protocol: production with one decision changed, and the faults under
  * which the simulator notices it.
  */
-final class Mutants {
+public final class Mutants {
   /**
    * A mutant that the simulator notices. Immutable.
    *
@@ -535,7 +535,7 @@ final class Mutants {
   }
 
   /** A log whose readers see no delegation. */
-  static ReplicatedLog hidingDelegations(ReplicatedLog log) {
+  public static ReplicatedLog hidingDelegations(ReplicatedLog log) {
     return new OtherLog(log, Undelegated::new, reply -> reply);
   }
 

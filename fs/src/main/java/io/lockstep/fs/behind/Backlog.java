@@ -7,8 +7,8 @@ import java.util.List;
 
 /**
  * The batches that were not done at one moment. Tells whether a question may overtake them (P18).
- * It may if the master gives the same answer before and after them. Immutable, but the last
- * batch may still grow.
+ * It may if the master gives the same answer before and after them. Immutable, but the last batch
+ * may still grow.
  */
 public final class Backlog {
   public static final Backlog NONE = new Backlog(List.of(), BehindRules.PRODUCTION);

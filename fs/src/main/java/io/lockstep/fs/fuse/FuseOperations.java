@@ -6,6 +6,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
+import io.lockstep.fs.vfs.KernelLoans;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.RenameMode;
 import io.lockstep.fs.vfs.Vfs;
@@ -123,7 +124,7 @@ final class FuseOperations {
         node,
         t -> {
           vfs.loans().onQuestion(t.memory().pid());
-          vfs.loans().awaitRightNames(inode(node));
+          vfs.loans().awaitRightNames(lender(node));
           // The kernel sends a descriptor when a program reads behind the end that the kernel
           // knows.
           Attributes shown =
@@ -241,6 +242,7 @@ final class FuseOperations {
         parent,
         t -> {
           vfs.removeDirectory(t.caller(), inode(parent), t.name(name));
+          vfs.loans().onRemoved(lender(parent), t.name(name));
           ok(t);
         });
   }
@@ -272,8 +274,14 @@ final class FuseOperations {
       ByteString newName,
       RenameMode mode)
       throws Outcome {
-    RenameEntryReply done =
-        vfs.rename(t.caller(), inode(parent), name, inode(newParent), newName, mode);
+    KernelLoans.Rename lent =
+        vfs.loans().beginRename(lender(parent), name, lender(newParent), newName, mode);
+    RenameEntryReply done = null;
+    try {
+      done = vfs.rename(t.caller(), inode(parent), name, inode(newParent), newName, mode);
+    } finally {
+      lent.end(done != null);
+    }
     if (done.getMoved().getType() == FileType.DIRECTORY) {
       moved.onRenamed(parent, newParent, node(done.getMoved().getInode()));
     }
@@ -600,6 +608,12 @@ final class FuseOperations {
 
   private long node(long inode) {
     return frame.node(inode);
+  }
+
+  /** The directory under which the names that the kernel keeps in this node are on record. */
+  private long lender(long node) {
+    // The kernel has other names below an alias than below the directory's own node.
+    return node == MovedDirectories.withoutAlias(node) ? inode(node) : node;
   }
 
   private long inode(long node) {

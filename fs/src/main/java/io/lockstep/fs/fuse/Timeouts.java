@@ -8,7 +8,8 @@ import jnr.ffi.LastError;
 import jnr.ffi.Runtime;
 
 /**
- * Decides for how long the kernel may keep the name and the attributes in an answer, in seconds (P14).
+ * Decides for how long the kernel may keep the name and the attributes in an answer, in seconds
+ * (P14).
  *
  * <p>A notice to drop attributes may overtake the answer that brings them. The kernel then ignores
  * that answer, but only if it answers a lookup or a stat, and only if the kernel had the inode

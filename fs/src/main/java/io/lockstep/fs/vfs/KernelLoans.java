@@ -1,13 +1,12 @@
 package io.lockstep.fs.vfs;
 
-import io.lockstep.wire.message.FileType;
-import io.lockstep.wire.message.Attributes;
-import java.util.function.LongConsumer;
-import io.lockstep.core.Outcome;
-import io.lockstep.wire.message.RenameEntryReply;
-import java.util.concurrent.TimeUnit;
-import io.lockstep.wire.message.RenameEntryOrBuilder;
 import com.google.protobuf.ByteString;
+import io.lockstep.core.Outcome;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.FileType;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongConsumer;
+
 /**
  * Lends attributes, and names of directories, to the kernel while directory leases cover them
  * (P14). See {@link LentAttributes} and {@link LentNames} for how each kind ends. Immutable.
@@ -67,7 +66,7 @@ public final class KernelLoans {
   }
 
   private boolean isCached(LentNames.Name name) {
-    return names.hasEntry(name.parent(), name.name(), name.inode());
+    return names.hasEntry(name.place().parent(), name.place().name(), name.inode());
   }
 
   /**
@@ -80,7 +79,7 @@ public final class KernelLoans {
     if (!lends || thread == 0 || found.getType() != FileType.DIRECTORY || !names.mayLend()) {
       return 0;
     }
-    LentNames.Name entry = new LentNames.Name(parent, name, found.getInode());
+    LentNames.Name entry = new LentNames.Name(new LentNames.Place(parent, name), found.getInode());
     // The second look finds a recall that came before the loan was on record.
     boolean granted = isCached(entry) && lent.tryLend(thread, entry, nowNs()) && isCached(entry);
     return granted ? LentNames.LENT_NS : 0;
@@ -106,39 +105,38 @@ public final class KernelLoans {
   }
 
   private boolean isLent(LentNames.Name name) {
-    return lent.in(name.parent(), nowNs()).contains(name);
+    return lent.in(name.place().parent(), nowNs()).contains(name);
   }
 
   private boolean isRight(LentNames.Name name) {
     try {
-      return lookups.lookup(name.parent(), name.name()).getInode() == name.inode();
+      return lookups.lookup(name.place().parent(), name.place().name()).getInode() == name.inode();
     } catch (Outcome e) {
       return false;
     }
   }
 
-  /** This mount has removed a directory, so the kernel forgets its name. */
-  void onRemoved(long parent, ByteString name) {
-    for (LentNames.Name gone : lent.in(parent, nowNs())) {
-      if (gone.name().equals(name)) {
-        lent.onMoved(gone, null);
-      }
-    }
+  /** This mount has removed a directory, and the kernel forgets its name. */
+  public void onRemoved(long parent, ByteString name) {
+    lent.onRemoved(new LentNames.Place(parent, name));
   }
 
-  /** This mount has renamed something. */
-  void onRenamed(RenameEntryOrBuilder asked, RenameEntryReply done) {
-    long moved = done.getMoved().getInode();
-    long other = done.getReplaced().getInode();
-    lent.onMoved(target(asked, other), asked.getExchange() ? source(asked, other) : null);
-    lent.onMoved(source(asked, moved), target(asked, moved));
+  /** Ends a rename. */
+  public interface Rename {
+    /**
+     * @param moved whether the kernel moves its names now
+     */
+    void end(boolean moved);
   }
 
-  private static LentNames.Name source(RenameEntryOrBuilder rename, long inode) {
-    return new LentNames.Name(rename.getParent(), rename.getName(), inode);
-  }
-
-  private static LentNames.Name target(RenameEntryOrBuilder rename, long inode) {
-    return new LentNames.Name(rename.getNewParent(), rename.getNewName(), inode);
+  /** To be called before a rename that the kernel has asked for. */
+  public Rename beginRename(
+      long parent, ByteString name, long newParent, ByteString newName, RenameMode mode) {
+    LentNames.Move move =
+        lent.beginMove(
+            new LentNames.Place(parent, name),
+            new LentNames.Place(newParent, newName),
+            mode.exchange());
+    return moved -> lent.endMove(move, moved);
   }
 }

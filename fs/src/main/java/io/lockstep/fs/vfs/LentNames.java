@@ -1,17 +1,18 @@
 package io.lockstep.fs.vfs;
 
-import java.util.List;
-import java.util.ArrayList;
-import java.util.LinkedHashSet;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import org.jspecify.annotations.Nullable;
-import java.util.Map;
-import java.util.concurrent.locks.ReentrantLock;
-import java.util.concurrent.TimeUnit;
-import java.util.HashSet;
-import java.util.Set;
-import java.util.HashMap;
 import com.google.protobuf.ByteString;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.stream.Stream;
+
 /**
  * Records which names of directories the kernel may keep (P14). Without them, each part of each
  * path costs a request.
@@ -37,24 +38,38 @@ final class LentNames {
   private static final int DIRECTORIES_MAX = 4096;
   private static final int LOANS_PER_DIRECTORY_MAX = 64;
 
-  /** The entry of a directory in its parent. */
-  record Name(long parent, ByteString name, long inode) {}
+  /** A name in a directory. */
+  record Place(long parent, ByteString name) {}
+
+  /** The name of a directory. */
+  record Name(Place place, long inode) {}
 
   private static final class Loan {
-    Name name;
     long endNs;
 
-    Loan(Name name, long endNs) {
-      this.name = name;
+    Loan(long endNs) {
       this.endNs = endNs;
     }
+
+    boolean isOver(long nowNs) {
+      return endNs - nowNs <= 0;
+    }
   }
+
+  /** Where the kernel may have a loan. During a rename there are two such places. */
+  private record Kept(Name name, Loan loan) {}
+
+  /** A rename of this mount, with what the kernel has before and after it. */
+  record Move(Place from, Place to, List<Kept> before, List<Kept> after) {}
 
   private final NameCacheRules rules;
   private final ReentrantLock lock = new ReentrantLock();
 
   @GuardedBy("lock")
-  private final Map<Long, List<Loan>> byParent = new HashMap<>();
+  private final Map<Long, List<Kept>> byParent = new HashMap<>();
+
+  @GuardedBy("lock")
+  private final List<Move> moves = new ArrayList<>();
 
   /** By thread: its loan, if it has asked nothing since. */
   @GuardedBy("lock")
@@ -79,12 +94,13 @@ final class LentNames {
       maybeSweep(nowNs);
       if (recent.size() == DIRECTORIES_MAX
           || recent.add(name.inode)
-          || byParent.getOrDefault(name.parent, List.of()).size() >= LOANS_PER_DIRECTORY_MAX) {
+          || isMoving(name.place)
+          || in(name.place.parent).size() >= LOANS_PER_DIRECTORY_MAX) {
         return false;
       }
       long wakingNs = rules.countsFromNextQuestion() ? WAKING_NS : 0;
-      Loan loan = new Loan(name, nowNs + wakingNs + LENT_NS + TICKS_NS);
-      add(loan);
+      Loan loan = new Loan(nowNs + wakingNs + LENT_NS + TICKS_NS);
+      add(new Kept(name, loan));
       waking.put(thread, loan);
       return true;
     } finally {
@@ -93,8 +109,31 @@ final class LentNames {
   }
 
   @GuardedBy("lock")
-  private void add(Loan loan) {
-    byParent.computeIfAbsent(loan.name.parent, parent -> new ArrayList<>()).add(loan);
+  private boolean isMoving(Place place) {
+    return moves.stream().anyMatch(move -> move.from.equals(place) || move.to.equals(place));
+  }
+
+  @GuardedBy("lock")
+  private List<Kept> in(long parent) {
+    return byParent.getOrDefault(parent, List.of());
+  }
+
+  @GuardedBy("lock")
+  private List<Kept> at(Place place) {
+    return in(place.parent).stream().filter(kept -> kept.name.place.equals(place)).toList();
+  }
+
+  @GuardedBy("lock")
+  private void add(Kept kept) {
+    byParent.computeIfAbsent(kept.name.place.parent, parent -> new ArrayList<>()).add(kept);
+  }
+
+  @GuardedBy("lock")
+  private void remove(Kept kept) {
+    List<Kept> all = byParent.get(kept.name.place.parent);
+    if (all != null) {
+      all.remove(kept);
+    }
   }
 
   @GuardedBy("lock")
@@ -102,9 +141,9 @@ final class LentNames {
     if (nowNs - sweptNs >= LENT_NS) {
       sweptNs = nowNs;
       recent.clear();
-      byParent.values().forEach(loans -> loans.removeIf(loan -> loan.endNs - nowNs <= 0));
+      byParent.values().forEach(all -> all.removeIf(kept -> kept.loan.isOver(nowNs)));
       byParent.values().removeIf(List::isEmpty);
-      waking.values().removeIf(loan -> loan.endNs - nowNs <= 0);
+      waking.values().removeIf(loan -> loan.isOver(nowNs));
     }
   }
 
@@ -126,9 +165,9 @@ final class LentNames {
     lock.lock();
     try {
       Set<Name> names = new LinkedHashSet<>();
-      for (Loan loan : byParent.getOrDefault(parent, List.of())) {
-        if (loan.endNs - nowNs > 0) {
-          names.add(loan.name);
+      for (Kept kept : in(parent)) {
+        if (!kept.loan.isOver(nowNs)) {
+          names.add(kept.name);
         }
       }
       return names;
@@ -137,24 +176,45 @@ final class LentNames {
     }
   }
 
-  /**
-   * This mount has changed a name, and the kernel does the same with its copy.
-   *
-   * @param to null if the name is gone
-   */
-  void onMoved(Name from, @Nullable Name to) {
+  /** The kernel forgets a name, because this mount has removed it. */
+  void onRemoved(Place place) {
     lock.lock();
     try {
-      List<Loan> loans = byParent.get(from.parent);
-      List<Loan> moved =
-          loans == null ? List.of() : loans.stream().filter(l -> l.name.equals(from)).toList();
-      for (Loan loan : moved) {
-        loans.remove(loan);
-        if (to != null && rules.loanMovesWithItsName()) {
-          loan.name = to;
-          add(loan);
+      at(place).forEach(this::remove);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * This mount begins a rename. The kernel will move whatever it has under the name, with the time
+   * that is left of it. Until {@link #endMove}, that counts as lent in both places.
+   */
+  Move beginMove(Place from, Place to, boolean exchange) {
+    lock.lock();
+    try {
+      List<Kept> before = Stream.concat(at(from).stream(), at(to).stream()).toList();
+      List<Kept> after = new ArrayList<>();
+      for (Kept kept : before) {
+        boolean source = kept.name.place.equals(from);
+        if ((source || exchange) && rules.loanMovesWithItsName()) {
+          after.add(new Kept(new Name(source ? to : from, kept.name.inode), kept.loan));
         }
       }
+      after.forEach(this::add);
+      Move move = new Move(from, to, before, after);
+      moves.add(move);
+      return move;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  void endMove(Move move, boolean moved) {
+    lock.lock();
+    try {
+      moves.remove(move);
+      (moved ? move.before : move.after).forEach(this::remove);
     } finally {
       lock.unlock();
     }

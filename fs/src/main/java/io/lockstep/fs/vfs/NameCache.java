@@ -1,6 +1,5 @@
 package io.lockstep.fs.vfs;
 
-import java.util.Objects;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Check;
@@ -15,6 +14,7 @@ import io.lockstep.wire.message.RenameEntryOrBuilder;
 import io.lockstep.wire.message.RenameEntryReply;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;

@@ -1,8 +1,8 @@
 package io.lockstep.fs.vfs;
 
 /**
- * The decisions of the {@link NameCache} and the {@link KernelLoans} that tests replace, to show what goes wrong without them.
- * Production always uses {@link #PRODUCTION}. Immutable.
+ * The decisions of the {@link NameCache} and the {@link KernelLoans} that tests replace, to show
+ * what goes wrong without them. Production always uses {@link #PRODUCTION}. Immutable.
  */
 class NameCacheRules {
   static final NameCacheRules PRODUCTION = new NameCacheRules();

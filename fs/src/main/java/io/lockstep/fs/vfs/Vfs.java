@@ -264,7 +264,6 @@ public final class Vfs implements AutoCloseable {
 
   public void removeDirectory(Caller caller, long parent, ByteString name) throws Outcome {
     remove(caller, parent, name, true);
-    loans.onRemoved(parent, name);
   }
 
   private void remove(Caller caller, long parent, ByteString name, boolean directory)
@@ -321,7 +320,6 @@ public final class Vfs implements AutoCloseable {
         parent == newParent ? names.change(false, parent) : names.change(false, parent, newParent);
     Reply reply = names.send(master, change, Request.newBuilder().setRenameEntry(rename));
     names.cache().onRenamed(change, rename, reply.getRenameEntry(), reply.getNames());
-    loans.onRenamed(rename, reply.getRenameEntry());
     names.release();
     return reply.getRenameEntry();
   }

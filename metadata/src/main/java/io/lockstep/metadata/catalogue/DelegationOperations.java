@@ -37,9 +37,11 @@ final class DelegationOperations {
   private static final int CHANGES_MAX = 512;
 
   private final Namespace namespace;
+  private final DelegationRules rules;
 
-  DelegationOperations(Namespace namespace) {
+  DelegationOperations(Namespace namespace, DelegationRules rules) {
     this.namespace = namespace;
+    this.rules = rules;
   }
 
   /**
@@ -55,7 +57,7 @@ final class DelegationOperations {
         found.add(held);
       }
     }
-    return found;
+    return rules.recallsFirst() ? found : List.of();
   }
 
   Reply delegate(KvTransaction state, LogOperation operation) {
@@ -113,7 +115,7 @@ final class DelegationOperations {
     }
     for (ApplyChanges.Change change : changes) {
       ErrorCode code = apply(state, operation, change);
-      if (!code.isOk()) {
+      if (!code.isOk() && rules.stopsAtARefusal()) {
         return Replies.failure(
             ErrorCode.BAD_REQUEST,
             "change "

@@ -55,14 +55,19 @@ public final class MasterState {
   private final SuccessorRules successors;
 
   public MasterState(Namespace namespace) {
-    this(namespace, IdentityRules.PRODUCTION, SuccessorRules.PRODUCTION);
+    this(
+        namespace, IdentityRules.PRODUCTION, SuccessorRules.PRODUCTION, DelegationRules.PRODUCTION);
   }
 
-  MasterState(Namespace namespace, IdentityRules rules, SuccessorRules successors) {
+  MasterState(
+      Namespace namespace,
+      IdentityRules rules,
+      SuccessorRules successors,
+      DelegationRules delegating) {
     this.successors = successors;
     this.namespace = namespace;
     this.identities = new IdentityOperations(rules);
-    this.delegations = new DelegationOperations(namespace);
+    this.delegations = new DelegationOperations(namespace, delegating);
     this.volumes = new VolumeOperations(namespace);
     this.snapshots = new SnapshotOperations(namespace);
     this.reverts = new RevertOperations(namespace);

@@ -38,7 +38,7 @@ import org.junit.jupiter.api.Test;
 /** What the log allows the holder of a delegation, and what it allows others (P18). */
 class DelegationOperationsTest {
   private final MemoryKvStore store = new MemoryKvStore();
-  private final MasterState state = new MasterState(new Namespace());
+  private MasterState state = new MasterState(new Namespace());
   private long index;
   private long sequence;
   private long volume;
@@ -145,6 +145,28 @@ class DelegationOperationsTest {
     assertThat(Replies.code(apply(create))).isEqualTo(ErrorCode.EXISTS);
   }
 
+  private void mutate(DelegationRules mutant) {
+    state =
+        new MasterState(
+            new Namespace(), IdentityRules.PRODUCTION, SuccessorRules.PRODUCTION, mutant);
+  }
+
+  @Test
+  void executingBeforeTheRecallIsCaught() {
+    mutate(
+        new DelegationRules() {
+          @Override
+          boolean recallsFirst() {
+            return false;
+          }
+        });
+    Reply theirs = apply(of(other, Request.newBuilder().setCreateInode(mkdir("x"))));
+    assertThat(theirs.getCreateInode().getCreated()).isTrue();
+    assertThat(send(holder, made("x", 0)))
+        .as("what the holder has confirmed")
+        .isEqualTo(ErrorCode.BAD_REQUEST);
+  }
+
   @Test
   void furtherDirectoriesAreDelegatedIfTheyAreFree() {
     long free = reserved.getFirstInode();
@@ -166,6 +188,19 @@ class DelegationOperationsTest {
     assertThat(send(holder, made("x", 0), made("x", 1), made("y", 2)))
         .isEqualTo(ErrorCode.BAD_REQUEST);
     assertThat(List.of(exists(0), exists(1), exists(2))).containsExactly(true, false, false);
+  }
+
+  @Test
+  void goingOnAfterARefusalIsCaught() {
+    mutate(
+        new DelegationRules() {
+          @Override
+          boolean stopsAtARefusal() {
+            return false;
+          }
+        });
+    send(holder, made("x", 0), made("x", 1), made("y", 2));
+    assertThat(List.of(exists(0), exists(1), exists(2))).containsExactly(true, false, true);
   }
 
   @Test

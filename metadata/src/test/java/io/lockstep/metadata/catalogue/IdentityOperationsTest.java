@@ -47,7 +47,9 @@ class IdentityOperationsTest {
     long index;
 
     Cluster(IdentityRules rules) {
-      state = new MasterState(new Namespace(), rules, SuccessorRules.PRODUCTION);
+      state =
+          new MasterState(
+              new Namespace(), rules, SuccessorRules.PRODUCTION, DelegationRules.PRODUCTION);
       ok(LogOperation.newBuilder().setSetAuthority(authority("a")));
     }
 

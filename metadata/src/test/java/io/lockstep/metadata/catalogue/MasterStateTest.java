@@ -384,7 +384,9 @@ class MasterStateTest {
   }
 
   private void assertCaught(SuccessorRules mutant) {
-    state = new MasterState(new Namespace(), IdentityRules.PRODUCTION, mutant);
+    state =
+        new MasterState(
+            new Namespace(), IdentityRules.PRODUCTION, mutant, DelegationRules.PRODUCTION);
     assertThatThrownBy(this::successorEndsTheSessionOfItsMountAndGetsItsAnswers)
         .isInstanceOf(AssertionError.class);
   }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.lockstep.tools.it.TestCluster.Said;
 import java.io.BufferedReader;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -12,6 +13,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -20,6 +22,34 @@ import org.junit.jupiter.api.Test;
 /** Tests real mounts that answer changes of names themselves (P18). */
 class NamesBehindIT extends ClusterCase {
   private static final int KILLS = Integer.getInteger("behind.kills", 5);
+
+  private static final String MAKEFILE =
+      """
+      MAKEFLAGS += --no-builtin-rules
+      all: $(addsuffix .o,$(filter-out %.o,$(wildcard $(WHO)/* same/$(WHO)*)))
+      %.o: %
+      \tcp $< $@
+      """;
+
+  /** $2 is "a" or "b", and $3 a local directory. */
+  private static final String COPY =
+      """
+      mkdir "$3/$2"
+      for i in $(seq 20); do seq $i > "$3/$2/$2$i"; done
+      rsync -a "$3/$2/" $2
+      rsync -a "$3/$2/" same
+      """;
+
+  private static final String COMPARE =
+      """
+      for who in a b; do
+        for copy in $who same; do rsync -aOnci "$3/$who/" $copy; done
+      done
+      for built in */*.o; do cmp $built ${built%.o}; done
+      """;
+
+  /** Without blocks: their number is settled by the post-op, in its own time. */
+  private static final String LIST = "ls -RiU; find . -printf '%p %i %n %s %m %T@\\n'";
 
   private static TarTree tree;
   private static Path halfArchive;
@@ -107,6 +137,63 @@ class NamesBehindIT extends ClusterCase {
     assertThat(umount.exitCode()).as(umount.err()).isZero();
   }
 
+  /** Each mount copies sources, and builds those of the other, in one directory and in two. */
+  @Test
+  void rsyncMakeLsAndFindAreRightOnTwoMountsAtOnce() throws Exception {
+    Path one = cluster.mount("mount-builder", VOLUME);
+    Files.createDirectories(one.resolve("build/same"));
+    Files.writeString(one.resolve("build/Makefile"), MAKEFILE);
+    Path here = one.resolve("build");
+    Path there = other.resolve("build");
+    String sessions = sessions();
+    onBoth(here, there, COPY);
+    onBoth(there, here, "make -s -j2 WHO=$2");
+    for (Path seen : List.of(here, there)) {
+      assertThat(shellIn(seen, "make -q WHO=a && make -q WHO=b && find . -name '*.o' | wc -l"))
+          .isEqualToIgnoringWhitespace("80");
+      assertThat(shellIn(seen, COMPARE)).isEmpty();
+    }
+    assertThat(shellIn(here, LIST)).isEqualTo(shellIn(there, LIST));
+    shellIn(here, "echo more >> same/a3");
+    assertThat(shellIn(there, "make WHO=a")).isEqualToIgnoringNewLines("cp same/a3 same/a3.o");
+    assertThat(here.resolve("same/a3.o")).content().endsWith("more\n");
+    assertThat(sessions()).as("no session has ended").isEqualTo(sessions);
+    Said umount = TestCluster.run(Map.of(), List.of("umount", one.toString()));
+    assertThat(umount.exitCode()).as(umount.err()).isZero();
+  }
+
+  private static String shellIn(Path directory, String script) throws IOException {
+    return shellIn(directory, script, "");
+  }
+
+  private static String shellIn(Path directory, String script, String who) throws IOException {
+    return TestCluster.shell("cd \"$1\"; " + script, directory, who, cluster.top());
+  }
+
+  /** Runs the script as "a" and as "b" at once, and meanwhile lists the directory of both. */
+  private static void onBoth(Path ofA, Path ofB, String script) throws Exception {
+    CountDownLatch running = new CountDownLatch(2);
+    Threads threads = new Threads();
+    Map.of("a", ofA, "b", ofB)
+        .forEach(
+            (who, directory) ->
+                threads.start(
+                    who,
+                    () -> {
+                      shellIn(directory, script, who);
+                      running.countDown();
+                    }));
+    long longestMs = 0;
+    for (int i = 0; running.getCount() > 0 && !threads.hasFailed(); i++) {
+      long startNs = System.nanoTime();
+      shellIn(i % 2 == 0 ? ofA : ofB, "ls -U same");
+      longestMs = Math.max(longestMs, TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNs));
+    }
+    threads.join(180);
+    System.out.println("the longest ls took " + longestMs + " ms");
+    assertThat(longestMs).isLessThan(1_000 + 5_000);
+  }
+
   @Test
   @Tag("soak")
   void umountFailsIfChangesStayUnsent() throws Exception {
@@ -126,7 +213,7 @@ class NamesBehindIT extends ClusterCase {
     }
   }
 
-  /** The sessions of the two mounts of that test. */
+  /** The sessions of the two mounts that are not killed. */
   private static String sessions() throws Exception {
     List<String> found = new ArrayList<>();
     Said status = cluster.lockstep("cluster", "status", "--output=json");

@@ -144,6 +144,42 @@ class NamesIT extends ClusterCase {
     }
   }
 
+  @Test
+  void namesThatTheKernelKeepsAreNeverOld() throws Exception {
+    Path deep = Files.createDirectories(here.resolve(top).resolve("a/b/c/d"));
+    Files.createDirectory(here.resolve(top).resolve("other"));
+    Path theirs = there.resolve(top);
+    for (int round = 0; round < 3; round++) {
+      awaitNamesKept(deep);
+      Files.move(theirs.resolve("a/b"), theirs.resolve("a/moved"));
+      assertThat(deep).doesNotExist();
+      Files.move(theirs.resolve("a/moved"), theirs.resolve("a/b"));
+
+      awaitNamesKept(deep);
+      Path moved = Files.move(deep, here.resolve(top).resolve("other/d"));
+      Files.delete(theirs.resolve("other/d"));
+      Files.createFile(theirs.resolve("other/d"));
+      assertThat(moved).isRegularFile();
+      Files.delete(moved);
+      Files.createDirectory(deep);
+    }
+  }
+
+  /** Waits until a walk along the path puts this thread to sleep only at the mount point. */
+  private void awaitNamesKept(Path directory) {
+    int calls = 20;
+    cluster.eventually(
+        "the kernel keeps the names",
+        20,
+        () -> {
+          long before = sleeps();
+          for (int i = 0; i < calls; i++) {
+            Posix.stat(directory.toString());
+          }
+          return sleeps() - before < 2 * calls;
+        });
+  }
+
   /** Waits until the kernel answers for the descriptor without this thread going to sleep. */
   private void awaitKept(int fd) {
     int calls = 100;

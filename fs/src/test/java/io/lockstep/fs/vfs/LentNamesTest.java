@@ -1,0 +1,282 @@
+package io.lockstep.fs.vfs;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.ManualAgent;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Times;
+import io.lockstep.replication.session.Waits;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.Push;
+import io.lockstep.wire.message.RecallNames;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+
+/** Tests with a model of the kernel that it never uses a name that another mount has removed. */
+class LentNamesTest {
+  private static final long PARENT = 10;
+  private static final long OTHER_PARENT = 11;
+  private static final Attributes CHILD = directory(20);
+  private static final ByteString X = ByteString.copyFromUtf8("x");
+  private static final int THREAD = 7;
+  private static final int OTHER_THREAD = 8;
+
+  private final ManualAgent time = new ManualAgent();
+
+  /** The directories whose attributes the kernel keeps. */
+  private final Set<Long> keptAttributes = new HashSet<>();
+
+  /** By parent: until when the kernel keeps the name of the child. */
+  private final Map<Long, Long> keptUntilNs = new HashMap<>();
+
+  /** Where the master has the child; 0 = nowhere. */
+  private long place = PARENT;
+
+  private int lookupsAsked;
+  private Names names;
+  private Lookups lookups;
+  private KernelLoans loans;
+
+  private static Attributes directory(long inode) {
+    return Attributes.newBuilder().setInode(inode).setType(FileType.DIRECTORY).setNlink(2).build();
+  }
+
+  /** Grants every lease. */
+  private final class Master implements MasterPort {
+    @Override
+    public Reply ask(Request request, long timeoutNs) throws Outcome {
+      Reply.Builder reply = Reply.newBuilder();
+      reply.getNamesBuilder().setAsked(true).setFound(true);
+      if (request.hasGetAttributes()) {
+        reply
+            .getAttributesBuilder()
+            .setAttributes(directory(request.getGetAttributes().getInode()));
+      } else if (request.getWalk().getInode() == place) {
+        reply.getWalkBuilder().addFound(CHILD);
+      } else {
+        throw new Outcome(ErrorCode.NOT_FOUND, "no such name");
+      }
+      return reply.build();
+    }
+
+    @Override
+    public Reply mutate(Request.Builder request, long timeoutNs) {
+      throw new AssertionError(request);
+    }
+  }
+
+  private void start(NameCacheRules rules) {
+    names = new Names(time, Times.DEFAULT, request -> {}, null, new NameCache(100, rules));
+    names.onRenewed(time.nowNs(), 1, List.of());
+    Waits passing =
+        (future, timeoutNs) -> {
+          time.advance(TimeUnit.NANOSECONDS.toMillis(timeoutNs));
+          return false;
+        };
+    Threads threads = new Threads(time, passing, (name, loop) -> {});
+    MasterCalls master = new MasterCalls(new Master(), threads, Times.DEFAULT.operationNs(), null);
+    Contents contents = new MemoryContents(new MemoryMaster());
+    lookups = new Lookups(master, contents, names, PARENT);
+    loans = new KernelLoans(names, lookups, contents, threads, true);
+    loans.onOutdated(keptAttributes::remove);
+  }
+
+  /** Whether the kernel finds the child in this parent. */
+  private boolean walk(int thread, long parent) throws Outcome {
+    if (!keptAttributes.contains(parent)) {
+      loans.onQuestion(thread);
+      loans.awaitRightNames(parent);
+      showAttributes(parent);
+    }
+    if (keptUntilNs.getOrDefault(parent, time.nowNs()) > time.nowNs()) {
+      return true;
+    }
+    lookupsAsked++;
+    loans.onQuestion(thread);
+    try {
+      long lentNs = loans.lendName(thread, parent, X, lookups.lookup(parent, X));
+      keptUntilNs.put(parent, time.nowNs() + lentNs);
+      return true;
+    } catch (Outcome e) {
+      return false;
+    }
+  }
+
+  private void showAttributes(long directory) throws Outcome {
+    if (loans.lend(lookups.attributes(directory)) > 0) {
+      keptAttributes.add(directory);
+    }
+  }
+
+  /** Afterwards the kernel has the answer that lends the name. */
+  private void lend(NameCacheRules rules) throws Outcome {
+    start(rules);
+    walk(THREAD, PARENT);
+    assertThat(keptUntilNs).as("one lookup lends nothing").containsEntry(PARENT, time.nowNs());
+    walk(THREAD, PARENT);
+    assertThat(keptUntilNs.get(PARENT)).isGreaterThan(time.nowNs());
+  }
+
+  private void recall(long directory) {
+    RecallNames.Builder recall =
+        RecallNames.newBuilder().setDirectory(directory).setLease(Long.MAX_VALUE);
+    names.onPush(Push.newBuilder().setRecallNames(recall).build());
+  }
+
+  private void removeElsewhere() {
+    long parent = place;
+    place = 0;
+    recall(parent);
+  }
+
+  @Test
+  void busyNameCostsNoLookup() throws Outcome {
+    lend(NameCacheRules.PRODUCTION);
+    time.advance(90);
+    assertThat(walk(OTHER_THREAD, PARENT)).isTrue();
+    assertThat(lookupsAsked).isEqualTo(2);
+  }
+
+  @Test
+  void changeOfAnotherNameMakesNobodyWait() throws Outcome {
+    lend(NameCacheRules.PRODUCTION);
+    long startNs = time.nowNs();
+    recall(PARENT);
+    assertThat(walk(THREAD, PARENT)).isTrue();
+    assertThat(time.nowNs()).isEqualTo(startNs);
+  }
+
+  @Test
+  void ownRmdirMakesNobodyWait() throws Outcome {
+    lend(NameCacheRules.PRODUCTION);
+    long startNs = time.nowNs();
+    removeElsewhere();
+    loans.onRemoved(PARENT, X);
+    loans.awaitRightNames(PARENT);
+    assertThat(time.nowNs()).isEqualTo(startNs);
+  }
+
+  @Test
+  void walkWaitsUntilARemovedNameHasRunOut() throws Outcome {
+    lend(NameCacheRules.PRODUCTION);
+    long startNs = time.nowNs();
+    removeElsewhere();
+    assertThat(walk(THREAD, PARENT)).isFalse();
+    assertThat(TimeUnit.NANOSECONDS.toMillis(time.nowNs() - startNs)).isEqualTo(150);
+  }
+
+  @Test
+  void mutantThatDoesNotWaitIsCaught() throws Outcome {
+    lend(
+        new NameCacheRules() {
+          @Override
+          boolean waitsForWrongNames() {
+            return false;
+          }
+        });
+    removeElsewhere();
+    assertThat(walk(THREAD, PARENT)).isTrue();
+  }
+
+  @Test
+  void lookupOfTheParentDoesNotLetAWalkPass() throws Outcome {
+    assertThat(isFoundAfterALookupOfItsParent(NameCacheRules.PRODUCTION)).isFalse();
+  }
+
+  @Test
+  void mutantThatLendsTheAttributesOfSuchAParentIsCaught() throws Outcome {
+    NameCacheRules unguarded =
+        new NameCacheRules() {
+          @Override
+          boolean attributesGuardNames() {
+            return false;
+          }
+        };
+    assertThat(isFoundAfterALookupOfItsParent(unguarded)).isTrue();
+  }
+
+  private boolean isFoundAfterALookupOfItsParent(NameCacheRules rules) throws Outcome {
+    lend(rules);
+    removeElsewhere();
+    showAttributes(PARENT);
+    return walk(THREAD, PARENT);
+  }
+
+  @Test
+  void nameThatItsThreadTakesLateLastsLonger() throws Outcome {
+    assertThat(isFoundAfterALateAnswer(NameCacheRules.PRODUCTION)).isFalse();
+  }
+
+  @Test
+  void mutantThatCountsFromTheAnswerIsCaught() throws Outcome {
+    NameCacheRules hasty =
+        new NameCacheRules() {
+          @Override
+          boolean countsFromNextQuestion() {
+            return false;
+          }
+        };
+    assertThat(isFoundAfterALateAnswer(hasty)).isTrue();
+  }
+
+  private boolean isFoundAfterALateAnswer(NameCacheRules rules) throws Outcome {
+    lend(rules);
+    time.advance(500);
+    keptUntilNs.put(PARENT, time.nowNs() + LentNames.LENT_NS);
+    removeElsewhere();
+    return walk(OTHER_THREAD, PARENT);
+  }
+
+  @Test
+  void nameThatThisMountHasMovedIsGuardedInItsNewPlace() throws Outcome {
+    assertThat(isFoundAfterAnOwnMove(NameCacheRules.PRODUCTION)).isFalse();
+  }
+
+  @Test
+  void mutantThatForgetsAMovedNameIsCaught() throws Outcome {
+    NameCacheRules forgetful =
+        new NameCacheRules() {
+          @Override
+          boolean loanMovesWithItsName() {
+            return false;
+          }
+        };
+    assertThat(isFoundAfterAnOwnMove(forgetful)).isTrue();
+  }
+
+  /** The other mount is so quick that the answer to the rename has not arrived yet. */
+  private boolean isFoundAfterAnOwnMove(NameCacheRules rules) throws Outcome {
+    lend(rules);
+    loans.beginRename(PARENT, X, OTHER_PARENT, X, RenameMode.PLAIN);
+    place = OTHER_PARENT;
+    keptUntilNs.put(place, keptUntilNs.remove(PARENT));
+    removeElsewhere();
+    return walk(THREAD, OTHER_PARENT);
+  }
+
+  @Test
+  void ownRenameMakesNobodyWaitWhetherItSucceedsOrNot() throws Outcome {
+    lend(NameCacheRules.PRODUCTION);
+    long startNs = time.nowNs();
+    loans.beginRename(PARENT, X, OTHER_PARENT, X, RenameMode.PLAIN).end(false);
+    loans.awaitRightNames(OTHER_PARENT);
+    KernelLoans.Rename rename = loans.beginRename(PARENT, X, OTHER_PARENT, X, RenameMode.PLAIN);
+    assertThat(loans.lendName(THREAD, PARENT, X, CHILD)).as("during the rename").isZero();
+    place = OTHER_PARENT;
+    recall(PARENT);
+    rename.end(true);
+    loans.awaitRightNames(PARENT);
+    loans.awaitRightNames(OTHER_PARENT);
+    assertThat(time.nowNs()).isEqualTo(startNs);
+  }
+}
