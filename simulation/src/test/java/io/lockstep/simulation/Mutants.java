@@ -313,6 +313,11 @@ public final class Mutants {
               "fs/src/test/java/io/lockstep/fs/vfs/LentAttributesTest.java",
               "mutantThatLeavesThatToTheOtherThreadIsCaught"),
           new ByTest(
+              "P14",
+              "the kernel uses a name that another mount has removed",
+              "fs/src/test/java/io/lockstep/fs/vfs/LentNamesTest.java",
+              "mutantThatDoesNotWaitIsCaught"),
+          new ByTest(
               "P16",
               "writers go on while a snapshot is cut, or write a file before it is kept",
               "lockd/src/test/java/io/lockstep/lockd/lease/LeaseMutantTest.java",

@@ -65,7 +65,7 @@ class UntarTest {
   }
 
   @Test
-  void renameThatOvertakesTheBytesIsCaught() {
+  void renameOfAFileWhoseBytesAreNotSentIsCaught() {
     noticed(
         Blow.KILL, "not whole", () -> Tamper.skips("mount", to -> true, Request::hasWriteObject));
   }

@@ -1,6 +1,5 @@
 package io.lockstep.simulation.cluster;
 
-import io.lockstep.wire.message.FileType;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
@@ -10,6 +9,7 @@ import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.simulation.Mutants;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ApplyChangesReply;
+import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.LeaseGrant;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;

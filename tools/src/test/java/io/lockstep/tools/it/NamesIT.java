@@ -176,7 +176,7 @@ class NamesIT extends ClusterCase {
           for (int i = 0; i < calls; i++) {
             Posix.stat(directory.toString());
           }
-          return sleeps() - before < 2 * calls;
+          return sleeps() - before < 2L * calls;
         });
   }
 
