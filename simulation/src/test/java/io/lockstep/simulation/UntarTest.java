@@ -22,7 +22,6 @@ import io.lockstep.wire.message.Request;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -57,7 +56,7 @@ class UntarTest {
     for (int seed = 1; seed <= SEEDS; seed++) {
       try (Run run = new Run(seed, blow, Variants.production())) {
         assertThat(run.problems()).as("seed %d", seed).isEmpty();
-        withLosses += run.found.size() < run.made.size() ? 1 : 0;
+        withLosses += run.found.size() < run.made.size() - 1 ? 1 : 0;
       }
     }
     System.out.println(blow + ": " + withLosses + " of " + SEEDS + " runs have lost names");
@@ -67,13 +66,13 @@ class UntarTest {
   @Test
   void renameOfAFileWhoseBytesAreNotSentIsCaught() {
     noticed(
-        Blow.KILL, "not whole", () -> Tamper.skips("mount", to -> true, Request::hasWriteObject));
+        Blow.KILL, "was renamed", () -> Tamper.skips("mount", to -> true, Request::hasWriteObject));
   }
 
   @Test
   void fsyncThatMakesNoBytesDurableIsCaught() {
     noticed(
-        Blow.POWER, "not whole", () -> Tamper.skips("mount", to -> true, Request::hasSyncObjects));
+        Blow.POWER, "was synced", () -> Tamper.skips("mount", to -> true, Request::hasSyncObjects));
   }
 
   @Test
@@ -115,8 +114,8 @@ class UntarTest {
     /** The names in the order in which the program has begun to make them. */
     private final List<String> made = new ArrayList<>();
 
-    /** The files that must have all their bytes if they are there. */
-    private final Set<String> whole = new HashSet<>();
+    /** The files that must have all their bytes if they are there, and why. */
+    private final Map<String, String> whole = new HashMap<>();
 
     private final Map<String, String> found = new HashMap<>();
 
@@ -181,12 +180,12 @@ class UntarTest {
           vfs.symlink(ROOT, directory, bytes(name), bytes("target"));
         } else if (choice == 6) {
           write(vfs, directory, name, name, true);
-          whole.add(name);
+          whole.put(name, "was synced");
           synced = made.size();
         } else if (choice == 7) {
           // Received bytes outlive their mount. Only synced ones outlive the power.
           write(vfs, directory, TEMPORARY, name, blow == Blow.POWER);
-          whole.add(name);
+          whole.put(name, "was renamed");
           vfs.rename(ROOT, directory, bytes(TEMPORARY), directory, bytes(name));
         } else {
           write(vfs, directory, name, name, false);
@@ -245,8 +244,14 @@ class UntarTest {
       }
       found.forEach(
           (name, text) -> {
-            if (!text.equals(name) && (whole.contains(name) || !text.isEmpty())) {
-              problems.add(name + " is not whole: '" + text + "'");
+            if (!text.equals(name) && (whole.containsKey(name) || !text.isEmpty())) {
+              problems.add(
+                  name
+                      + " "
+                      + whole.getOrDefault(name, "was written")
+                      + ", but has '"
+                      + text
+                      + "'");
             }
           });
       return problems;

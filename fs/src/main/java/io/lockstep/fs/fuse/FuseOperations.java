@@ -103,6 +103,9 @@ final class FuseOperations {
           } else {
             Attributes found = vfs.lookup(inode(parent), asked);
             long node = nodeIn(t, parent, found);
+            if (found.getType() == FileType.DIRECTORY && node == node(found.getInode())) {
+              vfs.loans().onFound(inode(parent), asked, found.getInode());
+            }
             if (moved.isWatched(parent)) {
               kernelCache.dropAttributes(parent);
             }
@@ -274,6 +277,7 @@ final class FuseOperations {
       ByteString newName,
       RenameMode mode)
       throws Outcome {
+    vfs.loans().onQuestion(t.memory().pid());
     KernelLoans.Rename lent =
         vfs.loans().beginRename(lender(parent), name, lender(newParent), newName, mode);
     RenameEntryReply done = null;
@@ -612,7 +616,8 @@ final class FuseOperations {
 
   /** The directory under which the names that the kernel keeps in this node are on record. */
   private long lender(long node) {
-    // The kernel has other names below an alias than below the directory's own node.
+    // The kernel has other names below an alias than below the directory's own node. No
+    // lookup confirms one that is renamed to there, so it is waited out.
     return node == MovedDirectories.withoutAlias(node) ? inode(node) : node;
   }
 

@@ -85,21 +85,25 @@ public final class KernelLoans {
     return granted ? LentNames.LENT_NS : 0;
   }
 
-  /** To be called when a thread looks a name up, or asks for attributes. */
+  /** To be called when a lookup has found a directory, before {@link #lendName}. */
+  public void onFound(long parent, ByteString name, long directory) {
+    lent.onFound(new LentNames.Name(new LentNames.Place(parent, name), directory));
+  }
+
+  /** To be called when a thread waits for the answer to a request. */
   public void onQuestion(int thread) {
     lent.onQuestion(thread, nowNs());
   }
 
   /**
    * To be called before the kernel gets the attributes of an inode that it has asked for. Waits
-   * until it has no wrong name in that directory: 150 ms as a rule, and 2.2 s at most.
+   * until it has no wrong name in that directory: 150 ms at most, or 2 s more if the thread that
+   * got the name has asked nothing since.
    */
   public void awaitRightNames(long directory) {
     for (LentNames.Name name : lent.in(directory, nowNs())) {
-      if (rules.waitsForWrongNames() && !isCached(name) && isLent(name) && !isRight(name)) {
-        while (isLent(name) && !isCached(name)) {
-          threads.pause(PAUSE_NS);
-        }
+      while (rules.waitsForWrongNames() && !isCached(name) && isLent(name) && !isRight(name)) {
+        threads.pause(PAUSE_NS);
       }
     }
   }

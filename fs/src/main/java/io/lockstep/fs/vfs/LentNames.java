@@ -56,7 +56,7 @@ final class LentNames {
     }
   }
 
-  /** Where the kernel may have a loan. During a rename there are two such places. */
+  /** Where the kernel may have a loan. A name that moves has two such places. */
   private record Kept(Name name, Loan loan) {}
 
   /** A rename of this mount, with what the kernel has before and after it. */
@@ -73,7 +73,7 @@ final class LentNames {
 
   /** By thread: its loan, if it has asked nothing since. */
   @GuardedBy("lock")
-  private final Map<Integer, Loan> waking = new HashMap<>();
+  private final Map<Integer, Kept> waking = new HashMap<>();
 
   /** The directories that were looked up since {@link #sweptNs}. */
   @GuardedBy("lock")
@@ -99,9 +99,9 @@ final class LentNames {
         return false;
       }
       long wakingNs = rules.countsFromNextQuestion() ? WAKING_NS : 0;
-      Loan loan = new Loan(nowNs + wakingNs + LENT_NS + TICKS_NS);
-      add(new Kept(name, loan));
-      waking.put(thread, loan);
+      Kept kept = new Kept(name, new Loan(nowNs + wakingNs + LENT_NS + TICKS_NS));
+      add(kept);
+      waking.put(thread, kept);
       return true;
     } finally {
       lock.unlock();
@@ -143,7 +143,7 @@ final class LentNames {
       recent.clear();
       byParent.values().forEach(all -> all.removeIf(kept -> kept.loan.isOver(nowNs)));
       byParent.values().removeIf(List::isEmpty);
-      waking.values().removeIf(loan -> loan.isOver(nowNs));
+      waking.values().removeIf(kept -> kept.loan.isOver(nowNs));
     }
   }
 
@@ -151,9 +151,28 @@ final class LentNames {
   void onQuestion(int thread, long nowNs) {
     lock.lock();
     try {
-      Loan loan = waking.remove(thread);
-      if (loan != null) {
-        loan.endNs = nowNs + LENT_NS + TICKS_NS;
+      Kept kept = waking.remove(thread);
+      if (kept != null) {
+        kept.loan.endNs = nowNs + LENT_NS + TICKS_NS;
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * The kernel moves its copy of a name to where a lookup has found the directory. A thread that
+   * has yet to take its answer then starts the time of its loan there.
+   */
+  void onFound(Name found) {
+    lock.lock();
+    try {
+      for (Kept late : waking.values()) {
+        if (late.name.inode == found.inode && rules.loanMovesWithItsName()) {
+          Kept moved = new Kept(found, late.loan);
+          remove(moved);
+          add(moved);
+        }
       }
     } finally {
       lock.unlock();

@@ -37,7 +37,7 @@ class NameCacheRules {
     return true;
   }
 
-  /** Whether a lent name that this mount renames counts as lent in its new directory. */
+  /** Whether a lent name that the kernel moves counts as lent in its new directory. */
   boolean loanMovesWithItsName() {
     return true;
   }

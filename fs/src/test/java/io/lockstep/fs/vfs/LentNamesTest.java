@@ -21,6 +21,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests with a model of the kernel that it never uses a name that another mount has removed. */
 class LentNamesTest {
@@ -258,10 +260,33 @@ class LentNamesTest {
   private boolean isFoundAfterAnOwnMove(NameCacheRules rules) throws Outcome {
     lend(rules);
     loans.beginRename(PARENT, X, OTHER_PARENT, X, RenameMode.PLAIN);
+    return isFoundAfterItWasMovedAndRemoved();
+  }
+
+  private boolean isFoundAfterItWasMovedAndRemoved() throws Outcome {
     place = OTHER_PARENT;
     keptUntilNs.put(place, keptUntilNs.remove(PARENT));
     removeElsewhere();
     return walk(THREAD, OTHER_PARENT);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void nameStaysGuardedAfterAnOwnRenameOrExchange(boolean exchange) throws Outcome {
+    lend(NameCacheRules.PRODUCTION);
+    KernelLoans.Rename rename =
+        exchange
+            ? loans.beginRename(OTHER_PARENT, X, PARENT, X, new RenameMode(false, true, false))
+            : loans.beginRename(PARENT, X, OTHER_PARENT, X, RenameMode.PLAIN);
+    rename.end(true);
+    assertThat(isFoundAfterItWasMovedAndRemoved()).isFalse();
+  }
+
+  @Test
+  void nameThatALookupMovesUnderALateThreadIsGuardedInItsNewPlace() throws Outcome {
+    lend(NameCacheRules.PRODUCTION);
+    loans.onFound(OTHER_PARENT, X, CHILD.getInode());
+    assertThat(isFoundAfterItWasMovedAndRemoved()).isFalse();
   }
 
   @Test

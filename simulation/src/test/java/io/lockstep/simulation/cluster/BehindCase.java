@@ -50,6 +50,9 @@ abstract class BehindCase {
   /** Requests of these kinds wait in {@link #held}. */
   final Set<BodyCase> holding = EnumSet.noneOf(BodyCase.class);
 
+  /** Whether only requests of a mount that has sent a batch wait. */
+  boolean holdsOnlyTheWriter;
+
   final List<Runnable> held = new ArrayList<>();
   final List<Names> caches = new ArrayList<>();
 
@@ -138,6 +141,7 @@ abstract class BehindCase {
     private final PeerDirectory peers;
     private final List<BodyCase> unanswered = new ArrayList<>();
     private final List<Runnable> behindOthers = new ArrayList<>();
+    private boolean writer;
 
     Watched(PeerDirectory peers) {
       this.peers = peers;
@@ -164,7 +168,8 @@ abstract class BehindCase {
     }
 
     private void send(BodyCase kind, Runnable call) {
-      if (holding.contains(kind)) {
+      writer |= kind == BodyCase.APPLY_CHANGES;
+      if (holding.contains(kind) && (writer || !holdsOnlyTheWriter)) {
         held.add(call);
       } else if (kind == BodyCase.APPLY_CHANGES && unanswered.contains(batchesWaitFor)) {
         behindOthers.add(call);

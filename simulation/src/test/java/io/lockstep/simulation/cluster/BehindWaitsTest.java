@@ -26,6 +26,7 @@ class BehindWaitsTest extends BehindCase {
     run(first, () -> write("file"));
     long startNs = cluster.time().nowNs();
     if (reportsBehindTheQueue) {
+      holdsOnlyTheWriter = true;
       holding.add(BodyCase.RECLAIM_LEASES);
     }
     restartMaster();
@@ -67,7 +68,7 @@ class BehindWaitsTest extends BehindCase {
   void recallThatWaitsForBytesIsCaught() {
     start(BehindRules.PRODUCTION);
     batchesWaitFor = BodyCase.WRITE_OBJECT;
-    assertThat(listWhileBytesAreLate()).as("only the write is done").hasSize(1);
+    assertThat(listWhileBytesAreLate()).as("only the write is done").containsExactly(ErrorCode.OK);
   }
 
   private List<ErrorCode> listWhileBytesAreLate() {
