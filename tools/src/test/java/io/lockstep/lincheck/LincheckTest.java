@@ -40,6 +40,7 @@ class LincheckTest {
           "fs.fuse.MovedDirectories",
           "replication.pages.DropQueue",
           "replication.pages.KernelSizes",
+          "fs.vfs.LentNames",
           "fs.vfs.NameCache",
           "fs.vfs.OpenInodes",
           "fs.vfs.NoSetuidCache",
@@ -62,9 +63,11 @@ class LincheckTest {
           "storage.store.DiskSpace",
           "wire.netty.SessionConnectionTable");
 
+  private static final boolean LONG_RUN = Boolean.getBoolean("lincheck.lockless");
+
   /** Those that are also tried without their locks: a few, in a long run all. */
   private static List<String> lockless() {
-    return Boolean.getBoolean("lincheck.lockless")
+    return LONG_RUN
         ? CHECKED
         : List.of(
             "core.AgentThread",
@@ -126,10 +129,11 @@ class LincheckTest {
   /** A class that is not also tried without its locks gets fewer scenarios. */
   private static ModelCheckingOptions options(String name) {
     boolean quick = QUICK.contains(name);
-    int scenarios = quick ? 5 : 3;
+    int scenarios = LONG_RUN ? 30 : quick ? 5 : 3;
+    int orders = LONG_RUN ? 50 : quick ? 30 : 15;
     return new ModelCheckingOptions()
         .iterations(lockless().contains(name) ? scenarios : scenarios / 2)
-        .invocationsPerIteration(quick ? 30 : 15)
+        .invocationsPerIteration(orders)
         .threads(2)
         .actorsBefore(1)
         .actorsPerThread(2)
@@ -159,7 +163,8 @@ class LincheckTest {
   void withoutItsLocksTheyDoNot(String name) throws Exception {
     Class<?> operations = Lockless.operationsOn(named(name), named(name + "Operations"));
     assertThatThrownBy(() -> options(name).check(operations))
-        .isInstanceOf(LincheckAssertionError.class)
+        // The second, if Lincheck has found a wrong result but cannot replay it for its trace.
+        .isInstanceOfAny(LincheckAssertionError.class, IllegalStateException.class)
         .hasMessageContaining("Invalid execution results");
   }
 

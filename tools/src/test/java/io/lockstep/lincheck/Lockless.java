@@ -6,6 +6,7 @@ import java.lang.invoke.MethodHandles;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.objectweb.asm.ClassReader;
 import org.objectweb.asm.ClassVisitor;
 import org.objectweb.asm.ClassWriter;
@@ -51,16 +52,22 @@ final class Lockless {
   /** Defines the class and its nested classes beside the original, in the same package. */
   private Class<?> define(Class<?> original) throws Exception {
     MethodHandles.Lookup lookup = MethodHandles.privateLookupIn(original, MethodHandles.lookup());
+    // Linking the class may need its nested interfaces.
+    for (Class<?> nested : nested(original, Class::isInterface)) {
+      lookup.defineClass(changed(nested));
+    }
     Class<?> defined = lookup.defineClass(changed(original));
-    for (Class<?> nested : nested(original)) {
+    for (Class<?> nested : nested(original, type -> !type.isInterface())) {
       lookup.defineClass(changed(nested));
     }
     return defined;
   }
 
-  /** Returns all nested classes, also anonymous ones. None of them may extend another one. */
-  private static List<Class<?>> nested(Class<?> original) {
-    return Arrays.stream(original.getNestMembers()).filter(type -> type != original).toList();
+  /** Returns nested types, also anonymous ones. No nested class may extend another one. */
+  private static List<Class<?>> nested(Class<?> original, Predicate<Class<?>> kind) {
+    return Arrays.stream(original.getNestMembers())
+        .filter(kind.and(type -> type != original))
+        .toList();
   }
 
   private byte[] changed(Class<?> original) throws IOException {

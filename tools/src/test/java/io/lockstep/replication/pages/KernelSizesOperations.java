@@ -24,6 +24,8 @@ public class KernelSizesOperations {
           });
 
   public KernelSizesOperations() {
+    // A size that is news would always be ignored.
+    sizes.told(NODE, 1);
     sizes.writeBegins(NODE, 0);
   }
 

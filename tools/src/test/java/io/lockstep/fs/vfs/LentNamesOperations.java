@@ -1,0 +1,29 @@
+package io.lockstep.fs.vfs;
+
+import com.google.protobuf.ByteString;
+import org.jetbrains.lincheck.datastructures.Operation;
+
+/** The operations that Lincheck runs on a {@link LentNames} with one name. */
+public class LentNamesOperations {
+  private static final long PARENT = 2;
+
+  private final LentNames.Place place = new LentNames.Place(PARENT, ByteString.copyFromUtf8("d"));
+  private final LentNames.Name name = new LentNames.Name(place, 7);
+  private final LentNames lent = new LentNames(NameCacheRules.PRODUCTION, 0);
+
+  /** The first call sweeps, and is refused. All later ones get the name. */
+  @Operation
+  public boolean lend() {
+    return lent.tryLend(1, name, LentNames.LENT_NS);
+  }
+
+  @Operation
+  public int names() {
+    return lent.in(PARENT, LentNames.LENT_NS).size();
+  }
+
+  @Operation
+  public void remove() {
+    lent.onRemoved(place);
+  }
+}
