@@ -25,7 +25,7 @@ final class Lookups {
   private static final ByteString PARENT = ByteString.copyFromUtf8("..");
 
   /** A page of a directory, and the state of the listing after it. */
-  record Page(ReadDirectoryReply entries, NameCache.@Nullable Listing listing) {}
+  record Page(ReadDirectoryReply entries, LookupResults.@Nullable Listing listing) {}
 
   private final MasterCalls master;
   private final Contents contents;
@@ -145,7 +145,7 @@ final class Lookups {
    * The entries behind {@code cursor}, with attributes, so that {@code ls -l} does not need a
    * message for each entry.
    */
-  Page list(long inode, long cursor, NameCache.@Nullable Listing soFar) throws Outcome {
+  Page list(long inode, long cursor, LookupResults.@Nullable Listing soFar) throws Outcome {
     if (SnapshotTree.contains(inode)) {
       return new Page(snapshots.list(inode, cursor, ENTRIES_MAX), null);
     }
@@ -162,7 +162,8 @@ final class Lookups {
       Replies.orThrow(reply);
     }
     ReadDirectoryReply page = reply.getReadDirectory();
-    NameCache.Listing listing = names.cache().onListed(ask, soFar, cursor, page, reply.getNames());
+    LookupResults.Listing listing =
+        names.cache().onListed(ask, soFar, cursor, page, reply.getNames());
     names.release();
     return new Page(page, listing);
   }

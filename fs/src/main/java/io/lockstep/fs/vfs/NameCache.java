@@ -2,11 +2,8 @@ package io.lockstep.fs.vfs;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
-import io.lockstep.core.Check;
 import io.lockstep.fs.vfs.LeasedNames.Directory;
 import io.lockstep.wire.message.Attributes;
-import io.lockstep.wire.message.DirectoryEntry;
-import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.NamesGrant;
 import io.lockstep.wire.message.ReadDirectoryReply;
 import io.lockstep.wire.message.ReleaseNames;
@@ -28,31 +25,16 @@ import org.jspecify.annotations.Nullable;
  * written by another session.
  *
  * <p>Changes by other sessions cannot make the cache wrong, because the master answers them only
- * after the lease was recalled. Changes by this mount recall nothing, so they need two rules. A
- * question begins with {@link #ask}, and its answer is kept only if this mount has changed nothing
- * that it speaks of since. A change begins with {@link #change}, and its end stores the new state.
- * If two changes of one directory overlap, the cache forgets that directory, because their order is
- * unknown.
- *
- * <p>A recall may overtake the answer that grants the lease. The cache remembers the recall while a
- * question is open that may have proposed the lease (P4).
+ * after the lease was recalled. Changes by this mount recall nothing, so the cache has to know of
+ * all that is under way. A question begins with {@link #ask}, and {@link LookupResults} decides
+ * what is kept of its answer. A change begins with {@link #change}, and ends in {@link
+ * MutationResults}.
  *
  * <p>Guarded by its own lock.
  */
 final class NameCache {
-  /** A listing that began at the start of its directory, under one lease. Immutable. */
-  static final class Listing {
-    private final Directory directory;
-
-    private Listing(Directory directory) {
-      this.directory = directory;
-    }
-  }
-
   /** The answer for a name. {@code attributes} null = there is no such name. */
   record Found(@Nullable Attributes attributes) {}
-
-  private static final int RECALLED_MAX = 10_000;
 
   private final NameCacheRules rules;
   private final ReentrantLock lock = new ReentrantLock();
@@ -66,9 +48,11 @@ final class NameCache {
   @GuardedBy("lock")
   private final LocalMutations changes = new LocalMutations();
 
-  /** Answers to questions that began up to this moment are not kept. */
   @GuardedBy("lock")
-  private long voidUpTo;
+  private final LookupResults lookups;
+
+  @GuardedBy("lock")
+  private final MutationResults mutations;
 
   /**
    * @param entriesMax names kept, of all directories together
@@ -79,6 +63,8 @@ final class NameCache {
 
   NameCache(int entriesMax, NameCacheRules rules) {
     this.names = new LeasedNames(entriesMax, lent);
+    this.lookups = new LookupResults(names, changes, rules);
+    this.mutations = new MutationResults(names, changes, lookups, rules);
     this.rules = rules;
   }
 
@@ -254,7 +240,7 @@ final class NameCache {
   PendingLookup ask(long directory, boolean propose, boolean find) {
     lock.lock();
     try {
-      return begin(directory, propose, find);
+      return lookups.begin(directory, propose, find);
     } finally {
       lock.unlock();
     }
@@ -264,28 +250,9 @@ final class NameCache {
   PendingLookup askAttributes(long inode, boolean propose) {
     lock.lock();
     try {
-      Directory covering = names.covering(inode);
-      return covering == null ? begin(0, false, propose) : begin(covering.inode, false, false);
+      return lookups.askAttributes(inode, propose);
     } finally {
       lock.unlock();
-    }
-  }
-
-  @GuardedBy("lock")
-  private PendingLookup begin(long directory, boolean propose, boolean find) {
-    long moment = changes.next();
-    Directory held = names.directory(directory);
-    long lease = propose && held == null ? changes.next() : 0;
-    long foundLease = find ? changes.next() : 0;
-    changes.asked(moment);
-    return new PendingLookup(moment, directory, held, lease, foundLease);
-  }
-
-  @GuardedBy("lock")
-  private void end(PendingLookup ask) {
-    changes.answered(ask.moment);
-    if (!changes.isAnyAsked()) {
-      names.forgetRecalled();
     }
   }
 
@@ -293,7 +260,7 @@ final class NameCache {
   void onNothing(PendingLookup ask) {
     lock.lock();
     try {
-      end(ask);
+      lookups.end(ask);
     } finally {
       lock.unlock();
     }
@@ -303,17 +270,7 @@ final class NameCache {
   void onWalked(PendingLookup ask, ByteString name, @Nullable Attributes found, NamesGrant grant) {
     lock.lock();
     try {
-      Directory parent = leased(ask, ask.directory, ask.lease, grant.getAsked());
-      if (found != null) {
-        noteDirectory(ask, found, grant);
-      }
-      if (parent != null && isQuiet(ask.directory, ask)) {
-        names.put(parent, name, found == null ? LeasedNames.ABSENT : found.getInode());
-        if (found != null) {
-          noteFile(ask, parent, found, grant.getHeldElsewhere());
-        }
-      }
-      end(ask);
+      lookups.onWalked(ask, name, found, grant);
     } finally {
       lock.unlock();
     }
@@ -323,17 +280,7 @@ final class NameCache {
   void onAttributes(PendingLookup ask, Attributes attributes, NamesGrant grant) {
     lock.lock();
     try {
-      long inode = attributes.getInode();
-      noteDirectory(ask, attributes, grant);
-      Directory held = leased(ask, ask.directory, 0, false);
-      if (held != null && names.covering(inode) == held) {
-        if (held.inode != inode) {
-          noteFile(ask, held, attributes, grant.getHeldElsewhere());
-        } else if (isQuiet(inode, ask)) {
-          names.noteOwn(held, attributes);
-        }
-      }
-      end(ask);
+      lookups.onAttributes(ask, attributes, grant);
     } finally {
       lock.unlock();
     }
@@ -345,87 +292,18 @@ final class NameCache {
    *
    * @param soFar what the page before it brought, if there was one
    */
-  @Nullable Listing onListed(
+  LookupResults.@Nullable Listing onListed(
       PendingLookup ask,
-      @Nullable Listing soFar,
+      LookupResults.@Nullable Listing soFar,
       long cursor,
       ReadDirectoryReply page,
       NamesGrant grant) {
     lock.lock();
     try {
-      Directory directory = leased(ask, ask.directory, ask.lease, grant.getAsked());
-      Listing listing = null;
-      if (directory != null && isQuiet(ask.directory, ask)) {
-        for (DirectoryEntry entry : page.getEntriesList()) {
-          names.put(directory, entry.getName(), entry.getInode());
-          if (entry.getType() == FileType.DIRECTORY) {
-            directory.subdirectories.add(entry.getInode());
-          } else if (entry.hasAttributes()) {
-            noteFile(ask, directory, entry.getAttributes(), false);
-          }
-        }
-        boolean first = cursor == 0;
-        boolean follows = soFar != null && soFar.directory == directory;
-        if (names.isLive(directory) && (first || follows)) {
-          listing = first ? new Listing(directory) : soFar;
-          directory.complete |= page.getEnd();
-          directory.listing = first && page.getEnd() ? withoutAttributes(page) : null;
-        }
-      }
-      end(ask);
-      return listing;
+      return lookups.onListed(ask, soFar, cursor, page, grant);
     } finally {
       lock.unlock();
     }
-  }
-
-  private static ReadDirectoryReply withoutAttributes(ReadDirectoryReply page) {
-    ReadDirectoryReply.Builder bare = page.toBuilder();
-    bare.getEntriesBuilderList().forEach(DirectoryEntry.Builder::clearAttributes);
-    return bare.build();
-  }
-
-  /**
-   * The directory, if what was answered may be kept under its lease.
-   *
-   * @param lease that was proposed for it; 0 = it was held when the question began
-   */
-  @GuardedBy("lock")
-  private @Nullable Directory leased(PendingLookup ask, long inode, long lease, boolean granted) {
-    if (inode == 0 || ask.moment <= voidUpTo) {
-      return null;
-    }
-    if (lease == 0) {
-      Directory known = names.directory(inode);
-      return known == ask.held ? known : null;
-    }
-    if (!granted || rules.isRecalled(lease, names.recalled(inode))) {
-      return null;
-    }
-    return names.lease(inode, lease);
-  }
-
-  @GuardedBy("lock")
-  private void noteDirectory(PendingLookup ask, Attributes found, NamesGrant grant) {
-    if (found.getType() == FileType.DIRECTORY && ask.foundLease != 0) {
-      Directory directory = leased(ask, found.getInode(), ask.foundLease, grant.getFound());
-      if (directory != null && isQuiet(found.getInode(), ask)) {
-        names.noteOwn(directory, found);
-      }
-    }
-  }
-
-  @GuardedBy("lock")
-  private void noteFile(
-      PendingLookup ask, Directory directory, Attributes attributes, boolean writtenElsewhere) {
-    if (attributes.getType() != FileType.DIRECTORY) {
-      names.note(directory, attributes, !writtenElsewhere && isQuiet(attributes.getInode(), ask));
-    }
-  }
-
-  @GuardedBy("lock")
-  private boolean isQuiet(long inode, PendingLookup ask) {
-    return changes.isQuietSince(inode, ask.moment);
   }
 
   // ---- changes of this mount
@@ -439,13 +317,7 @@ final class NameCache {
   PendingMutation change(boolean make, long... inodes) {
     lock.lock();
     try {
-      PendingLookup ask = begin(0, false, make);
-      Directory[] held = new Directory[inodes.length];
-      for (int i = 0; i < inodes.length; i++) {
-        held[i] = names.covering(inodes[i]);
-        changes.begin(inodes[i]);
-      }
-      return new PendingMutation(inodes.clone(), held, ask);
+      return mutations.change(make, inodes);
     } finally {
       lock.unlock();
     }
@@ -455,12 +327,7 @@ final class NameCache {
   boolean isAlone(PendingMutation change, long directory) {
     lock.lock();
     try {
-      boolean alone =
-          change.inodes[0] == directory || changes.isQuietSince(directory, change.ask.moment);
-      for (long inode : change.inodes) {
-        alone &= changes.isAlone(inode, change.ask.moment);
-      }
-      return alone;
+      return mutations.isAlone(change, directory);
     } finally {
       lock.unlock();
     }
@@ -470,7 +337,7 @@ final class NameCache {
   void onRefused(PendingMutation change) {
     lock.lock();
     try {
-      close(change);
+      mutations.close(change);
     } finally {
       lock.unlock();
     }
@@ -480,11 +347,7 @@ final class NameCache {
   void onUnknown(PendingMutation change) {
     lock.lock();
     try {
-      for (long inode : change.inodes) {
-        changes.endUnknown(inode);
-        names.forget(inode);
-      }
-      end(change.ask);
+      mutations.onUnknown(change);
     } finally {
       lock.unlock();
     }
@@ -495,18 +358,7 @@ final class NameCache {
       PendingMutation change, long parent, ByteString name, Attributes made, NamesGrant grant) {
     lock.lock();
     try {
-      // The question ends last: until then, a recall of the new directory is remembered.
-      boolean alone = endChange(change);
-      boolean covered = touchFound(change, made, grant);
-      Directory directory = changed(change, parent, alone);
-      if (directory != null) {
-        put(directory, name, made, covered);
-      }
-      if (made.getType() == FileType.DIRECTORY && change.ask.foundLease != 0 && covered) {
-        noteNew(change, made, grant);
-      }
-      noteOwn(change, alone, grant);
-      end(change.ask);
+      mutations.onMade(change, parent, name, made, grant);
     } finally {
       lock.unlock();
     }
@@ -517,17 +369,7 @@ final class NameCache {
       PendingMutation change, long parent, ByteString name, Attributes removed, NamesGrant grant) {
     lock.lock();
     try {
-      boolean alone = close(change);
-      touch(removed.getInode());
-      Directory directory = changed(change, parent, alone);
-      if (directory != null) {
-        names.put(directory, name, LeasedNames.ABSENT);
-      }
-      Directory gone = names.directory(removed.getInode());
-      if (gone != null && removed.getNlink() == 0) {
-        names.onRemoved(gone);
-      }
-      noteOwn(change, alone, grant);
+      mutations.onRemoved(change, parent, name, removed, grant);
     } finally {
       lock.unlock();
     }
@@ -540,59 +382,17 @@ final class NameCache {
       NamesGrant grant) {
     lock.lock();
     try {
-      boolean alone = close(change);
-      Attributes moved = renamed.getMoved();
-      boolean covered = touchFound(change, moved, grant);
-      if (renamed.hasReplaced()) {
-        touch(renamed.getReplaced().getInode());
-      }
-      Attributes left = leftBehind(asked, renamed);
-      Directory from = changed(change, asked.getParent(), alone);
-      if (from != null) {
-        names.put(from, asked.getName(), left == null ? LeasedNames.ABSENT : left.getInode());
-      }
-      Directory to = changed(change, asked.getNewParent(), alone);
-      if (to != null) {
-        put(to, asked.getNewName(), moved, covered);
-      }
-      if (from != null && left != null && left.getInode() != moved.getInode()) {
-        // Both entries are correct now, so this inode can be stored. Its attributes have to be
-        // asked.
-        put(from, asked.getName(), left, false);
-      }
-      noteOwn(change, alone, grant);
+      mutations.onRenamed(change, asked, renamed, grant);
     } finally {
       lock.unlock();
     }
-  }
-
-  /** What has the old name after a rename; null = nothing. */
-  private static @Nullable Attributes leftBehind(
-      RenameEntryOrBuilder asked, RenameEntryReply renamed) {
-    boolean twoLinks =
-        renamed.hasReplaced() && renamed.getReplaced().getInode() == renamed.getMoved().getInode();
-    if (asked.getExchange() || twoLinks) {
-      // Of two links of one file, rename(2) leaves both where they are.
-      return renamed.getReplaced();
-    }
-    return renamed.hasWhiteout() ? renamed.getWhiteout() : null;
   }
 
   /** An inode was changed, and {@code after} are its new attributes. */
   void onChanged(PendingMutation change, Attributes after, NamesGrant grant) {
     lock.lock();
     try {
-      boolean alone = close(change);
-      touch(after.getInode());
-      Directory covering = names.covering(after.getInode());
-      if (!alone || covering == null || covering != change.held[0]) {
-        return;
-      }
-      if (after.getType() == FileType.DIRECTORY) {
-        names.noteOwn(covering, after);
-      } else {
-        names.note(covering, after, !grant.getHeldElsewhere());
-      }
+      mutations.onChanged(change, after, grant);
     } finally {
       lock.unlock();
     }
@@ -602,8 +402,7 @@ final class NameCache {
   void onChanged(PendingMutation change) {
     lock.lock();
     try {
-      close(change);
-      touch(change.inodes[0]);
+      mutations.onChanged(change);
     } finally {
       lock.unlock();
     }
@@ -613,98 +412,9 @@ final class NameCache {
   void onTouched(long inode) {
     lock.lock();
     try {
-      touch(inode);
+      mutations.touch(inode);
     } finally {
       lock.unlock();
-    }
-  }
-
-  /** Ends a change. True if no other change of its inodes was under way meanwhile. */
-  @GuardedBy("lock")
-  private boolean close(PendingMutation change) {
-    boolean alone = endChange(change);
-    end(change.ask);
-    return alone;
-  }
-
-  @GuardedBy("lock")
-  private boolean endChange(PendingMutation change) {
-    boolean alone = true;
-    for (long inode : change.inodes) {
-      alone &= changes.end(inode, change.ask.moment);
-    }
-    return alone;
-  }
-
-  /** Forgets the attributes of the inode, and ignores what open questions bring about it. */
-  @GuardedBy("lock")
-  private void touch(long inode) {
-    changes.touch(inode);
-    names.forgetAttributes(inode);
-  }
-
-  /**
-   * Touches the inode that a change has made or moved. True if its attributes in the answer may be
-   * kept.
-   */
-  @GuardedBy("lock")
-  private boolean touchFound(PendingMutation change, Attributes found, NamesGrant grant) {
-    boolean covered = isQuiet(found.getInode(), change.ask) && !grant.getHeldElsewhere();
-    touch(found.getInode());
-    return covered;
-  }
-
-  /** The directory, if it is leased as it was before the change. */
-  @GuardedBy("lock")
-  private @Nullable Directory changed(PendingMutation change, long inode, boolean alone) {
-    for (int i = 0; i < change.inodes.length; i++) {
-      if (change.inodes[i] == inode) {
-        Directory known = names.directory(inode);
-        if (known != null && (!alone || known != change.held[i])) {
-          // Leased during the change, or changed twice at once: the entries may be from before or
-          // after.
-          names.forget(inode);
-          return null;
-        }
-        if (known != null && rules.changeEndsListing()) {
-          known.listing = null;
-        }
-        return known;
-      }
-    }
-    throw Check.unreachable("directory %d was not announced", inode);
-  }
-
-  @GuardedBy("lock")
-  private void put(Directory directory, ByteString name, Attributes child, boolean covered) {
-    names.put(directory, name, child.getInode());
-    if (child.getType() != FileType.DIRECTORY) {
-      names.note(directory, child, covered);
-    }
-  }
-
-  @GuardedBy("lock")
-  private void noteNew(PendingMutation change, Attributes made, NamesGrant grant) {
-    Directory directory =
-        leased(change.ask, made.getInode(), change.ask.foundLease, grant.getFound());
-    if (directory != null) {
-      names.noteOwn(directory, made);
-      directory.complete |= grant.getFoundEmpty();
-    }
-  }
-
-  @GuardedBy("lock")
-  private void noteOwn(PendingMutation change, boolean alone, NamesGrant grant) {
-    for (int i = 0; i < change.inodes.length; i++) {
-      Directory known = names.directory(change.inodes[i]);
-      if (known != null) {
-        names.noteOwn(known, null);
-        for (Attributes own : grant.getDirectoriesList()) {
-          if (own.getInode() == known.inode && known == change.held[i] && alone) {
-            names.noteOwn(known, own);
-          }
-        }
-      }
     }
   }
 
@@ -725,13 +435,7 @@ final class NameCache {
   void onRecall(long inode, long lease) {
     lock.lock();
     try {
-      names.recall(inode, lease);
-      if (!changes.isAnyAsked()) {
-        names.forgetRecalled();
-      } else if (names.recalledCount() > RECALLED_MAX) {
-        names.forgetRecalled();
-        voidUpTo = changes.now();
-      }
+      lookups.onRecall(inode, lease);
     } finally {
       lock.unlock();
     }
@@ -746,7 +450,7 @@ final class NameCache {
     lock.lock();
     try {
       names.clear();
-      voidUpTo = changes.now();
+      lookups.voidOpenQuestions();
       if (session) {
         changes.endSession();
       }

@@ -1,0 +1,183 @@
+package io.lockstep.fs.vfs;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.fs.vfs.LeasedNames.Directory;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.DirectoryEntry;
+import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.NamesGrant;
+import io.lockstep.wire.message.ReadDirectoryReply;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Stores what the master answers to questions, as far as it is still right (P14). An answer is kept
+ * only if this mount has changed nothing that it speaks of since the question began.
+ *
+ * <p>A recall may overtake the answer that grants the lease. It is remembered while a question is
+ * open that may have proposed the lease (P4).
+ *
+ * <p>Confined to the lock of its {@link NameCache}, which documents the calls that it passes on.
+ */
+final class LookupResults {
+  /** A listing that began at the start of its directory, under one lease. Immutable. */
+  static final class Listing {
+    private final Directory directory;
+
+    private Listing(Directory directory) {
+      this.directory = directory;
+    }
+  }
+
+  private static final int RECALLED_MAX = 10_000;
+
+  private final LeasedNames names;
+  private final LocalMutations changes;
+  private final NameCacheRules rules;
+
+  /** Answers to questions that began up to this moment are not kept. */
+  private long voidUpTo;
+
+  LookupResults(LeasedNames names, LocalMutations changes, NameCacheRules rules) {
+    this.names = names;
+    this.changes = changes;
+    this.rules = rules;
+  }
+
+  PendingLookup askAttributes(long inode, boolean propose) {
+    Directory covering = names.covering(inode);
+    return covering == null ? begin(0, false, propose) : begin(covering.inode, false, false);
+  }
+
+  PendingLookup begin(long directory, boolean propose, boolean find) {
+    long moment = changes.next();
+    Directory held = names.directory(directory);
+    long lease = propose && held == null ? changes.next() : 0;
+    long foundLease = find ? changes.next() : 0;
+    changes.asked(moment);
+    return new PendingLookup(moment, directory, held, lease, foundLease);
+  }
+
+  void end(PendingLookup ask) {
+    changes.answered(ask.moment);
+    if (!changes.isAnyAsked()) {
+      names.forgetRecalled();
+    }
+  }
+
+  void onWalked(PendingLookup ask, ByteString name, @Nullable Attributes found, NamesGrant grant) {
+    Directory parent = leased(ask, ask.directory, ask.lease, grant.getAsked());
+    if (found != null) {
+      noteDirectory(ask, found, grant);
+    }
+    if (parent != null && isQuiet(ask.directory, ask)) {
+      names.put(parent, name, found == null ? LeasedNames.ABSENT : found.getInode());
+      if (found != null) {
+        noteFile(ask, parent, found, grant.getHeldElsewhere());
+      }
+    }
+    end(ask);
+  }
+
+  void onAttributes(PendingLookup ask, Attributes attributes, NamesGrant grant) {
+    long inode = attributes.getInode();
+    noteDirectory(ask, attributes, grant);
+    Directory held = leased(ask, ask.directory, 0, false);
+    if (held != null && names.covering(inode) == held) {
+      if (held.inode != inode) {
+        noteFile(ask, held, attributes, grant.getHeldElsewhere());
+      } else if (isQuiet(inode, ask)) {
+        names.noteOwn(held, attributes);
+      }
+    }
+    end(ask);
+  }
+
+  @Nullable Listing onListed(
+      PendingLookup ask,
+      @Nullable Listing soFar,
+      long cursor,
+      ReadDirectoryReply page,
+      NamesGrant grant) {
+    Directory directory = leased(ask, ask.directory, ask.lease, grant.getAsked());
+    Listing listing = null;
+    if (directory != null && isQuiet(ask.directory, ask)) {
+      for (DirectoryEntry entry : page.getEntriesList()) {
+        names.put(directory, entry.getName(), entry.getInode());
+        if (entry.getType() == FileType.DIRECTORY) {
+          directory.subdirectories.add(entry.getInode());
+        } else if (entry.hasAttributes()) {
+          noteFile(ask, directory, entry.getAttributes(), false);
+        }
+      }
+      boolean first = cursor == 0;
+      boolean follows = soFar != null && soFar.directory == directory;
+      if (names.isLive(directory) && (first || follows)) {
+        listing = first ? new Listing(directory) : soFar;
+        directory.complete |= page.getEnd();
+        directory.listing = first && page.getEnd() ? withoutAttributes(page) : null;
+      }
+    }
+    end(ask);
+    return listing;
+  }
+
+  private static ReadDirectoryReply withoutAttributes(ReadDirectoryReply page) {
+    ReadDirectoryReply.Builder bare = page.toBuilder();
+    bare.getEntriesBuilderList().forEach(DirectoryEntry.Builder::clearAttributes);
+    return bare.build();
+  }
+
+  /**
+   * The directory, if what was answered may be kept under its lease.
+   *
+   * @param lease that was proposed for it; 0 = it was held when the question began
+   */
+  @Nullable Directory leased(PendingLookup ask, long inode, long lease, boolean granted) {
+    if (inode == 0 || ask.moment <= voidUpTo) {
+      return null;
+    }
+    if (lease == 0) {
+      Directory known = names.directory(inode);
+      return known == ask.held ? known : null;
+    }
+    if (!granted || rules.isRecalled(lease, names.recalled(inode))) {
+      return null;
+    }
+    return names.lease(inode, lease);
+  }
+
+  private void noteDirectory(PendingLookup ask, Attributes found, NamesGrant grant) {
+    if (found.getType() == FileType.DIRECTORY && ask.foundLease != 0) {
+      Directory directory = leased(ask, found.getInode(), ask.foundLease, grant.getFound());
+      if (directory != null && isQuiet(found.getInode(), ask)) {
+        names.noteOwn(directory, found);
+      }
+    }
+  }
+
+  private void noteFile(
+      PendingLookup ask, Directory directory, Attributes attributes, boolean writtenElsewhere) {
+    if (attributes.getType() != FileType.DIRECTORY) {
+      names.note(directory, attributes, !writtenElsewhere && isQuiet(attributes.getInode(), ask));
+    }
+  }
+
+  boolean isQuiet(long inode, PendingLookup ask) {
+    return changes.isQuietSince(inode, ask.moment);
+  }
+
+  void onRecall(long inode, long lease) {
+    names.recall(inode, lease);
+    if (!changes.isAnyAsked()) {
+      names.forgetRecalled();
+    } else if (names.recalledCount() > RECALLED_MAX) {
+      names.forgetRecalled();
+      voidOpenQuestions();
+    }
+  }
+
+  /** Nothing is kept of the answers to the questions that are open now. */
+  void voidOpenQuestions() {
+    voidUpTo = changes.now();
+  }
+}
