@@ -55,6 +55,7 @@ class LincheckTest {
           "replication.buffer.BufferBudget",
           "replication.leases.PiggybackedLeases",
           "replication.pages.Waiters",
+          "replication.reads.ChunkCache",
           "replication.buffer.WriteBuffer",
           "replication.pages.WritesUnderWay",
           "storage.server.BatchReply",

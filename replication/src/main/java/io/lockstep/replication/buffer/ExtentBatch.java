@@ -25,6 +25,12 @@ public record ExtentBatch(List<Extent> extents) {
     return extents.stream().mapToLong(Extent::capacity).sum();
   }
 
+  /** Whether it is one small extent that has all bytes of a file of this size. */
+  public boolean isSmallFile(long sizeBytes) {
+    Extent first = extents.get(0);
+    return extents.size() == 1 && first.isSmall() && first.offset == 0 && first.end() == sizeBytes;
+  }
+
   public List<Range> ranges() {
     return extents.stream().map(extent -> new Range(extent.offset, extent.end())).toList();
   }

@@ -57,6 +57,9 @@ public final class WriteBuffer {
   @GuardedBy("lock")
   private long told;
 
+  /** Written under the lock. */
+  private volatile long bytesVersion;
+
   /** Bytes were lost under this lease: the size is what the members settle on. */
   @GuardedBy("lock")
   private boolean sizeLeftToMembers;
@@ -423,6 +426,7 @@ public final class WriteBuffer {
       size = newSize;
       blocks.reshape(newSize);
       version++;
+      bytesVersion = version;
       times.written(wallTimeNs, version);
     } finally {
       lock.unlock();
@@ -540,6 +544,11 @@ public final class WriteBuffer {
     }
   }
 
+  /** Rises with each change that this mount makes to the bytes or size of the file. */
+  public long bytesVersion() {
+    return bytesVersion;
+  }
+
   /** The master knows size and times as they were at that version. */
   public void told(long toldVersion) {
     lock.lock();
@@ -567,6 +576,7 @@ public final class WriteBuffer {
     size = Math.max(size, to);
     blocks.write(from, to, size);
     version++;
+    bytesVersion = version;
     times.written(wallTimeNs, version);
   }
 }

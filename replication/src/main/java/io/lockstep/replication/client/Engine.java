@@ -37,7 +37,8 @@ final class Engine {
   /** Files that have operations, or had some at the last tick. */
   final Set<FileWrites> busy = new LinkedHashSet<>();
 
-  private final ChunkCache chunks = new ChunkCache();
+  private final ChunkCache chunks = ChunkCache.forReads();
+  private final ChunkCache writtenFiles = ChunkCache.forWrittenFiles();
   private final LongConsumer onConfigChanged;
 
   /**
@@ -75,8 +76,10 @@ final class Engine {
     KernelPages pages = new KernelPages(session, hooks.coherence(), file.inode(), caches);
     FileLease lease = new FileLease(session, leases, hooks, file, pages, leaseBase);
     FileWrites written = new FileWrites(writes, lease, pages, busy);
-    ReadSource source = new ReadSource(session, members, lease, written.buffer(), chunks);
+    ReadSource source =
+        new ReadSource(session, members, lease, written.buffer(), chunks, writtenFiles);
     FileReads reads = new FileReads(source, pages, hooks.coherence());
+    written.writeBack().listen(reads::onWrittenWhole);
     return new InodeContent(written, reads, hooks, onClose);
   }
 }

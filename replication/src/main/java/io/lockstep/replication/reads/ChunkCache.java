@@ -1,24 +1,21 @@
 package io.lockstep.replication.reads;
 
-import java.util.Collections;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps the chunks of files in which programs have lately read small pieces, for the whole mount.
- * The kernel reads ahead only for a program that reads in order; this helps the others. The chunk
- * that was not used for the longest time is dropped first. {@link QuickRead} decides what is
- * fetched, and whether it is still right.
+ * Keeps chunks of files, for the whole mount. The chunk that was not used for the longest time is
+ * dropped first. {@link QuickRead} decides what is kept, and whether it is still right.
  *
- * <p>Any thread may call this class.
+ * <p>Guarded by its own lock.
  */
 public final class ChunkCache {
   /** A chunk begins at a multiple of this. */
   static final int CHUNK_BYTES = 128 << 10;
-
-  /** 64 MiB. */
-  static final int CHUNKS_MAX = 512;
 
   /**
    * Names a chunk.
@@ -27,7 +24,7 @@ public final class ChunkCache {
    */
   record Key(Object file, long offset) {}
 
-  /** What a chunk was when this mount had this lease, and its buffer this version. Immutable. */
+  /** What a chunk was when this mount had this lease, and its bytes this version. Immutable. */
   static final class Chunk {
     final long lease;
     final long version;
@@ -42,20 +39,61 @@ public final class ChunkCache {
     }
   }
 
-  private final Map<Key, Chunk> chunks =
-      Collections.synchronizedMap(
-          new LinkedHashMap<>(16, 0.75f, /* accessOrder= */ true) {
-            @Override
-            protected boolean removeEldestEntry(Map.Entry<Key, Chunk> eldest) {
-              return size() > CHUNKS_MAX;
-            }
-          });
+  private final long bytesMax;
+  private final int chunkBytesMin;
+  private final ReentrantLock lock = new ReentrantLock();
+
+  @GuardedBy("lock")
+  private final Map<Key, Chunk> chunks = new LinkedHashMap<>(16, 0.75f, /* accessOrder= */ true);
+
+  @GuardedBy("lock")
+  private long sizeBytes;
+
+  /**
+   * @param chunkBytesMin a smaller chunk counts as this large
+   */
+  ChunkCache(long bytesMax, int chunkBytesMin) {
+    this.bytesMax = bytesMax;
+    this.chunkBytesMin = chunkBytesMin;
+  }
+
+  /**
+   * For the 512 chunks in which programs have last read small pieces. The kernel reads ahead only
+   * for a program that reads in order; this helps the others.
+   */
+  public static ChunkCache forReads() {
+    return new ChunkCache(64 << 20, CHUNK_BYTES);
+  }
+
+  /** For the small files that were written last: compilers and git read them again at once. */
+  public static ChunkCache forWrittenFiles() {
+    return new ChunkCache(16 << 20, 4 << 10);
+  }
 
   @Nullable Chunk get(Key key) {
-    return chunks.get(key);
+    lock.lock();
+    try {
+      return chunks.get(key);
+    } finally {
+      lock.unlock();
+    }
   }
 
   void put(Key key, Chunk chunk) {
-    chunks.put(key, chunk);
+    lock.lock();
+    try {
+      Chunk replaced = chunks.put(key, chunk);
+      sizeBytes += weight(chunk) - (replaced == null ? 0 : weight(replaced));
+      for (Iterator<Chunk> oldest = chunks.values().iterator(); sizeBytes > bytesMax; ) {
+        sizeBytes -= weight(oldest.next());
+        oldest.remove();
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private int weight(Chunk chunk) {
+    return Math.max(chunkBytesMin, chunk.bytes == null ? 0 : chunk.bytes.length);
   }
 }

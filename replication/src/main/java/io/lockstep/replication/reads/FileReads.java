@@ -51,6 +51,11 @@ public final class FileReads {
     return total;
   }
 
+  /** On the agent. The members have these bytes, which are the whole file at this version. */
+  public void onWrittenWhole(long version, byte[] bytes) {
+    quick.onWrittenWhole(version, bytes);
+  }
+
   /**
    * Reads. If writes of the same pages were under way meanwhile, waits for them and reads again:
    * else the kernel would keep outdated pages.

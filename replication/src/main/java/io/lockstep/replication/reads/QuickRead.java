@@ -30,6 +30,8 @@ import org.jspecify.annotations.Nullable;
  * later ones need no message. Waiting for the second one keeps that from costing anything where it
  * cannot help: in files that are far larger than the cache, or that change all the time.
  *
+ * <p>A small file that this mount has written in one piece needs no message at all.
+ *
  * <p>Immutable.
  */
 final class QuickRead {
@@ -64,7 +66,7 @@ final class QuickRead {
       return NOT_READ;
     }
     // First, so that a write from now on outdates what is fetched.
-    long version = source.buffer().version();
+    long version = source.buffer().bytesVersion();
     int count = source.buffer().unbuffered(offset, target.remaining());
     if (count < 0) {
       return NOT_READ;
@@ -87,6 +89,15 @@ final class QuickRead {
     }
   }
 
+  /** On the agent. The members have these bytes, which are the whole file at this version. */
+  void onWrittenWhole(long version, byte[] bytes) {
+    FileLease.ReadGrant held = source.lease().readable();
+    if (held != null) {
+      ChunkCache.Chunk chunk = new ChunkCache.Chunk(held.lease(), version, bytes);
+      source.writtenFiles().put(new ChunkCache.Key(identity, 0), chunk);
+    }
+  }
+
   /** The bytes of the range, from their chunk or from a member; or null. */
   private Payload get(FileLease.ReadGrant begun, long version, long offset, int count) {
     SetView view = source.members().configs().view(source.lease().file().set());
@@ -95,6 +106,21 @@ final class QuickRead {
       return ask(begun, offset, count);
     }
     source.lease().onRead();
+    ChunkCache.Chunk whole = source.writtenFiles().get(new ChunkCache.Key(identity, 0));
+    if (isCurrent(whole, begun, version) && offset + count <= whole.bytes.length) {
+      session.counters().add(Counters.Phase.READS_FROM_CHUNKS);
+      return Payload.of(ByteBuffer.wrap(whole.bytes, (int) offset, count));
+    }
+    return getFromChunk(begun, version, offset, count);
+  }
+
+  private boolean isCurrent(
+      ChunkCache.@Nullable Chunk kept, FileLease.ReadGrant begun, long version) {
+    return kept != null
+        && rules.isChunkCurrent(kept.lease == begun.lease(), kept.version == version);
+  }
+
+  private Payload getFromChunk(FileLease.ReadGrant begun, long version, long offset, int count) {
     int inChunk = (int) (offset % ChunkCache.CHUNK_BYTES);
     ChunkCache.Key key = new ChunkCache.Key(identity, offset - inChunk);
     // Not positive if a part of the chunk is buffered.
@@ -103,8 +129,7 @@ final class QuickRead {
       return ask(begun, offset, count);
     }
     ChunkCache.Chunk kept = source.chunks().get(key);
-    if (kept == null
-        || !rules.isChunkCurrent(kept.lease == begun.lease(), kept.version == version)) {
+    if (!isCurrent(kept, begun, version)) {
       source.chunks().put(key, new ChunkCache.Chunk(begun.lease(), version, null));
       return ask(begun, offset, count);
     }

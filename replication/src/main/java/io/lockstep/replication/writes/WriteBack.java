@@ -34,6 +34,14 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the replication agent, but for {@link #notePending}.
  */
 public final class WriteBack {
+  /** Hears of a small file that was sent in one piece. Called on the agent. */
+  public interface WholeFileListener {
+    /**
+     * @param version see {@link WriteBuffer#bytesVersion}
+     */
+    void onWrittenWhole(long version, byte[] bytes);
+  }
+
   private record Barrier(long write, Runnable then) {}
 
   /** Who waits for the first hold of a new file, and until when. */
@@ -59,6 +67,7 @@ public final class WriteBack {
   private BufferOwnership next;
 
   private @Nullable FirstHold first;
+  private WholeFileListener listener = (version, bytes) -> {};
 
   /** The hold ends as soon as the buffer is empty; the buffer is closed. */
   private boolean ending;
@@ -83,6 +92,11 @@ public final class WriteBack {
     this.cycles = cycles;
     this.losses = losses;
     this.buffer = cycles.buffer();
+  }
+
+  /** Called once, before the first write. */
+  public void listen(WholeFileListener newListener) {
+    listener = newListener;
   }
 
   /** By any thread. The buffer has a full request, which can be sent. */
@@ -373,6 +387,8 @@ public final class WriteBack {
       if (!done.code().isOk()) {
         // First, as in drop().
         losses.add(done.code());
+      } else {
+        maybeTellWhole();
       }
       budget.give(batch.capacity());
       buffer.flushed(batch);
@@ -390,6 +406,14 @@ public final class WriteBack {
       passBarriers();
       pump();
       maybeEnd();
+    }
+
+    private void maybeTellWhole() {
+      // First, so that a write from now on outdates the bytes.
+      long version = buffer.bytesVersion();
+      if (buffer.isAlone(batch) && batch.isSmallFile(buffer.size())) {
+        listener.onWrittenWhole(version, batch.payload().toByteArray());
+      }
     }
   }
 }

@@ -69,10 +69,10 @@ abstract class ClientCase {
     return new Opened(file, file.newDescriptor(false));
   }
 
-  /** The same with these bytes, which are durable. */
+  /** The same with these bytes, which are durable. Only the members have them. */
   static Opened openWith(FakeCluster.Mount mount, String text) throws Outcome {
     Opened opened = open(mount);
-    opened.write(0, text);
+    writeDirect(opened.file, text);
     opened.fsync();
     return opened;
   }

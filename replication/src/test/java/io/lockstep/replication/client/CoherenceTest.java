@@ -18,6 +18,8 @@ import io.lockstep.wire.message.Request;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * What is read on one mount after another has written, and which pages its kernel may keep. The
@@ -206,6 +208,34 @@ class CoherenceTest extends ClientCase {
           }
         };
     assertThat(readFromAChunkAfterAWrite(mutant, INODE + 1, false)).isEqualTo("old");
+  }
+
+  /** Reads a small file that the mount has written in one piece, after a further write. */
+  private String readWrittenFileAfterAWrite(CoherenceRules rules, long inode, boolean elsewhere)
+      throws Outcome {
+    FileContent file = mountWith(rules).open(inode);
+    Opened opened = new Opened(file, file.newDescriptor(false));
+    opened.write(0, "old");
+    opened.flush();
+    writeDirect(elsewhere ? cluster.mount().open(inode) : file, "new");
+    // This one gets the lease back, if it is gone.
+    read(file, 0, 3);
+    return read(file, 0, 3);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void writtenFileIsStaleAfterAFurtherWrite(boolean elsewhere) throws Outcome {
+    assertThat(readWrittenFileAfterAWrite(CoherenceRules.PRODUCTION, INODE, elsewhere))
+        .isEqualTo("new");
+    CoherenceRules mutant =
+        new CoherenceRules() {
+          @Override
+          public boolean isChunkCurrent(boolean sameLease, boolean sameVersion) {
+            return elsewhere ? sameVersion : sameLease;
+          }
+        };
+    assertThat(readWrittenFileAfterAWrite(mutant, INODE + 1, elsewhere)).isEqualTo("old");
   }
 
   /** How often the kernel is told to drop, if it reads once more right after the first time. */
