@@ -1,37 +1,50 @@
 package io.lockstep.fs.behind;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import java.util.LinkedHashSet;
-import java.util.Set;
+import java.util.ArrayDeque;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * The files whose close(2) has returned before the members had their bytes (P18). Beyond 256 of
- * them, close(2) waits for the members. Guarded by its own lock.
+ * The files whose close(2) has returned before the members had their bytes (P18). If they are too
+ * many, or the oldest has waited too long, close(2) waits for the members.
+ *
+ * <p>Another mount that reads a new file waits behind all of them. A limit on their number alone
+ * would let that take seconds in a slow cluster. The idea is that of CoDel: limit the delay in a
+ * queue, not only its length.
+ *
+ * <p>Guarded by its own lock.
  */
 public final class ClosedFiles {
   private static final int FILES_MAX = 256;
 
+  /** Includes the 100 ms in which the {@link ChangeQueue} gathers names. */
+  private static final long DELAY_MAX_NS = TimeUnit.MILLISECONDS.toNanos(150);
+
+  private record Closed(CompletableFuture<?> sent, long atNs) {}
+
   private final ReentrantLock lock = new ReentrantLock();
 
+  /** From the oldest file that is not sent yet. Later ones may be sent. */
   @GuardedBy("lock")
-  private final Set<CompletableFuture<?>> unsent = new LinkedHashSet<>();
+  private final ArrayDeque<Closed> files = new ArrayDeque<>();
 
   ClosedFiles() {}
 
   /**
-   * Adds a file. Returns false if there are too many.
+   * Adds a file. Returns false if its close has to wait.
    *
    * @param sent completed when its bytes are received or lost
    */
-  public boolean tryAdd(CompletableFuture<?> sent) {
+  public boolean tryAdd(CompletableFuture<?> sent, long nowNs) {
     lock.lock();
     try {
-      if (unsent.size() >= FILES_MAX) {
-        unsent.removeIf(CompletableFuture::isDone);
+      while (!files.isEmpty() && files.peek().sent.isDone()) {
+        files.remove();
       }
-      return unsent.size() < FILES_MAX && unsent.add(sent);
+      boolean late = !files.isEmpty() && nowNs - files.peek().atNs >= DELAY_MAX_NS;
+      return !late && files.size() < FILES_MAX && files.add(new Closed(sent, nowNs));
     } finally {
       lock.unlock();
     }
@@ -41,8 +54,8 @@ public final class ClosedFiles {
   public CompletableFuture<Void> allSent() {
     lock.lock();
     try {
-      unsent.removeIf(CompletableFuture::isDone);
-      return CompletableFuture.allOf(unsent.toArray(CompletableFuture<?>[]::new));
+      return CompletableFuture.allOf(
+          files.stream().map(Closed::sent).toArray(CompletableFuture<?>[]::new));
     } finally {
       lock.unlock();
     }

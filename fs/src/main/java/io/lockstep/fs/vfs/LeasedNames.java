@@ -2,6 +2,8 @@ package io.lockstep.fs.vfs;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.DirectoryEntry;
+import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.ReadDirectoryReply;
 import io.lockstep.wire.message.ReleaseNames;
 import java.util.ArrayList;
@@ -32,6 +34,11 @@ final class LeasedNames {
 
     /** The whole listing, without attributes, as long as nothing in the directory has changed. */
     @Nullable ReadDirectoryReply listing;
+
+    /**
+     * Of a directory that this mount has made behind, until a rename touches it or it is too large.
+     */
+    @Nullable OwnListing ownListing;
 
     /** The subdirectories that listings have shown, in their order. Only a hint. */
     final Set<Long> subdirectories = new LinkedHashSet<>();
@@ -122,6 +129,32 @@ final class LeasedNames {
   @Nullable Long entry(Directory directory, ByteString name) {
     Long inode = directory.entries.get(name);
     return inode == null && directory.complete ? Long.valueOf(ABSENT) : inode;
+  }
+
+  /**
+   * Lists a directory without attributes, and notes its subdirectories. Null if the master has to
+   * be asked.
+   */
+  @Nullable ReadDirectoryReply list(Directory directory) {
+    if (directory.listing != null || directory.ownListing == null) {
+      return directory.listing;
+    }
+    ReadDirectoryReply page = directory.ownListing.page();
+    if (page.getEntriesList().stream().anyMatch(entry -> isDropped(entry.getInode()))) {
+      // The master's listing brings the attributes anew.
+      return null;
+    }
+    for (DirectoryEntry entry : page.getEntriesList()) {
+      if (entry.getType() == FileType.DIRECTORY) {
+        directory.subdirectories.add(entry.getInode());
+      }
+    }
+    return page;
+  }
+
+  private boolean isDropped(long inode) {
+    FileNote file = files.get(inode);
+    return file != null && file.dropped;
   }
 
   /** Counts a lookup that has to go to the master. True if a listing is worth its cost now. */
@@ -260,6 +293,7 @@ final class LeasedNames {
     entries -= 1 + directory.entries.size();
     directory.entries.clear();
     directory.complete = false;
+    directory.ownListing = null;
     directory.listing = null;
     noteOwn(directory, null);
   }

@@ -20,7 +20,9 @@ import org.jspecify.annotations.Nullable;
  * the answer. What is in a snapshot comes from the {@link SnapshotTree}. Immutable.
  */
 final class Lookups {
-  private static final int ENTRIES_MAX = 512;
+  /** In one page of a listing. */
+  static final int ENTRIES_MAX = 512;
+
   private static final ByteString SELF = ByteString.copyFromUtf8(".");
   private static final ByteString PARENT = ByteString.copyFromUtf8("..");
 

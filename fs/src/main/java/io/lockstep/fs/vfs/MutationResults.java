@@ -65,12 +65,26 @@ final class MutationResults {
     Directory directory = changed(change, parent, alone);
     if (directory != null) {
       put(directory, name, made, covered);
+      if (directory.ownListing != null && !directory.ownListing.tryAdd(name, made)) {
+        directory.ownListing = null;
+      }
     }
     if (made.getType() == FileType.DIRECTORY && change.ask.foundLease != 0 && covered) {
       noteNew(change, made, grant);
     }
     noteOwn(change, alone, grant);
     lookups.end(change.ask);
+  }
+
+  void onMadeBehind(
+      PendingMutation change, long parent, ByteString name, Attributes made, NamesGrant grant) {
+    onMade(change, parent, name, made, grant);
+    // Not for a directory that the master has made: others may have used positions before its
+    // lease.
+    Directory directory = names.directory(made.getInode());
+    if (directory != null && directory.isEmpty()) {
+      directory.ownListing = new OwnListing(parent);
+    }
   }
 
   void onRemoved(
@@ -80,6 +94,9 @@ final class MutationResults {
     Directory directory = changed(change, parent, alone);
     if (directory != null) {
       names.put(directory, name, LeasedNames.ABSENT);
+      if (directory.ownListing != null) {
+        directory.ownListing.remove(name);
+      }
     }
     Directory gone = names.directory(removed.getInode());
     if (gone != null && removed.getNlink() == 0) {
@@ -99,6 +116,13 @@ final class MutationResults {
     if (renamed.hasReplaced()) {
       touch(renamed.getReplaced().getInode());
     }
+    // Only the master knows which position a renamed entry has. A directory that moves has a new
+    // "..".
+    dropOwnListings(
+        asked.getParent(),
+        asked.getNewParent(),
+        moved.getInode(),
+        renamed.getReplaced().getInode());
     Attributes left = leftBehind(asked, renamed);
     Directory from = changed(change, asked.getParent(), alone);
     if (from != null) {
@@ -113,6 +137,15 @@ final class MutationResults {
       put(from, asked.getName(), left, false);
     }
     noteOwn(change, alone, grant);
+  }
+
+  private void dropOwnListings(long... inodes) {
+    for (long inode : inodes) {
+      Directory directory = names.directory(inode);
+      if (directory != null && rules.renameEndsOwnListing()) {
+        directory.ownListing = null;
+      }
+    }
   }
 
   /** What has the old name after a rename; null = nothing. */

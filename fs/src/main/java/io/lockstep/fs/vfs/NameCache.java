@@ -119,7 +119,7 @@ final class NameCache {
     lock.lock();
     try {
       Directory directory = names.directory(inode);
-      ReadDirectoryReply kept = directory == null ? null : directory.listing;
+      ReadDirectoryReply kept = directory == null ? null : names.list(directory);
       // A change of the parent whose outcome is not known may have moved it, which changes "..".
       return kept != null && changes.isQuietSince(kept.getParent(), Long.MAX_VALUE) ? kept : null;
     } finally {
@@ -359,6 +359,17 @@ final class NameCache {
     lock.lock();
     try {
       mutations.onMade(change, parent, name, made, grant);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The same for an inode that the master has yet to make (P18). */
+  void onMadeBehind(
+      PendingMutation change, long parent, ByteString name, Attributes made, NamesGrant grant) {
+    lock.lock();
+    try {
+      mutations.onMadeBehind(change, parent, name, made, grant);
     } finally {
       lock.unlock();
     }

@@ -17,6 +17,11 @@ class NameCacheRules {
     return true;
   }
 
+  /** Whether a rename ends the listings that this mount keeps of directories that it has made. */
+  boolean renameEndsOwnListing() {
+    return true;
+  }
+
   /** Whether a thread tells the kernel of attributes that another one is about to tell it of. */
   boolean staysOutdatedUntilDropped() {
     return true;

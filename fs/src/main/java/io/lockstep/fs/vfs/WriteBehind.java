@@ -10,6 +10,7 @@ import io.lockstep.replication.leases.LeaseProposal;
 import io.lockstep.replication.writes.NewFile;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ApplyChanges;
+import io.lockstep.wire.message.ApplyChangesReply;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.CreateInode;
 import io.lockstep.wire.message.Delegate;
@@ -141,22 +142,26 @@ final class WriteBehind {
     }
     NamesGrant.Builder grant =
         counted(parent, asked.getType(), 1, change).setFound(true).setFoundEmpty(true);
-    names.cache().onMade(pending, asked.getParent(), asked.getName(), made.build(), grant.build());
+    names
+        .cache()
+        .onMadeBehind(pending, asked.getParent(), asked.getName(), made.build(), grant.build());
     finish(queued);
     return made.build();
   }
 
   private NewFile newFile(Attributes made, LeaseProposal proposal, ChangeQueue.Queued queued) {
     CompletableFuture<@Nullable LeaseGrant> logged =
-        queued
-            .answer()
-            .thenApply(
-                reply ->
-                    reply == null
-                        ? null
-                        : reply.getFileLeasesOrDefault(
-                            made.getInode(), LeaseGrant.getDefaultInstance()));
+        queued.answer().thenApply(reply -> reply == null ? null : grantOf(made.getInode(), reply));
     return new NewFile(made, proposal, logged, queued.leased(), queue::hurry);
+  }
+
+  private static LeaseGrant grantOf(long inode, ApplyChangesReply reply) {
+    for (ApplyChangesReply.FileLease lease : reply.getFileLeasesList()) {
+      if (lease.getInode() == inode) {
+        return lease.getGrant();
+      }
+    }
+    return LeaseGrant.getDefaultInstance();
   }
 
   /** Removes the only name of a file, or an empty directory. */
@@ -347,7 +352,7 @@ final class WriteBehind {
       return false;
     }
     CompletableFuture<Void> sent = new CompletableFuture<>();
-    if (!queue.closedFiles().tryAdd(sent)) {
+    if (!queue.closedFiles().tryAdd(sent, master.clock().nowNs())) {
       return false;
     }
     try {

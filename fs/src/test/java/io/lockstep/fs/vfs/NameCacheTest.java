@@ -10,6 +10,7 @@ import io.lockstep.wire.message.NamesGrant;
 import io.lockstep.wire.message.ReadDirectoryReply;
 import io.lockstep.wire.message.RenameEntry;
 import io.lockstep.wire.message.RenameEntryReply;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -263,6 +264,55 @@ class NameCacheTest {
     assertThat(looked(D, X)).isNull();
     assertThat(looked(E, Y)).isEqualTo(file(FILE, 3));
     assertThat(cache.attributes(21)).isNull();
+  }
+
+  /** Makes the directory E behind, and a file in it. */
+  private void madeBehind() {
+    walked(D, X, null);
+    NamesGrant empty = FOUND.toBuilder().setFoundEmpty(true).build();
+    cache.onMadeBehind(cache.change(true, D), D, X, directory(E, 2), empty);
+    cache.onMadeBehind(cache.change(false, E), E, X, file(FILE, 1), NOTHING);
+    assertThat(cache.listing(E).getEntriesList())
+        .extracting(DirectoryEntry::getName)
+        .containsExactly(X);
+  }
+
+  private @Nullable ReadDirectoryReply ownListingAfterARename(NameCacheRules rules) {
+    cache = new NameCache(100, rules);
+    madeBehind();
+    RenameEntryReply renamed = RenameEntryReply.newBuilder().setMoved(file(FILE, 1)).build();
+    cache.onRenamed(cache.change(false, E), rename(E, X, E, Y), renamed, NOTHING);
+    return cache.listing(E);
+  }
+
+  @Test
+  void ownListingThatOutlivesARenameIsCaught() {
+    assertThat(ownListingAfterARename(NameCacheRules.PRODUCTION)).isNull();
+    NameCacheRules mutant =
+        new NameCacheRules() {
+          @Override
+          boolean renameEndsOwnListing() {
+            return false;
+          }
+        };
+    assertThat(ownListingAfterARename(mutant).getEntries(0).getName()).isEqualTo(X);
+  }
+
+  @Test
+  void ownListingEndsWithAChangeOfUnknownOutcome() {
+    for (long changed : new long[] {E, D}) {
+      make();
+      madeBehind();
+      cache.onUnknown(cache.change(false, changed));
+      assertThat(cache.listing(E)).as("after a change of %d", changed).isNull();
+    }
+  }
+
+  @Test
+  void masterListsAnOwnDirectoryWhoseAttributesAreDropped() {
+    madeBehind();
+    cache.onTouched(FILE);
+    assertThat(cache.listing(E)).isNull();
   }
 
   private static RenameEntry.Builder rename(long from, ByteString x, long to, ByteString y) {

@@ -13,6 +13,7 @@ import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
 import io.lockstep.wire.posix.AttributeUpdate;
 import io.lockstep.wire.posix.Inodes;
+import io.lockstep.wire.posix.Positions;
 
 /** An inode record that was read or is being created. Confined to one query or {@link Change}. */
 final class Inode {
@@ -223,8 +224,7 @@ final class Inode {
 
   /** The next position of a new entry, or 0 if all were used. */
   long nextPosition() {
-    long last = record.getLastPosition();
-    long next = last == 0 ? KeyLayout.POSITION_END - 1 : last - 1;
+    long next = Positions.after(record.getLastPosition());
     if (next > 0) {
       changed = true;
       record.setLastPosition(next);

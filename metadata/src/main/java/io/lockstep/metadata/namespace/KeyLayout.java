@@ -54,9 +54,6 @@ final class KeyLayout {
   static final byte REPLACEMENT = 0x0c;
   static final byte TWIN = 0x0d;
 
-  /** Positions are below this. */
-  static final long POSITION_END = 1L << 48;
-
   static final byte[] NOTHING = {};
 
   private KeyLayout() {}

@@ -20,6 +20,7 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Walk;
 import io.lockstep.wire.message.WalkReply;
 import io.lockstep.wire.posix.EntryNames;
+import io.lockstep.wire.posix.Positions;
 
 /** Executes lookups and listings. Confined to one query. */
 final class NamespaceQueries {
@@ -116,7 +117,7 @@ final class NamespaceQueries {
     long cursor = asked.getCursor();
     Page page = new Page(asked.getEntriesMax());
     ReadDirectoryReply.Builder reply = ReadDirectoryReply.newBuilder();
-    if (cursor >= 0 && cursor < KeyLayout.POSITION_END) {
+    if (cursor >= 0 && cursor < Positions.END) {
       state.scan(
           KeyLayout.position(directory.id(), cursor + 1),
           Keys.endOf(KeyLayout.positions(directory.id())),

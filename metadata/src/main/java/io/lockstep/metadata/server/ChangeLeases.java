@@ -49,7 +49,9 @@ final class ChangeLeases {
               granted.put(made.getInode(), grant);
             }
             if (missing.decrementAndGet() == 0) {
-              then.accept(reply.putAllFileLeases(granted));
+              granted.forEach(
+                  (inode, its) -> reply.addFileLeasesBuilder().setInode(inode).setGrant(its));
+              then.accept(reply);
             }
           };
       lockd.tryGrant(session, made.getInode(), made.getLease(), LeaseMode.EXCLUSIVE, set, onAnswer);

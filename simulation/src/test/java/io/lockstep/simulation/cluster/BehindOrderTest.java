@@ -251,7 +251,10 @@ class BehindOrderTest extends BehindCase {
     List<LeaseGrant> grants = new ArrayList<>();
     tamperReply =
         reply -> {
-          grants.addAll(reply.getApplyChanges().getFileLeasesMap().values());
+          reply
+              .getApplyChanges()
+              .getFileLeasesList()
+              .forEach(lease -> grants.add(lease.getGrant()));
           return reply;
         };
     run(first, () -> write("earlier"));
@@ -262,9 +265,9 @@ class BehindOrderTest extends BehindCase {
             return null;
           }
           long inode = request.getApplyChanges().getChanges(0).getInode();
-          return Reply.newBuilder()
-              .setApplyChanges(ApplyChangesReply.newBuilder().putFileLeases(inode, grants.get(0)))
-              .build();
+          ApplyChangesReply.Builder early = ApplyChangesReply.newBuilder();
+          early.addFileLeasesBuilder().setInode(inode).setGrant(grants.get(0));
+          return Reply.newBuilder().setApplyChanges(early).build();
         };
     assertThat(writesOfALostFile()).isEqualTo(3);
   }
