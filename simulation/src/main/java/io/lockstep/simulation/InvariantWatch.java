@@ -20,6 +20,7 @@ import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.Responder;
+import io.lockstep.wire.WriteBundle;
 import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.ObjectContext;
 import io.lockstep.wire.message.Reply;
@@ -127,7 +128,12 @@ final class InvariantWatch {
     return new RequestHandler() {
       @Override
       public void onRequest(Request request, Payload payload, Responder responder) {
-        handler.onRequest(request, payload, new Watching(host, request, responder));
+        if (request.hasWriteObjects()) {
+          // Each write is watched when it is executed, not when the last one is.
+          WriteBundle.unpack(request, payload, responder, this);
+        } else {
+          handler.onRequest(request, payload, new Watching(host, request, responder));
+        }
       }
 
       @Override

@@ -4,6 +4,9 @@ import io.lockstep.simulation.cluster.Variants;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
+import io.lockstep.wire.PeerIdentity;
+import io.lockstep.wire.Responder;
+import io.lockstep.wire.WriteBundle;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.function.Function;
@@ -91,6 +94,33 @@ final class Tamper {
 
   private static PeerDirectory wrap(
       PeerDirectory peers, Function<String, UnaryOperator<Peer>> change) {
-    return address -> change.apply(address).apply(peers.peer(address));
+    return address -> unbundled(change.apply(address).apply(peers.peer(address)));
+  }
+
+  /** Sends the writes of a bundle one by one, so that a change of writes applies to each. */
+  private static Peer unbundled(Peer peer) {
+    return (request, payload, timeoutNs, onReply) -> {
+      if (request.hasWriteObjects()) {
+        WriteBundle.unpack(
+            request,
+            payload,
+            new Caller(onReply),
+            (write, bytes, responder) -> peer.call(write, bytes, timeoutNs, responder::reply));
+      } else {
+        peer.call(request, payload, timeoutNs, onReply);
+      }
+    };
+  }
+
+  private record Caller(Peer.ReplyHandler onReply) implements Responder {
+    @Override
+    public void reply(Reply reply, Payload payload) {
+      onReply.onReply(reply, payload);
+    }
+
+    @Override
+    public PeerIdentity peer() {
+      throw new UnsupportedOperationException("the request has not left its process");
+    }
   }
 }

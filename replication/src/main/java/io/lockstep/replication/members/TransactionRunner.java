@@ -40,7 +40,7 @@ public final class TransactionRunner {
   private static final long PAUSE_MAX_NS = TimeUnit.MILLISECONDS.toNanos(500);
 
   private final MountSession session;
-  private final Members members;
+  private final WriteBundler bundler;
   private final ConfigCache configs;
   private final long set;
   private final Message message;
@@ -54,13 +54,14 @@ public final class TransactionRunner {
 
   TransactionRunner(
       MountSession session,
-      Members members,
+      WriteBundler bundler,
+      ConfigCache configs,
       Transaction transaction,
       Work work,
       Consumer<TransactionEffect.Done> onDone) {
     this.session = session;
-    this.members = members;
-    this.configs = members.configs();
+    this.bundler = bundler;
+    this.configs = configs;
     this.set = work.set;
     this.message = work.message;
     this.payload = work.payload;
@@ -113,15 +114,12 @@ public final class TransactionRunner {
   }
 
   private void send(TransactionEffect.Send send) {
-    members.call(
+    bundler.call(
         configs.view(set),
         send.member(),
         message.request(send.epoch(), send.absent()),
         payload,
-        (reply, replyPayload) -> {
-          replyPayload.release();
-          session.run(() -> onReply(send, reply));
-        });
+        reply -> onReply(send, reply));
   }
 
   private void onReply(TransactionEffect.Send send, Reply reply) {

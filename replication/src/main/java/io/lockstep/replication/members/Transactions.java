@@ -18,6 +18,7 @@ import java.util.function.Consumer;
 public final class Transactions {
   private final MountSession session;
   private final Members members;
+  private final WriteBundler bundler;
 
   /** Transactions under way. They have to hear of new configurations. */
   private final Set<TransactionRunner> running = new LinkedHashSet<>();
@@ -25,6 +26,7 @@ public final class Transactions {
   public Transactions(MountSession session, Members members) {
     this.session = session;
     this.members = members;
+    this.bundler = new WriteBundler(session, members);
   }
 
   /** A replica set has a newer configuration. */
@@ -82,7 +84,8 @@ public final class Transactions {
     runner[0] =
         new TransactionRunner(
             session,
-            members,
+            bundler,
+            members.configs(),
             pinned ? Transaction.pinnedTo(config) : new Transaction(config),
             new TransactionRunner.Work(set, message, payload),
             done -> {

@@ -8,10 +8,12 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.core.Token;
 import io.lockstep.wire.Convert;
+import io.lockstep.wire.LocalResponder;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Peer.ReplyHandler;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.WriteBundle;
 import io.lockstep.wire.WrittenRanges;
 import io.lockstep.wire.message.ClearDirty;
 import io.lockstep.wire.message.Durability;
@@ -114,6 +116,11 @@ final class FakeMember implements Peer {
   final int id;
   final Map<Long, Copy> objects = new TreeMap<>();
   final List<Request.BodyCase> log = new ArrayList<>();
+
+  /** How many writes each bundle had. They are in the log one by one. */
+  final List<Integer> bundles = new ArrayList<>();
+
+  boolean knowsBundles = true;
   Health health = Health.UP;
   long delayNs = DELAY_NS;
 
@@ -136,6 +143,10 @@ final class FakeMember implements Peer {
 
   @Override
   public void call(Request request, Payload payload, long timeoutNs, ReplyHandler onReply) {
+    if (request.hasWriteObjects()) {
+      callBundle(request, payload, timeoutNs, onReply);
+      return;
+    }
     byte[] bytes = payload.toByteArray();
     payload.release();
     if (health == Health.HUNG) {
@@ -150,6 +161,20 @@ final class FakeMember implements Peer {
     } else {
       deliver(request, bytes, onReply);
     }
+  }
+
+  private void callBundle(Request bundle, Payload payload, long timeoutNs, ReplyHandler onReply) {
+    if (!knowsBundles) {
+      payload.release();
+      reply(Replies.failure(ErrorCode.BAD_REQUEST, ""), onReply);
+      return;
+    }
+    bundles.add(bundle.getWriteObjects().getPartsCount());
+    WriteBundle.unpack(
+        bundle,
+        payload,
+        new LocalResponder(null, onReply),
+        (write, bytes, responder) -> call(write, bytes, timeoutNs, responder::reply));
   }
 
   private void deliver(Request request, byte[] bytes, ReplyHandler onReply) {

@@ -183,8 +183,8 @@ final class SimConnection implements SessionConnectionTable.Line {
    */
   private static boolean isOrdered(Request request) {
     return switch (request.getBodyCase()) {
-      case WRITE_OBJECT, TRUNCATE_OBJECT, ALLOCATE_OBJECT, PRE_OP, SYNC_OBJECTS, CLEAR_DIRTY ->
-          true;
+      case WRITE_OBJECT, WRITE_OBJECTS, TRUNCATE_OBJECT, ALLOCATE_OBJECT -> true;
+      case PRE_OP, SYNC_OBJECTS, CLEAR_DIRTY -> true;
       default -> false;
     };
   }

@@ -73,11 +73,10 @@ class BehindWaitsTest extends BehindCase {
 
   private List<ErrorCode> listWhileBytesAreLate() {
     holding.add(BodyCase.WRITE_OBJECT);
-    List<ErrorCode> done =
-        doneInASecond(
-            () -> write("file"), () -> assertThat(list(second, directory)).contains("file"));
-    assertThat(held).isNotEmpty();
-    return done;
+    run(first, () -> write("earlier"));
+    cluster.await("the bytes to leave", 1, () -> !held.isEmpty());
+    return doneInASecond(
+        () -> write("file"), () -> assertThat(list(second, directory)).contains("file"));
   }
 
   private List<ErrorCode> doneInASecond(Applications.Task ofFirst, Applications.Task ofSecond) {

@@ -40,8 +40,27 @@ class NamesBehindTest extends BehindCase {
     pass(0.5);
     assertThat(sent)
         .containsEntry(BodyCase.APPLY_CHANGES, 1)
-        .containsEntry(BodyCase.WRITE_OBJECT, 150)
-        .doesNotContainKeys(BodyCase.CREATE_INODE, BodyCase.ACQUIRE_LEASE);
+        .containsEntry(BodyCase.WRITE_OBJECTS, 3)
+        .doesNotContainKeys(BodyCase.CREATE_INODE, BodyCase.ACQUIRE_LEASE, BodyCase.WRITE_OBJECT);
+    run(second, () -> assertThat(read(second, "file49")).isEqualTo("file49"));
+  }
+
+  /** So other mounts do not wait behind more and more files. */
+  @Test
+  void closeWaitsWhileAnEarlierFileIsLate() {
+    start(BehindRules.PRODUCTION);
+    holding.addAll(List.of(BodyCase.WRITE_OBJECT, BodyCase.WRITE_OBJECTS));
+    run(first, () -> write("late"));
+    pass(0.12);
+    run(first, () -> write("in time"));
+    pass(0.05);
+    int done = applications.codes().size();
+    applications.on(first, () -> write("waits"));
+    pass(0.5);
+    assertThat(applications.codes()).hasSize(done);
+    letGo();
+    applications.await(done + 1);
+    assertThat(applications.codes()).containsOnly(ErrorCode.OK);
   }
 
   @Test

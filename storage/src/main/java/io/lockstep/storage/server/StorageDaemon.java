@@ -25,6 +25,7 @@ import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.Responder;
+import io.lockstep.wire.WriteBundle;
 import io.lockstep.wire.identity.Grant;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.AdoptConfig;
@@ -373,6 +374,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
           responder.fail(ErrorCode.CLOSING, "the storage daemon is closing");
         }
       }
+      case WRITE_OBJECTS -> WriteBundle.unpack(request, payload, responder, this::serve);
       default -> serve(request, payload, responder);
     }
   }

@@ -7,6 +7,7 @@ import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.Responder;
+import io.lockstep.wire.WriteBundle;
 import io.lockstep.wire.identity.Grant;
 import io.lockstep.wire.identity.Holder;
 import io.lockstep.wire.identity.Role;
@@ -15,6 +16,7 @@ import io.lockstep.wire.message.ReadObject;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.TruncateObject;
+import io.lockstep.wire.message.WriteObject;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -34,6 +36,11 @@ class ClientVolumesTest {
       Request.newBuilder()
           .setTruncateObject(TruncateObject.newBuilder().setContext(OBJECT).setSize(1))
           .build();
+  private static final Request BUNDLE =
+      WriteBundle.request(
+          List.of(
+              new WriteBundle.Part(
+                  WriteObject.newBuilder().setContext(OBJECT).build(), Payload.EMPTY)));
 
   @TempDir private Path directory;
 
@@ -65,7 +72,8 @@ class ClientVolumesTest {
             return client;
           }
         });
-    return Replies.code(answer.get(20, TimeUnit.SECONDS));
+    Reply reply = answer.get(20, TimeUnit.SECONDS);
+    return Replies.code(request.hasWriteObjects() ? WriteBundle.replyTo(0, reply) : reply);
   }
 
   @Test
@@ -78,6 +86,8 @@ class ClientVolumesTest {
       assertThat(ask(daemon, READ, other)).isEqualTo(ErrorCode.ACCESS_DENIED);
       assertThat(ask(daemon, CHANGE, other)).isEqualTo(ErrorCode.ACCESS_DENIED);
       assertThat(ask(daemon, CHANGE, reader)).isEqualTo(ErrorCode.ACCESS_DENIED);
+      assertThat(ask(daemon, BUNDLE, other)).isEqualTo(ErrorCode.ACCESS_DENIED);
+      assertThat(ask(daemon, BUNDLE, reader)).isEqualTo(ErrorCode.ACCESS_DENIED);
       assertThat(ask(daemon, READ, reader)).isNotEqualTo(ErrorCode.ACCESS_DENIED);
       assertThat(ask(daemon, CHANGE, own)).isNotEqualTo(ErrorCode.ACCESS_DENIED);
     }

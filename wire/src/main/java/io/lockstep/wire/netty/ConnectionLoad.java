@@ -53,7 +53,7 @@ final class ConnectionLoad {
   void onExecute(Reservation reserved) {
     executing++;
     reads += reserved.isRead() ? 1 : 0;
-    place.add(1, reserved.bytes());
+    place.add(reserved.requests(), reserved.bytes());
   }
 
   /** The handler has answered; the answer waits for the socket. */
@@ -66,7 +66,7 @@ final class ConnectionLoad {
   void onWritten(Reservation reserved) {
     unwritten--;
     reads -= reserved.isRead() ? 1 : 0;
-    place.add(-1, -reserved.bytes());
+    place.add(-reserved.requests(), -reserved.bytes());
     maybeLeave();
   }
 

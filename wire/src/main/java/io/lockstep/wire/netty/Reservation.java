@@ -2,17 +2,19 @@ package io.lockstep.wire.netty;
 
 import io.lockstep.core.Limits;
 import io.lockstep.wire.Payload;
+import io.lockstep.wire.WriteBundle;
 import io.lockstep.wire.message.Request;
 
 /**
  * What one request takes of a server's limits until its answer is sent. Immutable.
  *
+ * @param requests 1, or the number of writes in a bundle
  * @param bytes of the request, and the most that the payload of its answer can have
  * @param isRead whether it reads a file or lists a directory. Such a request never waits for a
  *     client, so it ends even while the server takes nothing more from its connection.
  */
-record Reservation(long bytes, boolean isRead) {
-  static final Reservation NONE = new Reservation(0, false);
+record Reservation(int requests, long bytes, boolean isRead) {
+  static final Reservation NONE = new Reservation(0, 0, false);
 
   static Reservation of(Request request, Payload payload) {
     int answer =
@@ -22,7 +24,9 @@ record Reservation(long bytes, boolean isRead) {
           default -> 0;
         };
     long answerMax = Math.min(Integer.toUnsignedLong(answer), Limits.PAYLOAD_BYTES_MAX);
+    int writes = Math.min(request.getWriteObjects().getPartsCount(), WriteBundle.WRITES_MAX);
     return new Reservation(
+        Math.max(1, writes),
         request.getSerializedSize() + (long) payload.sizeBytes() + answerMax,
         request.hasReadObject() || request.hasReadDirectory());
   }

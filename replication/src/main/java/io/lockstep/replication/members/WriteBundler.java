@@ -1,0 +1,143 @@
+package io.lockstep.replication.members;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.replication.session.MountSession;
+import io.lockstep.wire.Payload;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.WriteBundle;
+import io.lockstep.wire.message.Durability;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+
+/**
+ * Sends the requests of transactions to members, and the bytes of many small files in one {@link
+ * WriteBundle}. Such a write waits for the tasks that are in the agent's inbox already, and never
+ * for a timer. No request overtakes an earlier one to the same member.
+ *
+ * <p>A daemon of an older version refuses each bundle, and then gets its writes one by one. That is
+ * a retry like any other: late, and fenced by token and epoch.
+ *
+ * <p>Confined to the replication agent.
+ */
+final class WriteBundler {
+  /** A larger write costs more for its bytes than for its message. */
+  private static final int SMALL_BYTES = 64 << 10;
+
+  private static final int BUNDLE_BYTES = 256 << 10;
+
+  /** A member, as one configuration of its set shows it. */
+  private record Target(long set, long epoch, int member) {}
+
+  private record Call(Request request, Payload payload, Consumer<Reply> onReply) {}
+
+  private static final class Bundle {
+    final SetView view;
+    final int member;
+    final List<Call> calls = new ArrayList<>();
+    int sizeBytes;
+
+    Bundle(SetView view, int member) {
+      this.view = view;
+      this.member = member;
+    }
+  }
+
+  private final MountSession session;
+  private final Members members;
+  private final Map<Target, Bundle> gathered = new LinkedHashMap<>();
+
+  WriteBundler(MountSession session, Members members) {
+    this.session = session;
+    this.members = members;
+  }
+
+  /**
+   * Calls a member. {@code onReply} runs on the agent, after this has returned.
+   *
+   * @param payload the caller keeps its own reference
+   */
+  void call(SetView view, int member, Request request, Payload payload, Consumer<Reply> onReply) {
+    Call call = new Call(request, payload.retain(), onReply);
+    if (!mayShare(call)) {
+      sendGathered();
+      sendAlone(view, member, call);
+      return;
+    }
+    if (gathered.isEmpty()) {
+      session.run(this::sendGathered);
+    }
+    Target target = new Target(view.config().set(), view.config().epoch(), member);
+    Bundle bundle = gathered.computeIfAbsent(target, absent -> new Bundle(view, member));
+    bundle.calls.add(call);
+    bundle.sizeBytes += payload.sizeBytes();
+    if (bundle.calls.size() == WriteBundle.WRITES_MAX || bundle.sizeBytes >= BUNDLE_BYTES) {
+      send(gathered.remove(target));
+    }
+  }
+
+  /**
+   * A small write at the start of a file, which is usually all of it. Not one that is synced: the
+   * others would wait for it.
+   */
+  private static boolean mayShare(Call call) {
+    return call.request.hasWriteObject()
+        && call.request.getWriteObject().getOffset() == 0
+        && call.request.getWriteObject().getDurability() == Durability.RECEIVED
+        && call.payload.sizeBytes() <= SMALL_BYTES;
+  }
+
+  private void sendGathered() {
+    List<Bundle> all = List.copyOf(gathered.values());
+    gathered.clear();
+    all.forEach(this::send);
+  }
+
+  private void send(Bundle bundle) {
+    if (bundle.calls.size() == 1) {
+      sendAlone(bundle.view, bundle.member, bundle.calls.get(0));
+      return;
+    }
+    List<WriteBundle.Part> parts =
+        bundle.calls.stream()
+            .map(call -> new WriteBundle.Part(call.request.getWriteObject(), call.payload))
+            .toList();
+    Call whole =
+        new Call(
+            WriteBundle.request(parts),
+            WriteBundle.payload(parts),
+            reply -> onAnswered(bundle, reply));
+    sendAlone(bundle.view, bundle.member, whole);
+  }
+
+  private void onAnswered(Bundle bundle, Reply reply) {
+    ErrorCode code = Replies.code(reply);
+    boolean unsupported = code == ErrorCode.BAD_REQUEST || code == ErrorCode.NOT_PERMITTED;
+    for (int i = 0; i < bundle.calls.size(); i++) {
+      Call call = bundle.calls.get(i);
+      if (unsupported) {
+        sendAlone(bundle.view, bundle.member, call);
+      } else {
+        call.payload.release();
+        call.onReply.accept(WriteBundle.replyTo(i, reply));
+      }
+    }
+  }
+
+  private void sendAlone(SetView view, int member, Call call) {
+    members.call(
+        view,
+        member,
+        call.request,
+        call.payload,
+        (reply, payload) -> {
+          payload.release();
+          session.run(() -> call.onReply.accept(reply));
+        });
+    call.payload.release();
+  }
+}
