@@ -136,14 +136,17 @@ make_archive() {
   ((${#lists[@]} >= 4)) && [[ ! -e $archive ]] || return 0
   exec 7>"$dist/archive.lock"
   flock -n 7 || return 0
-  noted_classes "${lists[@]}" >"$notes/all"
+  classes_to_archive "$dist" "${lists[@]}" >"$notes/all"
   dump_archive "$dist" "$notes/all" || true
   rm -rf "$notes"
   exec 7>&-
 }
 
-# Prints each class of these lists once. The last line of a process that still runs may be cut.
-noted_classes() { sed -s '$d' "$@" | awk '!/^#/ && !seen[$0]++'; }
+# classes_to_archive PRODUCT LIST...: prints each class of the lists once. The last line of a process that still runs may be cut.
+# Adds all of our own classes, or the first write and the first recall would wait for hundreds of them.
+classes_to_archive() {
+  { sed -s '$d' "${@:2}"; LC_ALL=C grep -aohE 'io/lockstep/[[:alnum:]/$_]+\.class' "$1"/lib/lockstep*.jar | sed 's/\.class$//'; } | awk '!/^#/ && !seen[$0]++'
+}
 
 # dump_archive PRODUCT CLASS-LIST
 dump_archive() {
