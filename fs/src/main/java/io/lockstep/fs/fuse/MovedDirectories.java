@@ -34,6 +34,12 @@ final class MovedDirectories {
 
   private static final int WALKS_MAX = 1024;
 
+  /**
+   * A moved directory counts as known after so many uses in its new place. One is not enough: a
+   * thread that was told of the old place may run late, and make the kernel move it back.
+   */
+  static final int USES_UNTIL_KNOWN = 16;
+
   /** Where a directory was found last. Another parent makes another place. */
   private static final class Place {
     final long node;
@@ -41,6 +47,9 @@ final class MovedDirectories {
 
     /** The kernel has the directory here. Otherwise it may still have it elsewhere. */
     boolean known;
+
+    /** How often in a row a thread has used the directory after it was told of this place. */
+    int uses;
 
     /** The node for second lookups; 0 = there was none yet. */
     long alias;
@@ -191,7 +200,8 @@ final class MovedDirectories {
       boolean moved = !walk.second && walk.place.node == node;
       Place last = places.get(node);
       if (moved && last != null) {
-        last.known = isOnlyFoundAt(last);
+        last.uses = isOnlyFoundAt(last) ? last.uses + 1 : 0;
+        last.known = last.uses >= USES_UNTIL_KNOWN;
       }
       boolean walking = kind == Kind.LOOKUP || kind == Kind.GETATTR || kind == Kind.READLINK;
       if (moved || !walking) {

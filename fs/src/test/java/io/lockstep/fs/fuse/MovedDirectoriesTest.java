@@ -58,10 +58,22 @@ class MovedDirectoriesTest {
 
   @Test
   void directoryThatIsUsedInItsNewPlaceWasMovedByTheKernel() {
+    for (int i = 0; i < MovedDirectories.USES_UNTIL_KNOWN; i++) {
+      assertThat(walk(ME, NEW, MOVED)).isEqualTo(MOVED);
+      directories.onRequest(ME, Kind.GETATTR, MOVED);
+    }
+    assertThat(walk(ME, NEW, MOVED)).isEqualTo(MOVED);
+    assertThat(walk(ME, NEW, MOVED)).isEqualTo(MOVED);
+  }
+
+  /** The other thread was told of the old place, and its kernel acts on that only now. */
+  @Test
+  void directoryThatWasUsedOnceMayBeMovedBackByALateThread() {
     walk(ME, NEW, MOVED);
     directories.onRequest(ME, Kind.GETATTR, MOVED);
+    directories.onRequest(YOU, Kind.GETATTR, MOVED);
     assertThat(walk(ME, NEW, MOVED)).isEqualTo(MOVED);
-    assertThat(walk(ME, NEW, MOVED)).isEqualTo(MOVED);
+    assertThat(walk(ME, NEW, MOVED)).isNotEqualTo(MOVED);
   }
 
   @Test
