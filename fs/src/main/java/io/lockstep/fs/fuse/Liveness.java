@@ -38,11 +38,12 @@ public enum Liveness {
    * @param waitS how long to wait for an answer, in seconds
    */
   public static Liveness of(Path directory, long waitS) {
-    ProcessBuilder stat = new ProcessBuilder("stat", "--", directory.toString());
-    stat.environment().put("LC_ALL", "C");
-    stat.redirectOutput(ProcessBuilder.Redirect.DISCARD);
+    // Opens the directory. The kernel may answer a stat from its cache, but never an open.
+    ProcessBuilder open = new ProcessBuilder("head", "-c", "0", "--", directory.toString());
+    open.environment().put("LC_ALL", "C");
+    open.redirectOutput(ProcessBuilder.Redirect.DISCARD);
     try {
-      Process process = stat.start();
+      Process process = open.start();
       process.getOutputStream().close();
       if (!process.waitFor(waitS, TimeUnit.SECONDS)) {
         process.destroyForcibly();

@@ -226,6 +226,16 @@ class MountLifecycleIT {
     assertThat(mountPoint.toFile().list()).isEmpty();
   }
 
+  @Test
+  void killedMountIsDeadThoughTheKernelKeepsItsAttributes() throws Exception {
+    try (MountProcess process = MountProcess.start("loose", mountPoint.toString())) {
+      Posix.stat(mountPoint.toString());
+      assertThat(Liveness.of(mountPoint)).isEqualTo(Liveness.ANSWERS);
+      process.kill();
+      assertThat(Liveness.of(mountPoint)).isEqualTo(Liveness.DEAD);
+    }
+  }
+
   /**
    * Each mount but the first begins on the dead one before it. {@code -Dmounts.kills=} says how
    * many.
