@@ -21,6 +21,12 @@ import jnr.ffi.Runtime;
 final class Timeouts {
   private static final int EINVAL = 22;
 
+  /**
+   * Each absolute path needs the attributes of the root. But people stat the mount point to see
+   * whether a mount is dead, so the kernel keeps them only for a moment.
+   */
+  private static final double ROOT_SECONDS = 0.01;
+
   /** The timeouts in the answer to a lookup. */
   record Entry(double nameSeconds, double attributeSeconds) {}
 
@@ -52,8 +58,8 @@ final class Timeouts {
     if (looseSeconds > 0) {
       return looseSeconds;
     }
-    // A stat of the mount point must show a dead mount.
-    return isPlain(node) && node != RequestFrame.ROOT_NODE ? vfs.loans().lend(shown) / 1e9 : 0;
+    double seconds = isPlain(node) ? vfs.loans().lend(shown) / 1e9 : 0;
+    return node == RequestFrame.ROOT_NODE ? Math.min(seconds, ROOT_SECONDS) : seconds;
   }
 
   /** For an answer that lends nothing. */

@@ -165,7 +165,7 @@ class NamesIT extends ClusterCase {
     }
   }
 
-  /** Waits until a walk along the path puts this thread to sleep only at the mount point. */
+  /** Waits until a walk along the path does not put this thread to sleep. */
   private void awaitNamesKept(Path directory) {
     int calls = 20;
     cluster.eventually(
@@ -176,7 +176,7 @@ class NamesIT extends ClusterCase {
           for (int i = 0; i < calls; i++) {
             Posix.stat(directory.toString());
           }
-          return sleeps() - before < 2L * calls;
+          return sleeps() - before < calls / 2;
         });
   }
 
