@@ -1,6 +1,7 @@
 package io.lockstep.replication.members;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Replies;
@@ -102,6 +103,8 @@ final class WriteBundler {
       sendAlone(bundle.view, bundle.member, bundle.calls.get(0));
       return;
     }
+    session.counters().add(Counters.Phase.BUNDLES);
+    session.counters().add(Counters.Phase.BUNDLED_WRITES, bundle.calls.size());
     List<WriteBundle.Part> parts =
         bundle.calls.stream()
             .map(call -> new WriteBundle.Part(call.request.getWriteObject(), call.payload))

@@ -12,6 +12,8 @@ public final class Counters {
   public enum Phase {
     BUFFERED_WRITES,
     DIRECT_WRITES,
+    BUNDLES,
+    BUNDLED_WRITES,
     READS,
     QUICK_READS,
     READS_FROM_BUFFER,
@@ -42,7 +44,11 @@ public final class Counters {
   }
 
   public void add(Phase phase) {
-    counts.get(phase).increment();
+    add(phase, 1);
+  }
+
+  public void add(Phase phase, int times) {
+    counts.get(phase).add(times);
   }
 
   public Map<String, Long> snapshot() {

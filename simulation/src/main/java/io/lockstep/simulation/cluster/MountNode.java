@@ -33,6 +33,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SetEpoch;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 
@@ -105,7 +106,12 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
 
   /** How often this run has lost accepted writes. */
   public long losses() {
-    return files.counters().get("losses");
+    return counters().get("losses");
+  }
+
+  /** What this run has done to the bytes of files, by name. */
+  Map<String, Long> counters() {
+    return files.counters();
   }
 
   public long session() {

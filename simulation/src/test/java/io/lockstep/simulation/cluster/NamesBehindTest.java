@@ -42,6 +42,7 @@ class NamesBehindTest extends BehindCase {
         .containsEntry(BodyCase.APPLY_CHANGES, 1)
         .containsEntry(BodyCase.WRITE_OBJECTS, 3)
         .doesNotContainKeys(BodyCase.CREATE_INODE, BodyCase.ACQUIRE_LEASE, BodyCase.WRITE_OBJECT);
+    assertThat(first.counters()).containsEntry("bundles", 3L).containsEntry("bundled_writes", 150L);
     run(second, () -> assertThat(read(second, "file49")).isEqualTo("file49"));
   }
 
