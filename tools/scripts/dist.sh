@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # dist: makes tools/target/dist from what Maven has just packaged, for tests that run the product; prints its directory.
+# With LOCKSTEP_TESTED_DIST, the tests run that product instead.
 set -euo pipefail
+[[ -z ${LOCKSTEP_TESTED_DIST:-} ]] || exec echo "$LOCKSTEP_TESTED_DIST"
 top=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.." && pwd)
 # shellcheck source=tools/scripts/common.sh
 source "$top/tools/scripts/common.sh"
