@@ -7,9 +7,9 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.Optional;
 import java.util.UUID;
-import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,6 +35,7 @@ public class PlacementRules {
    * A storage daemon as the master knows it. Immutable.
    *
    * @param machine two members of a set are never on one machine; empty = a machine of its own
+   * @param zone the members of a set are spread over the zones; empty = a zone of its own
    * @param retirement null if the daemon stays
    */
   public record Place(
@@ -44,7 +45,28 @@ public class PlacementRules {
       boolean heard,
       long freeBytes,
       String machine,
-      @Nullable Retired retirement) {}
+      String zone,
+      @Nullable Retired retirement) {
+    /** In no zone. */
+    public Place(
+        UUID daemon,
+        String name,
+        long incarnation,
+        boolean heard,
+        long freeBytes,
+        String machine,
+        @Nullable Retired retirement) {
+      this(daemon, name, incarnation, heard, freeBytes, machine, "", retirement);
+    }
+
+    private boolean sharesMachine(Place other) {
+      return daemon.equals(other.daemon) || (!machine.isEmpty() && machine.equals(other.machine));
+    }
+
+    private boolean sharesZone(Place other) {
+      return !zone.isEmpty() && zone.equals(other.zone);
+    }
+  }
 
   /**
    * The order that a daemon shall retire. Immutable.
@@ -133,22 +155,33 @@ public class PlacementRules {
             : new Step.Keep(successor.name() + " does not answer");
       }
     }
-    Set<String> taken =
+    List<Place> taken =
         config.members().stream()
             .filter(member -> !retiring.contains(member) && places.containsKey(member.daemon()))
-            .map(member -> places.get(member.daemon()).machine())
-            .filter(machine -> !machine.isEmpty())
-            .collect(Collectors.toSet());
-    return places.values().stream()
-        .filter(place -> place.heard() && place.retirement() == null)
-        .filter(place -> config.memberOn(place.daemon()) == null && place.freeBytes() > bytes)
-        .filter(place -> !taken.contains(place.machine()))
-        .min(
-            Comparator.comparingLong((Place place) -> -place.freeBytes())
-                .thenComparing(Place::daemon))
+            .map(member -> places.get(member.daemon()))
+            .toList();
+    Stream<Place> withRoom =
+        places.values().stream()
+            .filter(place -> config.memberOn(place.daemon()) == null && place.freeBytes() > bytes);
+    return best(withRoom, taken)
         .<Step>map(Step.Join::new)
         .orElse(
             new Step.Keep(
                 "no storage daemon on another machine has room for it, so start one more"));
+  }
+
+  /**
+   * Chooses the daemon for one more replica beside those on {@code taken}: one on another machine,
+   * in the zone with the fewest replicas, with the most free space.
+   */
+  public static Optional<Place> best(Stream<Place> candidates, List<Place> taken) {
+    return candidates
+        .filter(place -> place.heard() && place.retirement() == null)
+        .filter(place -> taken.stream().noneMatch(place::sharesMachine))
+        .min(
+            Comparator.comparingLong(
+                    (Place place) -> taken.stream().filter(place::sharesZone).count())
+                .thenComparingLong(place -> -place.freeBytes())
+                .thenComparing(Place::daemon));
   }
 }

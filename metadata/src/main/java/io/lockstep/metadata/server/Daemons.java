@@ -10,12 +10,12 @@ import io.lockstep.wire.message.RegisterDaemon;
 import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.Retirement;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -41,6 +41,7 @@ final class Daemons {
     private int failedCalls;
     private long failingSinceNs;
     private String unreachable = "";
+    private String zone = "";
     private long clockAheadMs;
     private String diskError = "";
     private long diskErrorNs;
@@ -170,6 +171,7 @@ final class Daemons {
         isAlive(daemon.id(), nowNs),
         daemon.freeBytes(),
         daemon.record.getMachine(),
+        daemon.zone,
         daemon.record.hasRetirement()
             ? new PlacementRules.Retired(
                 named ? Convert.uuid(order.getSuccessor()) : null, order.getGone())
@@ -183,6 +185,7 @@ final class Daemons {
       daemon.failedCalls = 0;
       daemon.unreachable = "";
       daemon.diskError = "";
+      daemon.zone = said.getZone();
       hear(daemon, said.getReplicasList(), nowNs);
       daemon.capacityBytes = said.getCapacityBytes();
       daemon.freeBytes = said.getFreeBytes();
@@ -203,6 +206,7 @@ final class Daemons {
     daemon.capacityBytes = said.getCapacityBytes();
     daemon.freeBytes = said.getFreeBytes();
     daemon.usedBytes = said.getUsedBytes();
+    daemon.zone = said.getZone();
     if (!said.getDiskError().isEmpty()) {
       daemon.diskError = said.getDiskError();
       daemon.diskErrorNs = nowNs;
@@ -316,22 +320,20 @@ final class Daemons {
 
   /**
    * Chooses daemons for the replicas of a new set: those with the most free space, each on another
-   * machine. Returns fewer than {@code count} if too few are alive.
+   * machine, and in another zone if there is one. Returns fewer than {@code count} if too few are
+   * alive.
    */
   List<Daemon> choose(int count, long nowNs) {
-    List<Daemon> alive = new ArrayList<>();
-    daemons.values().stream()
-        .filter(each -> isAlive(each.id(), nowNs) && !each.record.hasRetirement())
-        .forEach(alive::add);
-    alive.sort(
-        Comparator.comparingLong((Daemon each) -> -each.freeBytes()).thenComparing(Daemon::id));
+    Collection<PlacementRules.Place> all = places(nowNs).values();
     List<Daemon> chosen = new ArrayList<>();
-    Set<String> machines = new HashSet<>();
-    for (Daemon each : alive) {
-      String machine = each.record.getMachine();
-      if (chosen.size() < count && (machine.isEmpty() || machines.add(machine))) {
-        chosen.add(each);
+    List<PlacementRules.Place> taken = new ArrayList<>();
+    while (chosen.size() < count) {
+      Optional<PlacementRules.Place> next = PlacementRules.best(all.stream(), taken);
+      if (next.isEmpty()) {
+        break;
       }
+      taken.add(next.get());
+      chosen.add(daemons.get(next.get().daemon()));
     }
     return chosen;
   }
@@ -351,6 +353,7 @@ final class Daemons {
                     .setHeardMsAgo(each.heard ? (nowNs - each.heardNs) / 1_000_000 : 0)
                     .setVersion(each.record.getVersion())
                     .setMachine(each.record.getMachine())
+                    .setZone(each.zone)
                     .setName(each.record.getName())
                     .setCapacityBytes(each.capacityBytes)
                     .setFreeBytes(each.freeBytes)

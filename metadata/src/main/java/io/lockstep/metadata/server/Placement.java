@@ -312,6 +312,7 @@ final class Placement {
             place.heard(),
             place.freeBytes(),
             place.machine(),
+            place.zone(),
             new Retired(next, gone)));
     for (Placed placed : sets()) {
       SetConfig config = placed.config();

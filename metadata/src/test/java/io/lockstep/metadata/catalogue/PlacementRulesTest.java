@@ -93,6 +93,19 @@ class PlacementRulesTest {
   }
 
   @Test
+  void rebuiltReplicaGoesToAnotherZoneThoughThatHasLessRoom() {
+    for (int id : List.of(1, 5)) {
+      places.put(
+          daemon(id), new Place(daemon(id), "storage-" + id, 1, true, 99_000, "", "east", null));
+    }
+    retire(2, true, null, false);
+    assertThat(run()).isEqualTo("+storage-4 healed -storage-2");
+
+    retire(3, true, null, false);
+    assertThat(run()).as("no other zone is left").isEqualTo("+storage-5 healed -storage-3");
+  }
+
+  @Test
   void setWithAllMembersStaysAsItIs() {
     assertThat(run()).isEmpty();
   }

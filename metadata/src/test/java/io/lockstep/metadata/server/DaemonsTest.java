@@ -2,7 +2,9 @@ package io.lockstep.metadata.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.wire.Convert;
+import io.lockstep.wire.message.DaemonHeartbeat;
 import io.lockstep.wire.message.DaemonRecord;
 import java.util.List;
 import java.util.UUID;
@@ -22,5 +24,26 @@ class DaemonsTest {
     assertThat(daemons.uniqueName(FIRST, "data")).isEqualTo("data");
     assertThat(daemons.uniqueName(SECOND, "data")).isEqualTo("data-9d9096c5");
     assertThat(daemons.uniqueName(SECOND, "")).isEqualTo("9d9096c5");
+  }
+
+  /** A new leader has the daemons from the log, and their zones from their heartbeats. */
+  @Test
+  void replicasAreSpreadOverTheZonesAsFarAsThereAreEnough() {
+    List<String> names = List.of("east-1", "east-2", "east-3", "west-1");
+    for (int i = 0; i < names.size(); i++) {
+      ByteString id = Convert.message(new UUID(0, i));
+      daemons.onRegistered(DaemonRecord.newBuilder().setDaemon(id).setName(names.get(i)).build());
+      daemons.onHeartbeat(
+          DaemonHeartbeat.newBuilder()
+              .setDaemon(id)
+              .setZone(names.get(i).substring(0, 4))
+              .setFreeBytes(100 - i)
+              .build(),
+          0);
+    }
+    assertThat(daemons.choose(3, 0))
+        .extracting(Daemons.Daemon::name)
+        .containsExactly("east-1", "west-1", "east-2");
+    assertThat(daemons.choose(5, 0)).hasSize(4);
   }
 }

@@ -124,6 +124,7 @@ final class Registration {
                     .setVersion(options.version())
                     .setName(options.name())
                     .setMachine(options.machine())
+                    .setZone(options.zone())
                     .addAllReplicas(rows.get())
                     .setCapacityBytes(context.space().capacityBytes())
                     .setFreeBytes(context.space().availableBytes(context.nowNs()))
@@ -219,6 +220,7 @@ final class Registration {
                     .setFreeBytes(context.space().availableBytes(context.nowNs()))
                     .setUsedBytes(context.space().usedBytes())
                     .setDiskError(context.counters().objects.takeDiskError())
+                    .setZone(context.options().zone())
                     .setClockMs(context.control().clock().wallTimeNs() / 1_000_000)
                     .addAllReplicas(rows.get()))
             .build(),

@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
  * @param callTimeoutNs limit for a call to a master or member
  * @param verifyNs time between runs of the background verify
  * @param upkeep scrub and quarantine
+ * @param zone the failure domain, for placement; may be empty
  */
 public record StorageDaemonOptions(
     Path directory,
@@ -37,7 +38,8 @@ public record StorageDaemonOptions(
     long heartbeatNs,
     long callTimeoutNs,
     long verifyNs,
-    Upkeep upkeep) {
+    Upkeep upkeep,
+    String zone) {
   public static final long VERIFY_NS = TimeUnit.SECONDS.toNanos(30);
 
   public StorageDaemonOptions {
@@ -45,6 +47,38 @@ public record StorageDaemonOptions(
     if (masters.isEmpty()) {
       throw new IllegalArgumentException("a storage daemon needs the address of a master");
     }
+  }
+
+  /** In no zone. */
+  public StorageDaemonOptions(
+      Path directory,
+      List<String> masters,
+      long cluster,
+      @Nullable UUID daemon,
+      String name,
+      String machine,
+      String version,
+      long reserveBytes,
+      int openFilesMax,
+      long heartbeatNs,
+      long callTimeoutNs,
+      long verifyNs,
+      Upkeep upkeep) {
+    this(
+        directory,
+        masters,
+        cluster,
+        daemon,
+        name,
+        machine,
+        version,
+        reserveBytes,
+        openFilesMax,
+        heartbeatNs,
+        callTimeoutNs,
+        verifyNs,
+        upkeep,
+        "");
   }
 
   /** With default values for everything else. */

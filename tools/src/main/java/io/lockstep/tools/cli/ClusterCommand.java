@@ -44,9 +44,11 @@ final class ClusterCommand extends CommandGroup {
       String daemon,
       String address,
       ProcessState state,
+      boolean alive,
       long heardMsAgo,
       String version,
       String machine,
+      String zone,
       long capacityBytes,
       long freeBytes) {
     static DaemonView of(DaemonRow row, ProcessState state) {
@@ -55,9 +57,11 @@ final class ClusterCommand extends CommandGroup {
           Words.id(row.getDaemon()),
           row.getAddress(),
           state,
+          row.getAlive(),
           row.getHeardMsAgo(),
           row.getVersion(),
           row.getMachine(),
+          row.getZone(),
           row.getCapacityBytes(),
           row.getFreeBytes());
     }
@@ -225,7 +229,8 @@ final class ClusterCommand extends CommandGroup {
               List.of("STORAGE", "STATE", "REPLICAS", "FREE", "CAPACITY"),
               "ID",
               "ADDRESS",
-              "MACHINE");
+              "MACHINE",
+              "ZONE");
       for (int i = 0; i < views.size(); i++) {
         DaemonView view = views.get(i);
         table.row(
@@ -238,7 +243,8 @@ final class ClusterCommand extends CommandGroup {
                     Words.bytes(view.capacityBytes())),
                 Words.shortId(rows.get(i).getDaemon()),
                 view.address(),
-                LockViews.dash(view.machine())));
+                LockViews.dash(view.machine()),
+                LockViews.dash(view.zone())));
       }
       return table;
     }

@@ -50,6 +50,12 @@ final class StorageCommand implements Callable<Integer> {
   private String machine;
 
   @Option(
+      names = "--zone",
+      paramLabel = "ZONE",
+      description = "its failure domain, such as a rack: replicas are spread over the zones")
+  private String zone;
+
+  @Option(
       names = "--scrub-days",
       paramLabel = "N",
       description = "compare each replica with its checksums so often (default: 7; 0: never)")
@@ -76,6 +82,7 @@ final class StorageCommand implements Callable<Integer> {
                 .override("masters", masters)
                 .override("name", name)
                 .override("machine", machine)
+                .override("zone", zone)
                 .override("scrub-days", scrubDays)
                 .override("scrub-mib", scrubMib)
                 .override("quarantine-days", quarantineDays));

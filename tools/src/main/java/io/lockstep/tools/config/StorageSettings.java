@@ -23,6 +23,7 @@ import java.util.regex.Pattern;
  * @param metrics where to serve metrics, or null
  * @param readyFile written when the daemon is ready, or null
  * @param logFile the log, or null for stderr
+ * @param zone the replicas of a file are in different zones, if there are enough; empty = none
  */
 public record StorageSettings(
     Path data,
@@ -36,7 +37,8 @@ public record StorageSettings(
     Upkeep upkeep,
     HostPort metrics,
     Path readyFile,
-    Path logFile) {
+    Path logFile,
+    String zone) {
   private static final int DAYS_MAX = 3650;
   private static final int MIB_MAX = 1_000_000;
 
@@ -46,6 +48,36 @@ public record StorageSettings(
 
   public StorageSettings {
     masters = List.copyOf(masters);
+  }
+
+  /** In no zone. */
+  public StorageSettings(
+      Path data,
+      String host,
+      String address,
+      int port,
+      List<String> masters,
+      Path secretFile,
+      String name,
+      String machine,
+      Upkeep upkeep,
+      HostPort metrics,
+      Path readyFile,
+      Path logFile) {
+    this(
+        data,
+        host,
+        address,
+        port,
+        masters,
+        secretFile,
+        name,
+        machine,
+        upkeep,
+        metrics,
+        readyFile,
+        logFile,
+        "");
   }
 
   public static StorageSettings from(Entries entries) throws UserError {
@@ -65,7 +97,8 @@ public record StorageSettings(
                 entries.integer("quarantine-days", Upkeep.QUARANTINE_DAYS, 0, DAYS_MAX)),
             entries.listenAddress("metrics"),
             entries.path("ready-file"),
-            entries.path("log-file"));
+            entries.path("log-file"),
+            entries.text("zone", "", WORD, WORD_EXPECTED));
     entries.refuseOthers();
     return settings;
   }

@@ -139,7 +139,8 @@ public final class StorageProcess {
         usual.heartbeatNs(),
         usual.callTimeoutNs(),
         rules.verifyNs(),
-        settings.upkeep());
+        settings.upkeep(),
+        settings.zone());
   }
 
   private static void onFatal(Outcome failure, StorageSettings settings, Lifetime lifetime) {

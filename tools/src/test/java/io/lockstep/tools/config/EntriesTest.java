@@ -31,12 +31,13 @@ class EntriesTest {
 
   @Test
   void settingsComeFromTheFile() throws Exception {
-    StorageSettings settings = read(GOOD + "machine: rack-1\nport: 20123\n");
+    StorageSettings settings = read(GOOD + "machine: rack-1\nzone: east\nport: 20123\n");
     assertThat(settings.data()).isEqualTo(Path.of("/srv/storage"));
     assertThat(settings.masters()).containsExactly("127.0.0.1:20000", "127.0.0.1:20001");
     assertThat(settings.host()).isEqualTo("127.0.0.1");
     assertThat(settings.port()).isEqualTo(20123);
     assertThat(settings.machine()).isEqualTo("rack-1");
+    assertThat(settings.zone()).isEqualTo("east");
     assertThat(settings.readyFile()).isNull();
   }
 
@@ -58,7 +59,7 @@ class EntriesTest {
       value = {
         "prot: 1 | unknown key \"prot\" (known: address, data, host, log-file, machine, masters,"
             + " metrics, name, port, quarantine-days, ready-file, scrub-days, scrub-mib,"
-            + " secret-file)",
+            + " secret-file, zone)",
         "port: 65536 | port is \"65536\", expected a whole number from 0 to 65535",
         "port: many | port is \"many\", expected a whole number from 0 to 65535",
         "port: 1.5 | port is \"1.5\", expected a whole number from 0 to 65535",
