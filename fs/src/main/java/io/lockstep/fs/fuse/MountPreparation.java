@@ -1,6 +1,7 @@
 package io.lockstep.fs.fuse;
 
 import io.lockstep.core.IoReason;
+import io.lockstep.core.Shell;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -29,7 +30,10 @@ final class MountPreparation {
       Liveness liveness = row.type().startsWith("fuse") ? Liveness.of(path) : Liveness.ANSWERS;
       if (liveness == Liveness.SILENT) {
         throw new MountFailed(
-            path + " is a mount point that does not answer: " + unmountByForce(row) + path);
+            path
+                + " is a mount point that does not answer: "
+                + unmountByForce(row)
+                + Shell.quote(path));
       }
       if (cleared == DEAD_MAX || liveness == Liveness.ANSWERS) {
         throw new MountFailed(path + " is already a mount point (" + row.type() + ")");
@@ -37,7 +41,7 @@ final class MountPreparation {
       LOG.info("{} is a dead mount ({}): cleared", path, row.type());
       if (!FuseSystem.unmount(path, true, UNMOUNT_NS)) {
         throw new MountFailed(
-            path + " is a dead mount that cannot be cleared: try 'umount -l " + path + "'");
+            path + " is a dead mount that cannot be cleared: try umount -l " + Shell.quote(path));
       }
       cleared++;
     }

@@ -3,6 +3,7 @@ package io.lockstep.metadata.raft;
 import io.lockstep.core.AgentThread;
 import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Shell;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.store.Generations;
@@ -200,7 +201,7 @@ public final class MasterRaft implements ReplicatedLog {
                 + " cannot be read: "
                 + cause.getMessage()
                 + "; next step: lockstep master repair --data "
-                + directory.path(),
+                + Shell.quote(directory.path()),
             failure);
       }
     }

@@ -1,6 +1,7 @@
 package io.lockstep.tools.cli;
 
 import io.lockstep.core.IoReason;
+import io.lockstep.core.Shell;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import java.io.IOException;
@@ -33,11 +34,17 @@ final class ClusterChoice {
     ClusterDirectory latest = started.get(started.size() - 1);
     if (started.size() > 1) {
       String all =
-          started.stream().map(each -> "--dir " + each.top()).collect(Collectors.joining(" or "));
+          started.stream()
+              .map(each -> "--dir " + Shell.quote(each.top()))
+              .collect(Collectors.joining(" or "));
       if (destroys) {
         throw UserError.misuse("which cluster? there are several: give %s", all);
       }
-      err.println("lockstep: the cluster in " + latest.top() + ", the latest of several: " + all);
+      err.println(
+          "lockstep: the cluster in "
+              + Shell.quote(latest.top())
+              + ", the latest of several: "
+              + all);
       err.flush();
     }
     return Optional.of(latest);

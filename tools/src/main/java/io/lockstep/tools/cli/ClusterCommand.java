@@ -122,7 +122,11 @@ final class ClusterCommand extends CommandGroup {
         boolean complete = StorageAdmin.explain(connection, status, output.err());
         DaemonWarnings.of(status)
             .forEach(
-                each -> output.err().printf("%s: %s; %s%n", each.what(), each.why(), each.next()));
+                each ->
+                    output
+                        .err()
+                        .println(
+                            Words.oneLine(each.what() + ": " + each.why() + "; " + each.next())));
         List<Finding> ill = ill(view);
         // A process or a disk that is not well explains what its replicas lack.
         return ill.isEmpty() ? explainReplicas(status, complete) : output.explain(ill);

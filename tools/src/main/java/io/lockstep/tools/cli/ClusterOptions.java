@@ -2,6 +2,7 @@ package io.lockstep.tools.cli;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.lockstep.core.Shell;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
@@ -88,9 +89,9 @@ final class ClusterOptions {
 
   /** The options that were given, for a command that is advised. Each begins with a space. */
   String words() {
-    return (master == null ? "" : " --master " + master)
-        + (directory == null ? "" : " --dir " + directory)
-        + (secretFile == null ? "" : " --secret-file " + secretFile);
+    return (master == null ? "" : " --master " + Shell.quote(master))
+        + (directory == null ? "" : " --dir " + Shell.quote(directory))
+        + (secretFile == null ? "" : " --secret-file " + Shell.quote(secretFile));
   }
 
   /** Falls back to stderr, because options nested in options have no command line. */

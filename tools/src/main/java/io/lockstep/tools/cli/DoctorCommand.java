@@ -77,7 +77,7 @@ final class DoctorCommand implements Callable<Integer> {
 
   private void print(PrintWriter out) {
     for (Finding each : found) {
-      out.printf("%s%n  why:  %s%n  next: %s%n", each.what(), each.why(), each.plain().next());
+      each.lines().forEach(out::println);
     }
     if (found.isEmpty()) {
       out.println("nothing is wrong");

@@ -1,6 +1,8 @@
 package io.lockstep.tools.cli;
 
 import io.lockstep.tools.records.ProcessState;
+import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * Something that is not well, and the next step that helps. Immutable.
@@ -42,6 +44,13 @@ record Finding(String about, String state, String why, String next) {
 
   String what() {
     return about + " " + state;
+  }
+
+  /** The lines that {@code doctor} prints. File names in them cannot add another. */
+  List<String> lines() {
+    return Stream.of(what(), "  why:  " + why, "  next: " + plain().next)
+        .map(Words::oneLine)
+        .toList();
   }
 
   /** The next step without the word that introduces it elsewhere. */

@@ -37,7 +37,7 @@ final class HealListCommand extends VolumeReport {
       unasked.addAll(listing.unasked());
     }
     output.print(marked, table(marked));
-    unasked.forEach(who -> output.err().println("not listed: " + who));
+    unasked.forEach(who -> output.err().println("not listed: " + Words.oneLine(who)));
     return unasked.isEmpty();
   }
 

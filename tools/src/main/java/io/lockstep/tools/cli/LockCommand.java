@@ -197,11 +197,11 @@ final class LockCommand extends CommandGroup {
     private void print(PrintWriter out, MountView mount) {
       out.printf(
           "%nmount %s, session %d, process %d on %s%s%n",
-          mount.mountPoint(),
+          Words.oneLine(mount.mountPoint()),
           mount.session(),
           mount.pid(),
-          mount.host(),
-          mount.problem().isEmpty() ? "" : ": " + mount.problem());
+          Words.oneLine(mount.host()),
+          mount.problem().isEmpty() ? "" : ": " + Words.oneLine(mount.problem()));
       if (mount.problem().isEmpty()) {
         LockViews.eagerLocks(mount.locks(), wide).print(out);
         printCounters(out, mount.counters());

@@ -136,7 +136,7 @@ final class MasterRepairCommand implements Callable<Integer> {
 
   private void say(String line) {
     PrintWriter out = command.commandLine().getOut();
-    out.println(line);
+    out.println(Words.oneLine(line));
     out.flush();
   }
 }

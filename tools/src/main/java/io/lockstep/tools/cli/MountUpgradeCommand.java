@@ -72,7 +72,7 @@ final class MountUpgradeCommand implements Callable<Integer> {
       try {
         out.printf(
             "%s: process %d has taken over from %d%n",
-            mount.address(), upgrade(mount), mount.process().pid());
+            Words.oneLine(mount.address()), upgrade(mount), mount.process().pid());
       } catch (UserError e) {
         // One mount that is too busy must not keep the others at the old version.
         failures.add(e.getMessage());

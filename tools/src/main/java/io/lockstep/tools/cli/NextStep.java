@@ -1,5 +1,6 @@
 package io.lockstep.tools.cli;
 
+import io.lockstep.core.Shell;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.quickstart.LocalCluster;
@@ -47,7 +48,7 @@ final class NextStep {
   static String forLostReplica(String daemon) {
     return "put that directory back and restart the daemon, or rebuild on another one: lockstep"
         + " storage replace "
-        + daemon
+        + Shell.quote(daemon)
         + " NEW";
   }
 
@@ -61,7 +62,11 @@ final class NextStep {
   private static String of(String command, Optional<ClusterDirectory> quickstart) throws UserError {
     return quickstart.isEmpty()
         ? GENERAL
-        : "next: " + LocalCluster.launcher() + command + " --dir " + quickstart.get().top();
+        : "next: "
+            + Shell.quote(LocalCluster.launcher())
+            + command
+            + " --dir "
+            + Shell.quote(quickstart.get().top());
   }
 
   /** The next step when a mount of this machine is not well. */
@@ -71,9 +76,9 @@ final class NextStep {
       return mount.process().isSuspended()
           ? "next: kill -CONT " + mount.process().pid()
           : "it may be slow; if not: "
-              + LocalCluster.launcher()
+              + Shell.quote(LocalCluster.launcher())
               + " umount --force "
-              + mount.address();
+              + Shell.quote(mount.address());
     }
     Optional<ClusterDirectory> quickstart = local(master, null);
     boolean own =
@@ -81,7 +86,7 @@ final class NextStep {
             && quickstart.get().mountPoint().equals(Optional.of(Path.of(mount.address())));
     String arguments =
         Objects.requireNonNullElse(
-            mount.arguments(), mount.mount().volume() + " " + mount.address());
+            mount.arguments(), mount.mount().volume() + " " + Shell.quote(mount.address()));
     return of(own ? " quickstart" : " mount " + arguments, quickstart);
   }
 

@@ -47,7 +47,7 @@ final class OutputOptions {
   int explain(List<Finding> ill) {
     Map<String, String> steps = new LinkedHashMap<>();
     ill.forEach(each -> steps.merge(each.next(), each.what(), (a, b) -> a + ", " + b));
-    steps.forEach((next, what) -> err().println("lockstep: " + what + "; " + next));
+    steps.forEach((next, what) -> err().println(Words.oneLine("lockstep: " + what + "; " + next)));
     err().flush();
     return ill.isEmpty() ? 0 : Main.EXIT_FAILED;
   }

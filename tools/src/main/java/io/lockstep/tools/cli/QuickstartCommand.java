@@ -1,6 +1,7 @@
 package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Shell;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.quickstart.LocalCluster;
@@ -114,13 +115,14 @@ final class QuickstartCommand implements Callable<Integer> {
   private static void nextThings(
       PrintWriter out, List<LocalProcesses.Row> rows, ClusterDirectory directory) {
     String mount = rows.get(rows.size() - 1).address();
-    String lockstep = System.getenv().getOrDefault("LOCKSTEP_HOME", ".") + "/lockstep";
+    String lockstep = Shell.quote(System.getenv().getOrDefault("LOCKSTEP_HOME", ".") + "/lockstep");
     boolean usual = directory.top().equals(ClusterDirectory.state().resolve("quickstart"));
-    String at = usual ? "" : " --dir " + directory.top();
+    String at = usual ? "" : " --dir " + Shell.quote(directory.top());
     LocalProcesses.Row victim = rows.get(rows.size() - 3);
     out.println();
     new Table("Four things to try:", "")
-        .row("  cp -r /usr/share/common-licenses " + mount, "# files on three replicas")
+        .row(
+            "  cp -r /usr/share/common-licenses " + Shell.quote(mount), "# files on three replicas")
         .row("  kill -9 " + victim.pid(), "# " + victim.role() + ": work goes on with the others")
         .row(
             "  " + lockstep + " quickstart" + at + "; " + lockstep + " heal status" + at,
@@ -174,11 +176,13 @@ final class QuickstartCommand implements Callable<Integer> {
       new LocalProcesses(
               new LocalCluster(directory, LocalCluster.launcher(), false, Map.of()),
               step -> {
-                err.println("lockstep: " + step);
+                err.println("lockstep: " + Words.oneLine(step));
                 err.flush();
               })
           .stop();
-      spec.commandLine().getOut().println("stopped; the data stays in " + directory.top());
+      spec.commandLine()
+          .getOut()
+          .println("stopped; the data stays in " + Shell.quote(directory.top()));
       spec.commandLine().getOut().flush();
       return 0;
     }

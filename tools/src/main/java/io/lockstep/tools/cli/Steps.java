@@ -12,7 +12,8 @@ final class Steps {
   static Consumer<String> printedTo(PrintWriter err) {
     long startNs = System.nanoTime();
     return step -> {
-      err.printf(Locale.ROOT, "%5.1f s  %s%n", (System.nanoTime() - startNs) / 1e9, step);
+      err.printf(
+          Locale.ROOT, "%5.1f s  %s%n", (System.nanoTime() - startNs) / 1e9, Words.oneLine(step));
       err.flush();
     };
   }

@@ -23,7 +23,8 @@ final class Terminal {
     long startNs = System.nanoTime();
     return step -> {
       if (isStderr()) {
-        err.printf(Locale.ROOT, "%5.1f s  %s%n", (System.nanoTime() - startNs) / 1e9, step);
+        err.printf(
+            Locale.ROOT, "%5.1f s  %s%n", (System.nanoTime() - startNs) / 1e9, Words.oneLine(step));
         err.flush();
       }
     };

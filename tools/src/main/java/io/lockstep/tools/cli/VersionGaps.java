@@ -1,5 +1,6 @@
 package io.lockstep.tools.cli;
 
+import io.lockstep.core.Shell;
 import io.lockstep.tools.cli.MasterViews.MasterView;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
@@ -42,7 +43,7 @@ final class VersionGaps {
           "install that version on "
               + row.getHost()
               + ", then unmount and mount again; or, if it has -o handover: lockstep mount upgrade "
-              + row.getMountPoint();
+              + Shell.quote(row.getMountPoint());
       all.add(new Running("the mount on " + row.getMountPoint(), row.getVersion(), upgrade));
     }
     all.removeIf(each -> each.version.isEmpty());

@@ -55,17 +55,18 @@ final class VolumeCheckCommand extends VolumeReport {
     List<ScrubRun.Result> failed =
         new ScrubRun(connection, Terminal.progress(err))
             .volume(row).stream().filter(each -> !each.problem().isEmpty()).toList();
-    failed.forEach(each -> err.println("lockstep: " + each.storage() + ": " + each.problem()));
+    failed.forEach(
+        each -> err.println("lockstep: " + each.storage() + ": " + Words.oneLine(each.problem())));
     err.flush();
     return failed.isEmpty();
   }
 
   private static void details(PrintWriter out, SetVerdict verdict) {
     for (Difference difference : verdict.differences()) {
-      out.println(difference);
+      out.println(Words.oneLine(difference.toString()));
     }
     for (String skipped : verdict.skipped()) {
-      out.println("set " + verdict.set() + ": skipped: " + skipped);
+      out.println("set " + verdict.set() + ": skipped: " + Words.oneLine(skipped));
     }
   }
 

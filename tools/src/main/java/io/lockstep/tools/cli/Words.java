@@ -2,6 +2,7 @@ package io.lockstep.tools.cli;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.MemberMode;
+import io.lockstep.core.Shell;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.SetConfigMessage;
@@ -61,17 +62,6 @@ final class Words {
 
   /** Escapes control characters, so that names and answers of others cannot garble the terminal. */
   static String oneLine(String message) {
-    StringBuilder line = new StringBuilder();
-    message
-        .codePoints()
-        .forEach(
-            c -> {
-              if (Character.isISOControl(c)) {
-                line.append(String.format(Locale.ROOT, "\\x%02x", c));
-              } else {
-                line.appendCodePoint(c);
-              }
-            });
-    return line.toString();
+    return Shell.oneLine(message);
   }
 }

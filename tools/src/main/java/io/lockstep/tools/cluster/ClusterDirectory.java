@@ -1,5 +1,6 @@
 package io.lockstep.tools.cluster;
 
+import io.lockstep.core.Shell;
 import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.records.PortFile;
@@ -127,7 +128,7 @@ public record ClusterDirectory(Path top) {
       throw UserError.failed(
           "%s is lost, and the running processes know no other; next: lockstep quickstart stop"
               + " --dir %s, then lockstep quickstart --dir %s makes a new one",
-          secretFile(), top, top);
+          secretFile(), Shell.quote(top), Shell.quote(top));
     }
     return secretFile();
   }
@@ -237,7 +238,8 @@ public record ClusterDirectory(Path top) {
     for (String role : masters()) {
       int port = masterPort(role).kept();
       if (port == 0) {
-        throw UserError.failed("no quickstart in %s; run lockstep quickstart --dir %s", top, top);
+        throw UserError.failed(
+            "no quickstart in %s; run lockstep quickstart --dir %s", top, Shell.quote(top));
       }
       addresses.add(HOST + ":" + port);
     }

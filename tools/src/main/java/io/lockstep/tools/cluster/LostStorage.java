@@ -1,6 +1,7 @@
 package io.lockstep.tools.cluster;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.Shell;
 import io.lockstep.metadata.catalogue.PlacementOperations;
 import io.lockstep.tools.UserError;
 import io.lockstep.wire.Convert;
@@ -77,7 +78,11 @@ public record LostStorage(DaemonRow lost, DaemonRow back) {
 
   /** The command that rebuilds its replicas. */
   public String next(String leader) {
-    return "lockstep storage replace " + lost.getName() + " " + back.getName() + where(leader);
+    return "lockstep storage replace "
+        + Shell.quote(lost.getName())
+        + " "
+        + Shell.quote(back.getName())
+        + where(leader);
   }
 
   /** The option that names the cluster if it is a quickstart on this machine. */
@@ -85,7 +90,7 @@ public record LostStorage(DaemonRow lost, DaemonRow back) {
     try {
       for (ClusterDirectory quickstart : ClusterDirectory.started()) {
         if (!leader.isEmpty() && quickstart.masterAddress().contains(leader)) {
-          return " --dir " + quickstart.top();
+          return " --dir " + Shell.quote(quickstart.top());
         }
       }
     } catch (IOException | UserError e) {

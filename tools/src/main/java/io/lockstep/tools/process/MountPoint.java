@@ -1,5 +1,6 @@
 package io.lockstep.tools.process;
 
+import io.lockstep.core.Shell;
 import io.lockstep.fs.fuse.Liveness;
 import io.lockstep.fs.fuse.MountTable;
 import io.lockstep.tools.UserError;
@@ -122,7 +123,7 @@ public final class MountPoint {
   private UserError silent(String whose) {
     return UserError.failed(
         "the mount %s on %s does not answer; lockstep umount --force %s takes it away",
-        whose, directory, directory);
+        whose, directory, Shell.quote(directory));
   }
 
   private static long thisUser() throws IOException {

@@ -5,6 +5,7 @@ import io.lockstep.core.Agent;
 import io.lockstep.core.AgentThread;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Shell;
 import io.lockstep.core.SystemClock;
 import io.lockstep.core.Times;
 import io.lockstep.fs.behind.BehindRules;
@@ -224,8 +225,13 @@ public final class MountProcess {
 
   private String arguments() {
     String options =
-        settings.options().isEmpty() ? "" : " -o " + String.join(",", settings.options());
-    return settings.source().text() + " " + settings.directory() + options;
+        settings.options().isEmpty()
+            ? ""
+            : " -o " + Shell.quote(String.join(",", settings.options()));
+    return Shell.quote(settings.source().text())
+        + " "
+        + Shell.quote(settings.directory())
+        + options;
   }
 
   private @Nullable Handover handover(MasterSession session) throws IOException, Outcome {

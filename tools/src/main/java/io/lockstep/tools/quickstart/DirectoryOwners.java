@@ -1,6 +1,7 @@
 package io.lockstep.tools.quickstart;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Shell;
 import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.tools.UserError;
@@ -74,7 +75,7 @@ record DirectoryOwners(long master, Map<String, Long> storages) {
 
   /** The words behind {@code lockstep} that make the master's directory anew. */
   static String restoreCommand(ClusterDirectory directory) {
-    return "metadata restore BACKUP --data " + directory.data(ClusterDirectory.MASTER);
+    return "metadata restore BACKUP --data " + Shell.quote(directory.data(ClusterDirectory.MASTER));
   }
 
   /** The storage daemons with data of another cluster, in words; empty if there are none. */

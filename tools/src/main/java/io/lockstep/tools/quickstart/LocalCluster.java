@@ -1,5 +1,6 @@
 package io.lockstep.tools.quickstart;
 
+import io.lockstep.core.Shell;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.MetricsPorts;
@@ -166,7 +167,7 @@ public final class LocalCluster {
     if (other.isPresent()) {
       throw UserError.failed(
           "%s runs already, as process %d; next: lockstep cluster stop --dir %s",
-          role, other.get().pid(), directory.top());
+          role, other.get().pid(), Shell.quote(directory.top()));
     }
     List<String> options = prepare(role);
     // The output of this process goes to whoever has started it. An older one would mislead doctor.

@@ -1,6 +1,7 @@
 package io.lockstep.tools.quickstart;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Shell;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
@@ -116,18 +117,21 @@ public final class LocalProcesses {
       case STARTING, NOT_ANSWERING ->
           live.isPresent() && live.get().isSuspended()
               ? "kill -CONT " + live.get().pid()
-              : blamed(role, before).map(Row::next).orElse("tail " + directory.logFile(role));
-      case STOPPED, DEAD, NOT_MOUNTED -> LocalCluster.launcher() + " " + startCommand();
+              : blamed(role, before)
+                  .map(Row::next)
+                  .orElse("tail " + Shell.quote(directory.logFile(role)));
+      case STOPPED, DEAD, NOT_MOUNTED ->
+          Shell.quote(LocalCluster.launcher()) + " " + startCommand();
     };
   }
 
   private String startCommand() {
     if (directory.isMachine()) {
-      return "cluster start --dir " + directory.top();
+      return "cluster start --dir " + Shell.quote(directory.top());
     }
     return isMasterLost()
         ? DirectoryOwners.restoreCommand(directory)
-        : "quickstart --dir " + directory.top();
+        : "quickstart --dir " + Shell.quote(directory.top());
   }
 
   /** The master for which this process waits, if no master of a quickstart is well. */
