@@ -47,7 +47,7 @@ class ProtocolMutantsTest {
   /**
    * Returns how many seeds it took until the mutant was noticed. A seed counts only if production
    * passes it under the same faults. A mark that is left at the end is no proof, because production
-   * leaves one now and then, too (see "Open" in docs/testing.md).
+   * leaves one now and then, too.
    */
   private static int seedsUntilNoticed(Mutant mutant) {
     for (int seed = mutant.from(); seed < mutant.from() + SEEDS_MAX; seed++) {

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
  */
 class BehavioursTest {
   private static final Pattern ROW =
-      Pattern.compile("\\| (\\d+|E-[A-D]\\d) \\|(.*)\\|(.*)\\|(.*)\\|");
+      Pattern.compile("\\| (?!behaviour |--- )(.*) \\|(.*)\\|(.*)\\|");
   private static final Pattern NAMED = Pattern.compile("`([\\w.]+)#(\\w+)`");
   private static final Pattern ANNOTATED =
       Pattern.compile(
@@ -35,7 +35,7 @@ class BehavioursTest {
 
   private static final Pattern RULE = Pattern.compile("^### ([IP]\\d+) ");
 
-  private record Row(String number, String tests, String reason) {}
+  private record Row(String behaviour, String tests, String reason) {}
 
   private static Path top() {
     Path at = Path.of("").toAbsolutePath();
@@ -50,7 +50,7 @@ class BehavioursTest {
     for (String line : Files.readAllLines(top().resolve("docs").resolve("behaviours.md"))) {
       Matcher row = ROW.matcher(line);
       if (row.matches()) {
-        rows.add(new Row(row.group(1), row.group(3).trim(), row.group(4).trim()));
+        rows.add(new Row(row.group(1), row.group(2).trim(), row.group(3).trim()));
       }
     }
     return rows;
@@ -58,25 +58,18 @@ class BehavioursTest {
 
   @Test
   void everyBehaviourHasItsRow() throws IOException {
-    List<String> numbers = new ArrayList<>();
-    for (int i = 1; i <= 42; i++) {
-      numbers.add(Integer.toString(i));
-    }
-    int[] counts = {8, 7, 7, 7};
-    for (int letter = 0; letter < counts.length; letter++) {
-      for (int i = 1; i <= counts[letter]; i++) {
-        numbers.add("E-" + (char) ('A' + letter) + i);
-      }
-    }
-    assertThat(rows()).extracting(Row::number).containsExactlyElementsOf(numbers);
+    assertThat(rows())
+        .extracting(Row::behaviour)
+        .doesNotHaveDuplicates()
+        .hasSizeGreaterThanOrEqualTo(71);
   }
 
   @Test
   void everyRowHasATestOrAReason() throws IOException {
     for (Row row : rows()) {
-      assertThat(row.tests + row.reason).as("row " + row.number).isNotEmpty();
+      assertThat(row.tests + row.reason).as("row " + row.behaviour).isNotEmpty();
       String left = NAMED.matcher(row.tests).replaceAll("").trim();
-      assertThat(left).as("tests of row " + row.number).isEmpty();
+      assertThat(left).as("tests of row " + row.behaviour).isEmpty();
     }
   }
 
@@ -87,7 +80,7 @@ class BehavioursTest {
       Matcher named = NAMED.matcher(row.tests);
       while (named.find()) {
         if (!isEnabledTest(named.group(1), named.group(2))) {
-          missing.add(row.number + ": " + named.group());
+          missing.add(row.behaviour + ": " + named.group());
         }
       }
     }

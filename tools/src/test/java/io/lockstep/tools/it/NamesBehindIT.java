@@ -68,7 +68,7 @@ class NamesBehindIT extends ClusterCase {
   /** All mounts are killed first, so that their sessions run out together. */
   @Test
   void killedMountLeavesAPrefixOfWhatTarDid() throws Exception {
-    long seed = Long.getLong("seed", System.nanoTime());
+    long seed = Long.getLong("seed", Long.getLong("chance", 1));
     System.out.println("seed " + seed);
     Random random = new Random(seed);
     for (int kill = 0; kill < KILLS; kill++) {

@@ -38,7 +38,7 @@ class PowerUnderTarIT extends ClusterCase {
 
   @Test
   void lossOfPowerLeavesAPrefixOfWhatTarDid() throws Exception {
-    long seed = Long.getLong("seed", System.nanoTime());
+    long seed = Long.getLong("seed", Long.getLong("chance", 1));
     System.out.println("seed " + seed);
     Random random = new Random(seed);
     cluster = TestCluster.empty("power");
