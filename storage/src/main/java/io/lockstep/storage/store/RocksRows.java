@@ -1,15 +1,19 @@
 package io.lockstep.storage.store;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.lockstep.core.Check;
 import io.lockstep.core.Outcome;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
+import java.util.NavigableSet;
+import java.util.TreeSet;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.BlockBasedTableConfig;
 import org.rocksdb.BloomFilter;
+import org.rocksdb.IndexType;
 import org.rocksdb.LRUCache;
 import org.rocksdb.Options;
 import org.rocksdb.ReadOptions;
@@ -23,6 +27,9 @@ import org.rocksdb.WriteOptions;
 /**
  * Stores the rows of a daemon in RocksDB.
  *
+ * <p>A range with few rows is deleted row by row. Each range tombstone slows down all reads until
+ * its memtable is flushed, so there must not be one for each deleted file.
+ *
  * <p>Guarded by its own lock, shared by users and taken alone by closing: RocksDB itself serves all
  * threads, but a use after its end would crash the process.
  */
@@ -30,11 +37,19 @@ public final class RocksRows implements RowStore {
   private static final long MEBIBYTE = 1 << 20;
   private static final int BLOOM_BITS_PER_KEY = 10;
 
+  /** A range with more rows gets a range tombstone. */
+  private static final int POINT_DELETIONS_MAX = 256;
+
+  /** A memtable with so many range tombstones is flushed. */
+  private static final int RANGE_TOMBSTONES_MAX = 500;
+
   static {
     RocksDB.loadLibrary();
   }
 
-  private final LRUCache cache = new LRUCache(16 * MEBIBYTE);
+  /** Indexes and filters have the first right to half of it, so that a scan does not evict them. */
+  private final LRUCache cache =
+      new LRUCache(16 * MEBIBYTE, /* numShardBits= */ 2, /* strictCapacityLimit= */ false, 0.5);
 
   /** The first write of each new object looks for rows that do not exist. */
   private final BloomFilter bloom = new BloomFilter(BLOOM_BITS_PER_KEY);
@@ -60,8 +75,8 @@ public final class RocksRows implements RowStore {
             .setMaxBackgroundJobs(2)
             .setKeepLogFileNum(2)
             .setMaxLogFileSize(MEBIBYTE)
-            .setTableFormatConfig(
-                new BlockBasedTableConfig().setBlockCache(cache).setFilterPolicy(bloom));
+            .setMemtableMaxRangeDeletions(RANGE_TOMBSTONES_MAX)
+            .setTableFormatConfig(tableFormat());
     RocksDB opened = null;
     try {
       opened = RocksDB.open(options, directory.toString());
@@ -79,55 +94,84 @@ public final class RocksRows implements RowStore {
     }
   }
 
-  /** A batch in native memory. Confined to its maker. */
-  private static final class RocksBatch implements Batch {
-    private final WriteBatch batch = new WriteBatch();
+  /** Indexes and filters grow with the rows, so they share the cache, in pieces of one block. */
+  private BlockBasedTableConfig tableFormat() {
+    return new BlockBasedTableConfig()
+        .setBlockCache(cache)
+        .setFilterPolicy(bloom)
+        .setIndexType(IndexType.kTwoLevelIndexSearch)
+        .setPartitionFilters(true)
+        .setCacheIndexAndFilterBlocks(true)
+        .setCacheIndexAndFilterBlocksWithHighPriority(true)
+        .setPinTopLevelIndexAndFilter(true);
+  }
+
+  /** One change of a batch. */
+  private interface Change {
+    void addTo(WriteBatch batch) throws RocksDBException;
+  }
+
+  /**
+   * Keeps changes until the write, which alone knows the rows of a range. Confined to its maker.
+   */
+  private final class RocksBatch implements Batch {
+    private final List<Change> changes = new ArrayList<>();
+    private final NavigableSet<byte[]> putKeys = new TreeSet<>(Arrays::compareUnsigned);
 
     @Override
     public void put(byte[] key, byte[] value) {
-      try {
-        batch.put(key, value);
-      } catch (RocksDBException e) {
-        throw bug(e);
-      }
+      byte[] ownKey = key.clone();
+      byte[] ownValue = value.clone();
+      putKeys.add(ownKey);
+      changes.add(batch -> batch.put(ownKey, ownValue));
     }
 
     @Override
     public void delete(byte[] key) {
-      try {
-        batch.delete(key);
-      } catch (RocksDBException e) {
-        throw bug(e);
-      }
+      byte[] ownKey = key.clone();
+      changes.add(batch -> batch.delete(ownKey));
     }
 
     @Override
     public void deleteRange(byte[] from, byte[] to) {
       if (Arrays.equals(from, to)) {
-        // RocksDB numbers an empty range when it writes it, but not when it recovers it.
         return;
       }
-      try {
-        batch.deleteRange(from, to);
-      } catch (RocksDBException e) {
-        throw bug(e);
-      }
+      byte[] ownFrom = from.clone();
+      byte[] ownTo = to.clone();
+      putKeys.subSet(from, to).forEach(this::delete);
+      changes.add(batch -> deleteStored(ownFrom, ownTo, batch));
     }
 
     @Override
     public boolean isEmpty() {
-      return batch.count() == 0;
+      return changes.isEmpty();
     }
 
     @Override
-    public void close() {
-      batch.close();
-    }
+    public void close() {}
+  }
 
-    /** A batch in memory refuses only invalid keys. */
-    private static Check.BrokenInvariant bug(RocksDBException e) {
-      return Check.unreachable("the batch refused a change: %s", e.getMessage());
+  private void deleteStored(byte[] from, byte[] to, WriteBatch batch) throws RocksDBException {
+    List<byte[]> keys = fewKeys(from, to);
+    if (keys == null) {
+      batch.deleteRange(from, to);
+      return;
     }
+    for (byte[] key : keys) {
+      batch.delete(key);
+    }
+  }
+
+  /** The keys of a range; null if they are many, or damaged. */
+  private @Nullable List<byte[]> fewKeys(byte[] from, byte[] to) {
+    List<byte[]> keys = new ArrayList<>();
+    try {
+      scan(from, to, (key, value) -> keys.add(key) && keys.size() <= POINT_DELETIONS_MAX);
+    } catch (IOException | Outcome e) {
+      return null;
+    }
+    return keys.size() <= POINT_DELETIONS_MAX ? keys : null;
   }
 
   @Override
@@ -138,9 +182,11 @@ public final class RocksRows implements RowStore {
   @Override
   public void write(Batch batch, boolean sync) throws IOException {
     lock.readLock().lock();
-    try {
+    try (WriteBatch changes = new WriteBatch()) {
       checkOpen();
-      WriteBatch changes = ((RocksBatch) batch).batch;
+      for (Change change : ((RocksBatch) batch).changes) {
+        change.addTo(changes);
+      }
       // Asked before the write: afterwards it may count changes of others that are not synced.
       long before = db.getLatestSequenceNumber();
       db.write(sync ? durable : relaxed, changes);

@@ -29,7 +29,7 @@ public interface RowStore extends AutoCloseable {
 
     void delete(byte[] key);
 
-    /** Deletes {@code from <= key < to}. */
+    /** Deletes {@code from <= key < to}. No other thread may write there at the same time. */
     void deleteRange(byte[] from, byte[] to);
 
     boolean isEmpty();
