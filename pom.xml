@@ -487,8 +487,19 @@
       </build>
     </profile>
 
+    <!-- Java 17 does not know this category, so the gate could not hold it there. -->
+    <profile>
+      <id>java-21-and-later</id>
+      <activation>
+        <jdk>[21,)</jdk>
+      </activation>
+      <properties>
+        <lint.javac>-Xlint:all,-this-escape</lint.javac>
+      </properties>
+    </profile>
+
     <!--
-      Lint categories and JVM flags that Java 17 does not know. The formatter that runs on 17 does
+      JVM flags that Java 17 does not know. The formatter that runs on 17 does
       not run here, and the sources are the same: the gate checks their format on 17.
     -->
     <profile>
@@ -497,7 +508,6 @@
         <jdk>[23,)</jdk>
       </activation>
       <properties>
-        <lint.javac>-Xlint:all,-this-escape</lint.javac>
         <spotless.check.skip>true</spotless.check.skip>
         <test.jvm.flags>--sun-misc-unsafe-memory-access=allow</test.jvm.flags>
       </properties>

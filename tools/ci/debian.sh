@@ -1,17 +1,18 @@
-# A fresh Debian 12 for the scripts in this directory. Sourced after common.sh, in namespaces of their own for mounts and processes.
+# A fresh Debian 12, or the release named by DEBIAN_SUITE, for the scripts in this directory. Sourced after common.sh, in namespaces of their own for mounts and processes.
 
 # make_debian ROOT PACKAGE,...: makes it unless it is there, and mounts what programs in it need. Sets `root`.
 make_debian() {
   root=$1
-  local mirror
+  local mirror suite=${DEBIAN_SUITE:-bookworm}
   mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Codename: bookworm' 2>/dev/null | grep -m1 /debian/ || echo http://deb.debian.org/debian)
   if [[ ! -e $root/etc/debian_version ]]; then
-    say "making a Debian 12 in $root from $mirror"
-    debootstrap --variant=minbase --include="$2" bookworm "$root" "$mirror" >"$root.log" 2>&1 ||
+    say "making a Debian $suite in $root from $mirror"
+    debootstrap --variant=minbase --include="$2" "$suite" "$root" "$mirror" >"$root.log" 2>&1 ||
       { tail -5 "$root.log" >&2; die "debootstrap failed"; }
     rm -f "$root.log"
   fi
-  [[ ! -e /etc/apt/sources.list.d/debian.sources ]] || cp /etc/apt/sources.list.d/debian.sources "$root/etc/apt/sources.list.d/"
+  [[ ! -e /etc/apt/sources.list.d/debian.sources ]] ||
+    sed "s/bookworm/$suite/g" /etc/apt/sources.list.d/debian.sources >"$root/etc/apt/sources.list.d/debian.sources"
   [[ ! -e /etc/apt/sources.list.d/debian.sources ]] || : >"$root/etc/apt/sources.list"
   # A root that is no mount point has no line in the mount table, and Java asks that for the disk of a directory.
   mount --bind "$root" "$root"

@@ -11,7 +11,11 @@ as_root() {
   fi
 }
 
-has_libfuse2() { compgen -G '/usr/lib/*/libfuse.so.2' >/dev/null || compgen -G '/lib/*/libfuse.so.2' >/dev/null; }
+has_libfuse2() {
+  local library
+  for library in {/usr,}/lib{/*,64,}/libfuse.so.2; do [[ ! -e $library ]] || return 0; done
+  return 1
+}
 
 # Adds to the array `missing` each Debian package whose probe fails: need PROBE PACKAGE
 need() { $1 || missing+=("$2"); }
@@ -33,7 +37,9 @@ has_mkfs_xfs() { has mkfs.xfs || [[ -x /usr/sbin/mkfs.xfs || -x /sbin/mkfs.xfs ]
 has_gcc() { has gcc; }
 has_libc_headers() { [[ -e /usr/include/dlfcn.h ]]; }
 
-need_build_tools() { need has_javac openjdk-17-jdk-headless; need has_mvn maven; }
+# Debian 12 has the first, Debian 13 the other two.
+any_jdk='openjdk-17-jdk-headless | openjdk-21-jdk-headless | openjdk-25-jdk-headless'
+need_build_tools() { need has_javac "$any_jdk"; need has_mvn maven; }
 need_mount_tools() { need has_libfuse2 libfuse2; need has_fusermount fuse3; }
 need_test_tools() {
   need has_fio fio; need has_rsync rsync; need has_sqlite3 sqlite3; need has_setfattr attr; need has_git git
@@ -42,14 +48,14 @@ need_test_tools() {
   need has_iptables iptables; need has_tc iproute2; need has_mkfs_xfs xfsprogs; need has_gcc gcc; need has_libc_headers libc6-dev
 }
 
-# Installs the packages in `missing`, and says which.
+# Installs the packages in `missing`, and says which. Of "a | b", apt takes the first that it has.
 install_missing() {
   ((${#missing[@]})) || return 0
   has apt-get || die "please install: ${missing[*]} (no apt-get on this machine)"
   say "installing with apt: ${missing[*]}"
   local quiet=(-qq -o DPkg::Lock::Timeout=300 -o Dpkg::Use-Pty=0)
   as_root apt-get "${quiet[@]}" update >&2 || say "apt-get update failed; trying with the lists that are there"
-  as_root env DEBIAN_FRONTEND=noninteractive apt-get "${quiet[@]}" install -y --no-install-recommends "${missing[@]}" >&2 ||
+  as_root env DEBIAN_FRONTEND=noninteractive apt-get "${quiet[@]}" satisfy -y --no-install-recommends "${missing[@]}" >&2 ||
     die "apt-get could not install: ${missing[*]}"
   missing=()
   hash -r
