@@ -1,5 +1,6 @@
 package io.lockstep.wire;
 
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.wire.identity.Holder;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.Push;
@@ -17,6 +18,7 @@ import java.util.UUID;
  * @param daemon the id of a storage daemon, else null
  * @param incarnation the incarnation of a storage daemon
  * @param pusher sends one-way messages on this connection
+ * @param level the highest feature level that it knows
  */
 public record PeerIdentity(
     Role role,
@@ -26,7 +28,29 @@ public record PeerIdentity(
     long connection,
     UUID daemon,
     long incarnation,
-    Pusher pusher) {
+    Pusher pusher,
+    int level) {
+  /** A process that runs this software. */
+  public PeerIdentity(
+      Role role,
+      Holder holder,
+      String address,
+      long session,
+      long connection,
+      UUID daemon,
+      long incarnation,
+      Pusher pusher) {
+    this(
+        role,
+        holder,
+        address,
+        session,
+        connection,
+        daemon,
+        incarnation,
+        pusher,
+        FeatureLevel.HIGHEST);
+  }
 
   /** A client that proved the shared secret. */
   public static PeerIdentity client(String address, long session, long connection, Pusher pusher) {

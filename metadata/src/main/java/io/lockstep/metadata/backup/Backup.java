@@ -45,6 +45,7 @@ public final class Backup {
             BackupHeader.newBuilder()
                 .setCluster(cluster)
                 .setTakenNs(takenNs)
+                .setLevel(source.manifest().getLevel())
                 .setTerm(source.manifest().getTerm())
                 .setIndex(source.manifest().getIndex())
                 .addAllFiles(source.manifest().getFilesList())

@@ -1,6 +1,7 @@
 package io.lockstep.metadata.backup;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.wire.message.BackupHeader;
 import java.io.EOFException;
 import java.io.IOException;
@@ -12,7 +13,7 @@ import java.util.Arrays;
 import java.util.zip.CRC32C;
 
 /**
- * The format of a backup, version 1. Numbers are big-endian.
+ * The format of a backup. Its version is the feature level of the cluster. Numbers are big-endian.
  *
  * <pre>
  * "LSBACKUP" | u32 version | u32 size of the header | header (protobuf) | u32 CRC32C of all before
@@ -22,7 +23,6 @@ import java.util.zip.CRC32C;
  * <p>Immutable.
  */
 final class BackupFormat {
-  static final int VERSION = 1;
 
   private static final byte[] KIND = "LSBACKUP".getBytes(StandardCharsets.US_ASCII);
   private static final int START_BYTES = KIND.length + 2 * Integer.BYTES;
@@ -33,7 +33,7 @@ final class BackupFormat {
   static void writeHeader(BackupHeader header, OutputStream out) throws IOException {
     byte[] message = header.toByteArray();
     ByteBuffer bytes = ByteBuffer.allocate(START_BYTES + message.length + Integer.BYTES);
-    bytes.put(KIND).putInt(VERSION).putInt(message.length).put(message);
+    bytes.put(KIND).putInt(FeatureLevel.of(header.getLevel())).putInt(message.length).put(message);
     bytes.putInt(checksum(bytes.array(), START_BYTES + message.length));
     out.write(bytes.array());
   }
@@ -53,12 +53,12 @@ final class BackupFormat {
     }
     ByteBuffer numbers = ByteBuffer.wrap(start, KIND.length, 2 * Integer.BYTES);
     int version = numbers.getInt();
-    if (version > VERSION) {
+    if (version > FeatureLevel.HIGHEST) {
       throw new IOException(
           String.format(
               "the backup has format %d, newer than the %d that this version of lockstep knows: use"
                   + " a newer lockstep",
-              version, VERSION));
+              version, FeatureLevel.HIGHEST));
     }
     int length = numbers.getInt();
     if (version < 1 || length < 0 || length > HEADER_BYTES_MAX) {

@@ -1,6 +1,7 @@
 package io.lockstep.metadata.backup;
 
 import io.lockstep.core.DurableFiles;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.raft.CheckpointFiles;
@@ -71,6 +72,7 @@ public final class Restore {
         data,
         newCluster ? 0 : header.getCluster(),
         String.valueOf(data.toAbsolutePath().normalize().getFileName()),
+        FeatureLevel.of(header.getLevel()),
         state -> {
           Path store = state.resolve("backup");
           unpack(store, progress);

@@ -5,6 +5,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import io.lockstep.core.Check;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.kv.Keys;
@@ -94,6 +95,11 @@ public final class Catalogue {
   /** How much each storage daemon may heal in a second; 0 = nobody has set it. */
   public long healBytesPerSecond() {
     return Keys.numberOr0(state.get(Keys.of(Tables.HEAL_RATE)));
+  }
+
+  /** The feature level of the cluster (P19). */
+  public int level() {
+    return FeatureLevel.of((int) Keys.numberOr0(state.get(Keys.of(Tables.LEVEL))));
   }
 
   /** The term of the newest lockd (P6); 0 = none has started yet. */

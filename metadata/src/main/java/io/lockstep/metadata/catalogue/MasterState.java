@@ -53,6 +53,7 @@ public final class MasterState {
   private final IdentityOperations identities;
   private final DelegationOperations delegations;
   private final SuccessorRules successors;
+  private final Levels levels;
 
   public MasterState(Namespace namespace) {
     this(
@@ -64,6 +65,16 @@ public final class MasterState {
       IdentityRules rules,
       SuccessorRules successors,
       DelegationRules delegating) {
+    this(namespace, rules, successors, delegating, Levels.PRODUCTION);
+  }
+
+  MasterState(
+      Namespace namespace,
+      IdentityRules rules,
+      SuccessorRules successors,
+      DelegationRules delegating,
+      Levels levels) {
+    this.levels = levels;
     this.successors = successors;
     this.namespace = namespace;
     this.identities = new IdentityOperations(rules);
@@ -123,6 +134,7 @@ public final class MasterState {
         state.put(Keys.of(Tables.HEAL_RATE), Keys.numbers(rate));
         yield Replies.OK;
       }
+      case RAISE_LEVEL -> levels.raise(state, operation.getRaiseLevel().getLevel());
       case RETIRE_VOLUME -> volumes.retire(state, operation.getRetireVolume());
       case REMOVE_VOLUME -> volumes.remove(state, operation.getRemoveVolume());
       case COLLECT_INODES -> collect(state, operation.getCollectInodes(), nowNs);
@@ -193,6 +205,9 @@ public final class MasterState {
     Reply checked = identities.checkMount(state, open, volume.getVolume());
     if (Replies.isOk(checked)) {
       checked = RevertOperations.checkMount(catalogue.snapshots(volume.getVolume()), open);
+    }
+    if (Replies.isOk(checked)) {
+      checked = levels.admit(catalogue, open.getVersion());
     }
     if (!Replies.isOk(checked)) {
       return checked;
@@ -332,7 +347,11 @@ public final class MasterState {
         .build();
   }
 
-  private static Reply registerDaemon(KvTransaction state, DaemonRecord daemon) {
+  private Reply registerDaemon(KvTransaction state, DaemonRecord daemon) {
+    Reply admitted = levels.admit(new Catalogue(state), daemon.getVersion());
+    if (!Replies.isOk(admitted)) {
+      return admitted;
+    }
     DaemonRecord former = new Catalogue(state).daemon(Convert.uuid(daemon.getDaemon()));
     if (former != null
         && Long.compareUnsigned(daemon.getIncarnation(), former.getIncarnation()) < 0) {

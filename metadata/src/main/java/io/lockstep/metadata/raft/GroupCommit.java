@@ -99,7 +99,7 @@ public final class GroupCommit {
   }
 
   private void propose() {
-    LogEntry.Builder entry = LogEntry.newBuilder().setVersion(1);
+    LogEntry.Builder entry = LogEntry.newBuilder().setVersion(log.level());
     List<Done> dones = new ArrayList<>();
     long nowNs = agent.clock().wallTimeNs();
     for (Waiting next : takeForEntry()) {

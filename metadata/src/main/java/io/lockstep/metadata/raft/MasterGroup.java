@@ -19,7 +19,9 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -121,6 +123,13 @@ public final class MasterGroup implements RequestHandler {
         .map(master -> addressOf(master.name()))
         .filter(each -> !each.isEmpty())
         .toList();
+  }
+
+  Map<String, String> others() {
+    Map<String, String> others = new TreeMap<>();
+    membership().masters().forEach(master -> others.put(master.name(), addressOf(master.name())));
+    others.remove(self());
+    return others;
   }
 
   /** Whether this master is still the leader, for sure, without asking the others. */

@@ -106,6 +106,7 @@ public final class MasterRaft implements ReplicatedLog {
         new CheckpointInstall(
             generations, checkpoints, peers, copies, options.install(), step -> {});
     this.state = new ReplicatedState(generations, checkpoints, directory.raft(), events, install);
+    state.setLevelRecord(directory::raiseLevel);
     RaftProperties settings = RaftSettings.of(directory, options.snapshotEntries(), alone);
     this.server =
         RaftServer.newBuilder()
@@ -168,6 +169,11 @@ public final class MasterRaft implements ReplicatedLog {
   @Override
   public List<String> masterAddresses() {
     return masters.addresses();
+  }
+
+  @Override
+  public Map<String, String> otherMasters() {
+    return masters.others();
   }
 
   @Override

@@ -1,12 +1,15 @@
 package io.lockstep.metadata.raft;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.Reply;
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 
 /**
  * The interface of the master's replicated log and of the state that its entries have produced. In
@@ -51,6 +54,11 @@ public interface ReplicatedLog extends AutoCloseable {
     return List.of();
   }
 
+  /** The addresses of the other masters by their names, also of those without a vote. */
+  default Map<String, String> otherMasters() {
+    return Map.of();
+  }
+
   /** Whether this master believes that it leads and has executed what was committed before. */
   default boolean leads() {
     return true;
@@ -69,6 +77,13 @@ public interface ReplicatedLog extends AutoCloseable {
 
   /** The current state, to be closed soon. Null before the start and after the end. */
   KvStore.Snapshot snapshot();
+
+  /** The feature level of the current state; the first one while there is no state. */
+  default int level() {
+    try (KvStore.Snapshot state = snapshot()) {
+      return state == null ? FeatureLevel.FIRST : new Catalogue(state).level();
+    }
+  }
 
   /** Index of the last executed entry. */
   long appliedIndex();

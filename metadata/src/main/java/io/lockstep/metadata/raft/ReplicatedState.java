@@ -3,7 +3,9 @@ package io.lockstep.metadata.raft;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.IoReason;
+import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.store.Generations;
@@ -48,7 +50,10 @@ import org.apache.ratis.util.LifeCycle;
  * <p>Confined to Ratis' updater thread, but for reads of the {@link Generations}.
  */
 final class ReplicatedState extends BaseStateMachine {
-  private static final int LOG_FORMAT = 1;
+  /** Notes a feature level durably, so that older software refuses this master's directory. */
+  interface LevelRecord {
+    void raise(int level) throws IOException;
+  }
 
   private final Generations generations;
   private final Checkpoints checkpoints;
@@ -60,6 +65,7 @@ final class ReplicatedState extends BaseStateMachine {
   private volatile boolean closing;
   private volatile Consumer<Map<String, String>> masters = all -> {};
   private volatile UnaryOperator<String> addresses = master -> "";
+  private volatile LevelRecord levelRecord = level -> {};
 
   /**
    * @param log the directory of the log, for error messages
@@ -86,6 +92,11 @@ final class ReplicatedState extends BaseStateMachine {
   void setMasters(Consumer<Map<String, String>> listener, UnaryOperator<String> addresses) {
     this.masters = listener;
     this.addresses = addresses;
+  }
+
+  /** Called before the start. */
+  void setLevelRecord(LevelRecord record) {
+    levelRecord = record;
   }
 
   @Override
@@ -116,7 +127,11 @@ final class ReplicatedState extends BaseStateMachine {
     getLifeCycle().transition(LifeCycle.State.RUNNING);
   }
 
-  private void readApplied() {
+  private void readApplied() throws IOException {
+    // A checkpoint may have skipped the entry that raised the level.
+    try (KvStore.Snapshot state = generations.writable().snapshot()) {
+      levelRecord.raise(new Catalogue(state).level());
+    }
     TermIndex found = LastEntry.of(generations.writable());
     if (found != null) {
       applied = found.getIndex();
@@ -203,6 +218,9 @@ final class ReplicatedState extends BaseStateMachine {
           "%d replies to %d operations",
           replies.size(),
           entry.getOperationsCount());
+      if (entry.getOperationsList().stream().anyMatch(LogOperation::hasRaiseLevel)) {
+        levelRecord.raise(new Catalogue(batch).level());
+      }
       putApplied(batch, raftEntry.getTerm(), raftEntry.getIndex());
       batch.commit();
     }
@@ -220,9 +238,13 @@ final class ReplicatedState extends BaseStateMachine {
       LogEntry entry =
           LogEntry.parseFrom(
               raftEntry.getStateMachineLogEntry().getLogData().asReadOnlyByteBuffer());
-      if (entry.getVersion() != LOG_FORMAT) {
+      if (entry.getVersion() < FeatureLevel.FIRST || entry.getVersion() > FeatureLevel.HIGHEST) {
         throw new IOException(
-            "it has format " + entry.getVersion() + ", this version knows " + LOG_FORMAT);
+            "it has format "
+                + entry.getVersion()
+                + ", this version knows up to "
+                + FeatureLevel.HIGHEST
+                + "; next step: upgrade this master");
       }
       if (!entry.getOperationsList().stream().allMatch(ReplicatedState::isKnown)) {
         throw new IOException(
@@ -236,6 +258,9 @@ final class ReplicatedState extends BaseStateMachine {
 
   /** The body of an operation of a newer version is an unknown field, so it reads as not set. */
   private static boolean isKnown(LogOperation operation) {
+    if (operation.hasRaiseLevel()) {
+      return operation.getRaiseLevel().getLevel() <= FeatureLevel.HIGHEST;
+    }
     return operation.hasMutation()
         ? operation.getMutation().getBodyCase() != Request.BodyCase.BODY_NOT_SET
         : operation.getBodyCase() != LogOperation.BodyCase.BODY_NOT_SET;

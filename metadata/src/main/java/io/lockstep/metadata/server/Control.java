@@ -52,6 +52,7 @@ final class Control {
   private final Reaper reaper;
   private final Placement placement;
   private final Status status;
+  private final Upgrades upgrades;
   private final DelegationRecalls delegations;
   private final LockdHost lockd;
   private final Snapshots snapshots;
@@ -91,6 +92,7 @@ final class Control {
     this.reaper = parts.reaper();
     this.placement = parts.placement();
     this.status = parts.status();
+    this.upgrades = parts.upgrades();
     this.delegations = parts.delegations();
     this.lockd = lockd;
     this.snapshots = snapshots;
@@ -262,6 +264,7 @@ final class Control {
       case SET_HEAL_RATE ->
           ports.log(
               LogOperation.newBuilder().setSetHealRate(request.getSetHealRate()), responder::reply);
+      case RAISE_LEVEL -> upgrades.raise(request.getRaiseLevel().getLevel(), responder::reply);
       case DELETE_VOLUME -> volumes.delete(request.getDeleteVolume(), responder::reply);
       case CREATE_SNAPSHOT -> snapshots.create(request.getCreateSnapshot(), 0, responder::reply);
       case DELETE_SNAPSHOT -> snapshots.delete(request.getDeleteSnapshot(), responder::reply);
@@ -309,6 +312,7 @@ final class Control {
         Reply.newBuilder()
             .setRenewSession(
                 RenewSessionReply.newBuilder()
+                    .setLevel(ports.level())
                     .setWantsOpenInodes(!openTable.isComplete(session))
                     .setLockdTerm(lockdTerm.getAsLong())
                     .addAllEpochs(board.epochsOf(sessions.volume(session)))
@@ -384,12 +388,15 @@ final class Control {
               id,
               said.getAddress(),
               said.getIncarnation());
+          // A backup from before a raise has a lower level than the daemons, which cannot go back.
+          upgrades.raise(said.getLevel(), raised -> {});
           daemons.onRegister(said, ports.nowNs());
           board.onHeard(id, said.getIncarnation(), said.getReplicasList());
           responder.reply(
               Reply.newBuilder()
                   .setRegisterDaemon(
                       RegisterDaemonReply.newBuilder()
+                          .setLevel(ports.level())
                           .setCluster(name.cluster())
                           .setHealBytesPerSecond(healBytesPerSecond)
                           .addAllSets(board.configsOf(id)))
@@ -418,6 +425,7 @@ final class Control {
     UUID id = Convert.uuid(said.getDaemon());
     DaemonHeartbeatReply.Builder reply =
         DaemonHeartbeatReply.newBuilder()
+            .setLevel(ports.level())
             .addAllMasters(name.masters().get())
             .addAllRevoked(revoked)
             .setHealBytesPerSecond(healBytesPerSecond);

@@ -100,6 +100,11 @@ final class MasterContext {
     return read(state -> reader.apply(new Catalogue(state)));
   }
 
+  /** By any thread. The feature level of the cluster (P19). */
+  int level() {
+    return state.level();
+  }
+
   /** Index of the last executed entry. */
   long appliedIndex() {
     return state.appliedIndex();

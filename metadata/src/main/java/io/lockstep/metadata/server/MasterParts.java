@@ -12,4 +12,5 @@ record MasterParts(
     Reaper reaper,
     Placement placement,
     Status status,
-    DelegationRecalls delegations) {}
+    DelegationRecalls delegations,
+    Upgrades upgrades) {}

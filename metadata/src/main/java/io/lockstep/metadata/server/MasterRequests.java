@@ -49,6 +49,7 @@ final class MasterRequests {
           BodyCase.GET_VOLUME,
           BodyCase.CHANGE_VOLUME,
           BodyCase.SET_HEAL_RATE,
+          BodyCase.RAISE_LEVEL,
           BodyCase.DELETE_VOLUME,
           BodyCase.CREATE_SNAPSHOT,
           BodyCase.DELETE_SNAPSHOT,

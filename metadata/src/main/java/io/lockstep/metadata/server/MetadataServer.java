@@ -3,9 +3,11 @@ package io.lockstep.metadata.server;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Agent;
 import io.lockstep.core.AgentThread;
+import io.lockstep.core.Build;
 import io.lockstep.core.Check;
 import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
 import io.lockstep.lockd.server.Lockd;
@@ -80,6 +82,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
   private static final long STALL_NS = TimeUnit.SECONDS.toNanos(2);
 
   private final MetadataServerOptions options;
+  private final Build build;
   private final Clock clock;
   private final PeerDirectory peers;
   private final AgentThread.FailureHandler failures;
@@ -105,6 +108,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
   private Queries queries;
   private Mutations mutations;
   private Control control;
+  private Upgrades upgrades;
   private Certificates certificates;
   private LockdHost lockdHost;
 
@@ -180,6 +184,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       AgentThread.FailureHandler failures)
       throws IOException {
     this.options = options;
+    this.build = Build.current(options.version());
     this.peers = peers;
     this.lockd = lockd;
     this.agents = agents;
@@ -226,6 +231,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
             new RestoredSets(ports, namespace, settler::settleAll));
     settler.wire(board);
     Status status = new Status(ports, namespace, daemons, sessions, openTable, board);
+    upgrades = new Upgrades(ports, raft::otherMasters, peers, build);
     MasterParts parts =
         new MasterParts(
             daemons,
@@ -238,7 +244,8 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
             new Reaper(ports, namespace, openTable, board, daemons, lockd),
             new Placement(ports, daemons, board),
             status,
-            new DelegationRecalls(ports, sessions, status::hasRoom));
+            new DelegationRecalls(ports, sessions, status::hasRoom),
+            upgrades);
     queries = new Queries(raft, namespace, parts, lockd, applied, threads);
     mutations = new Mutations(ports, namespace, parts, lockd, () -> lockdTerm);
     lockdHost = new LockdHost(ports, lockd, this::isLeading, parts, queries);
@@ -314,9 +321,15 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
   @Override
   public void onRequest(Request request, Payload payload, Responder responder) {
     BodyCase kind = request.getBodyCase();
+    int known = responder.peer().level();
+    // The first comparison saves nearly all requests a read of the store.
+    if (known < FeatureLevel.HIGHEST && known < raft.level()) {
+      payload.release();
+      responder.fail(ErrorCode.WRONG_VERSION, FeatureLevel.refusal(raft.level(), known));
+      return;
+    }
     if (MasterGroup.KINDS.contains(kind)) {
-      raft.masters()
-          .onRequest(request, payload, new VersionedResponder(responder, options.version()));
+      raft.masters().onRequest(request, payload, new VersionedResponder(responder, build, raft));
       return;
     }
     payload.release();
@@ -393,7 +406,8 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
                     .addAllGrants(mounting(peer))),
         reply -> {
           if (Replies.isOk(reply)) {
-            SessionReply.Builder session = reply.getSession().toBuilder().setCluster(cluster());
+            SessionReply.Builder session =
+                reply.getSession().toBuilder().setCluster(cluster()).setLevel(raft.level());
             lockdHost.onSessionOpened(
                 reply.getSession(),
                 () -> responder.reply(reply.toBuilder().setSession(session).build()));
@@ -530,6 +544,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       if (begun != leadershipChanges.get() || !raft.leads()) {
         return;
       }
+      upgrades.begin(options.firstLevel());
       control.begin();
       leadLock.lock();
       try {

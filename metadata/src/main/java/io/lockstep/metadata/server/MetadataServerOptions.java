@@ -1,6 +1,7 @@
 package io.lockstep.metadata.server;
 
 import io.lockstep.core.Check;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Times;
 import io.lockstep.metadata.catalogue.KeeperTimes;
 import io.lockstep.metadata.raft.RaftOptions;
@@ -20,6 +21,7 @@ import java.nio.file.Path;
  * @param keeperTimes of the controllers of replica sets
  * @param queryThreads number of threads that answer queries
  * @param entriesInFlightMax log entries that may be in flight at once
+ * @param firstLevel the feature level at which a new cluster begins
  */
 public record MetadataServerOptions(
     Path dataDirectory,
@@ -30,11 +32,36 @@ public record MetadataServerOptions(
     Times times,
     KeeperTimes keeperTimes,
     int queryThreads,
-    int entriesInFlightMax) {
+    int entriesInFlightMax,
+    int firstLevel) {
 
   public MetadataServerOptions {
     Check.that(queryThreads > 0, "query threads: %d", queryThreads);
     Check.that(entriesInFlightMax > 0, "entries in flight: %d", entriesInFlightMax);
+  }
+
+  /** A new cluster begins at the highest feature level. */
+  public MetadataServerOptions(
+      Path dataDirectory,
+      long cluster,
+      String master,
+      String version,
+      RaftOptions raft,
+      Times times,
+      KeeperTimes keeperTimes,
+      int queryThreads,
+      int entriesInFlightMax) {
+    this(
+        dataDirectory,
+        cluster,
+        master,
+        version,
+        raft,
+        times,
+        keeperTimes,
+        queryThreads,
+        entriesInFlightMax,
+        FeatureLevel.HIGHEST);
   }
 
   /** The options of a single master on loopback, with the default times. */
@@ -62,7 +89,8 @@ public record MetadataServerOptions(
         times,
         keeperTimes,
         queryThreads,
-        entriesInFlightMax);
+        entriesInFlightMax,
+        firstLevel);
   }
 
   /** Of a master with a new directory that joins the others of {@code itsCluster}. */
@@ -76,7 +104,8 @@ public record MetadataServerOptions(
         times,
         keeperTimes,
         queryThreads,
-        entriesInFlightMax);
+        entriesInFlightMax,
+        firstLevel);
   }
 
   public MetadataServerOptions withRaft(RaftOptions newRaft) {
@@ -89,7 +118,8 @@ public record MetadataServerOptions(
         times,
         keeperTimes,
         queryThreads,
-        entriesInFlightMax);
+        entriesInFlightMax,
+        firstLevel);
   }
 
   public MetadataServerOptions withTimes(Times newTimes, KeeperTimes newKeeperTimes) {
@@ -102,11 +132,35 @@ public record MetadataServerOptions(
         newTimes,
         newKeeperTimes,
         queryThreads,
-        entriesInFlightMax);
+        entriesInFlightMax,
+        firstLevel);
   }
 
   public MetadataServerOptions withEntriesInFlight(int max) {
     return new MetadataServerOptions(
-        dataDirectory, cluster, master, version, raft, times, keeperTimes, queryThreads, max);
+        dataDirectory,
+        cluster,
+        master,
+        version,
+        raft,
+        times,
+        keeperTimes,
+        queryThreads,
+        max,
+        firstLevel);
+  }
+
+  public MetadataServerOptions withFirstLevel(int level) {
+    return new MetadataServerOptions(
+        dataDirectory,
+        cluster,
+        master,
+        version,
+        raft,
+        times,
+        keeperTimes,
+        queryThreads,
+        entriesInFlightMax,
+        level);
   }
 }

@@ -58,6 +58,7 @@ final class Status {
                   ClusterStatusReply.newBuilder()
                       .setCluster(cluster)
                       .setVersion(version)
+                      .setLevel(ports.level())
                       .setLeader(leader)
                       .setAppliedIndex(ports.appliedIndex())
                       .setLockdTerm(catalogue.lockdTerm())

@@ -2,6 +2,7 @@ package io.lockstep.metadata.store;
 
 import io.lockstep.core.DirectoryLock;
 import io.lockstep.core.DurableFiles;
+import io.lockstep.core.FeatureLevel;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -23,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * names the cluster to which it belongs.
  *
  * <pre>
- * identity   lines: kind and version, cluster, name of this master, CRC32C of the lines before
+ * identity   lines: kind and feature level, cluster, name of this master, CRC32C of those before
  * masters    the other masters, for the next start: a name and an address in each line
  * joining    exists until the cluster has confirmed that it counts on no former master of this name;
  *            the name that this master had before it was put aside, or nothing
@@ -42,7 +43,6 @@ public final class MasterDirectory implements AutoCloseable {
       PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
 
   private static final String KIND = "lockstep-master";
-  private static final int VERSION = 1;
 
   /** What an interrupted first start may leave. */
   private static final Set<String> BEFORE_IDENTITY =
@@ -61,7 +61,11 @@ public final class MasterDirectory implements AutoCloseable {
   /** The name of a cluster's first master. */
   public static final String FIRST = "m1";
 
-  private record Identity(long cluster, String master) {}
+  private record Identity(long cluster, String master, int level) {
+    Identity(long cluster, String master) {
+      this(cluster, master, FeatureLevel.FIRST);
+    }
+  }
 
   private final Path path;
   private final Identity identity;
@@ -108,7 +112,7 @@ public final class MasterDirectory implements AutoCloseable {
           && !master.equals(found.master())
           && Files.exists(path.resolve("joining"))) {
         // The cluster has refused the former name.
-        found = new Identity(found.cluster(), master);
+        found = new Identity(found.cluster(), master, found.level());
         DurableFiles.replace(file, encode(found));
       }
       return new MasterDirectory(path, found, false, held);
@@ -134,6 +138,12 @@ public final class MasterDirectory implements AutoCloseable {
    */
   public static long make(Path path, long cluster, String master, Content state)
       throws IOException {
+    return make(path, cluster, master, FeatureLevel.FIRST, state);
+  }
+
+  /** The same for a state of this feature level. */
+  public static long make(Path path, long cluster, String master, int level, Content state)
+      throws IOException {
     Files.createDirectories(path, PRIVATE);
     try (DirectoryLock held = lock(path)) {
       Path partial = path.resolve("restoring");
@@ -147,7 +157,7 @@ public final class MasterDirectory implements AutoCloseable {
         throw e;
       }
       DurableFiles.move(partial, path.resolve("state"));
-      Identity identity = new Identity(cluster != 0 ? cluster : newCluster(), master);
+      Identity identity = new Identity(cluster != 0 ? cluster : newCluster(), master, level);
       DurableFiles.replace(path.resolve("identity"), encode(identity));
       held.check();
       return identity.cluster();
@@ -229,6 +239,14 @@ public final class MasterDirectory implements AutoCloseable {
   /** The name of this master, which never changes. */
   public String master() {
     return identity.master();
+  }
+
+  /** Makes software that does not know this feature level refuse the directory (P19). */
+  public void raiseLevel(int level) throws IOException {
+    Path file = path.resolve("identity");
+    if (level > decode(file).level()) {
+      DurableFiles.replace(file, encode(new Identity(cluster(), master(), level)));
+    }
   }
 
   /** The addresses of the other masters by their names, as this master last knew them. */
@@ -367,7 +385,7 @@ public final class MasterDirectory implements AutoCloseable {
             Locale.ROOT,
             "%s %d\ncluster %016x\nmaster %s\n",
             KIND,
-            VERSION,
+            identity.level(),
             identity.cluster(),
             identity.master());
     return (lines + crcLine(lines)).getBytes(StandardCharsets.US_ASCII);
@@ -388,14 +406,14 @@ public final class MasterDirectory implements AutoCloseable {
           "directory " + file.getParent() + " is not a master's data directory: see " + file);
     }
     int version = number(head[1]);
-    if (version > VERSION) {
+    if (version > FeatureLevel.HIGHEST) {
       throw new IOException(
           "data directory "
               + file.getParent()
               + " has format "
               + version
               + ", newer than the "
-              + VERSION
+              + FeatureLevel.HIGHEST
               + " that this version of lockstep knows: use a newer lockstep");
     }
     int crcAt = text.lastIndexOf("crc32c ");
@@ -414,7 +432,8 @@ public final class MasterDirectory implements AutoCloseable {
     try {
       return new Identity(
           Long.parseUnsignedLong(fields.getOrDefault("cluster", ""), 16),
-          fields.getOrDefault("master", FIRST));
+          fields.getOrDefault("master", FIRST),
+          version);
     } catch (NumberFormatException e) {
       throw new IOException("file " + file + " names no cluster", e);
     }

@@ -3,6 +3,7 @@ package io.lockstep.metadata.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Stamp;
@@ -49,6 +50,7 @@ class RestoreTest {
             .setCluster(CLUSTER)
             .setTakenNs(TAKEN.getEpochSecond() * 1_000_000_000L)
             .setTerm(3)
+            .setLevel(FeatureLevel.SECOND)
             .setIndex(17)
             .addAllFiles(CheckpointFiles.describe(files))
             .build();
@@ -126,10 +128,17 @@ class RestoreTest {
   }
 
   @Test
+  void backupAndRestoredDirectoryHaveTheLevelAsTheirFormat() throws IOException {
+    assertThat(backup[11]).isEqualTo((byte) 2);
+    restore(backup, false, NOW);
+    assertThat(data.resolve("identity")).content().startsWith("lockstep-master 2\n");
+  }
+
+  @Test
   void newerFormatIsRefused() throws IOException {
     byte[] newer = backup.clone();
-    newer[11] = 2;
-    refused(newer, "format 2, newer than the 1");
+    newer[11] = 99;
+    refused(newer, "format 99, newer than the " + FeatureLevel.HIGHEST);
   }
 
   @Test

@@ -3,6 +3,7 @@ package io.lockstep.metadata.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.wire.PeerIdentity;
@@ -113,7 +114,12 @@ class CertificatesTest {
   }
 
   private Reply mount(Holder holder, String volume, boolean readOnly) {
-    OpenSession open = OpenSession.newBuilder().setVolume(volume).setReadOnly(readOnly).build();
+    OpenSession open =
+        OpenSession.newBuilder()
+            .setVersion(Build.current("test").text())
+            .setVolume(volume)
+            .setReadOnly(readOnly)
+            .build();
     return as(holder, Request.newBuilder().setOpenSession(open).build());
   }
 

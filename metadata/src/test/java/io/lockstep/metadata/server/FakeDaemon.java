@@ -1,5 +1,6 @@
 package io.lockstep.metadata.server;
 
+import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Token;
 import io.lockstep.wire.Convert;
@@ -90,7 +91,7 @@ final class FakeDaemon implements Peer {
                 .setDaemon(Convert.message(id))
                 .setIncarnation(incarnation)
                 .setAddress(address)
-                .setVersion("test")
+                .setVersion(Build.current("test").text())
                 .setCapacityBytes(1000)
                 .setFreeBytes(freeBytes)
                 .setUsedBytes(850 - freeBytes))

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.AgentThread;
+import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.SystemClock;
 import io.lockstep.core.Times;
@@ -234,7 +235,12 @@ final class MasterFixture implements AutoCloseable {
 
   SessionReply openSession(String volume) {
     return ok(Request.newBuilder()
-            .setOpenSession(OpenSession.newBuilder().setVolume(volume).setHost("h").setPid(7))
+            .setOpenSession(
+                OpenSession.newBuilder()
+                    .setVersion(Build.current("test").text())
+                    .setVolume(volume)
+                    .setHost("h")
+                    .setPid(7))
             .build())
         .getSession();
   }

@@ -3,6 +3,7 @@ package io.lockstep.metadata.store;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.lockstep.core.FeatureLevel;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -69,9 +70,9 @@ class MasterDirectoryTest {
   @Test
   void newerFormatIsRefused() throws IOException {
     MasterDirectory.open(path(), 1, MasterDirectory.FIRST).close();
-    writeIdentity("lockstep-master 2\nsomething else\n");
+    writeIdentity("lockstep-master 99\nsomething else\n");
     assertThatThrownBy(() -> MasterDirectory.open(path(), 1, MasterDirectory.FIRST))
-        .hasMessageContaining("has format 2, newer than the 1");
+        .hasMessageContaining("has format 99, newer than the " + FeatureLevel.HIGHEST);
   }
 
   @Test

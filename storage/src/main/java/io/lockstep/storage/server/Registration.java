@@ -1,5 +1,6 @@
 package io.lockstep.storage.server;
 
+import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
@@ -45,6 +46,7 @@ final class Registration {
   private int uncalled;
 
   private boolean stopped;
+  private boolean levelFailed;
 
   /** True while a registration is on its way or waits for a retry: there is never a second one. */
   private boolean registering;
@@ -121,7 +123,8 @@ final class Registration {
                     .setDaemon(Convert.message(context.data().daemon()))
                     .setIncarnation(context.data().incarnation())
                     .setAddress(address)
-                    .setVersion(options.version())
+                    .setVersion(Build.current(options.version()).text())
+                    .setLevel(context.data().level())
                     .setName(options.name())
                     .setMachine(options.machine())
                     .setZone(options.zone())
@@ -159,6 +162,7 @@ final class Registration {
           context.data().incarnation(),
           address);
     }
+    adoptLevel(reply.getRegisterDaemon().getLevel());
     retryNs = RETRY_MIN_NS;
     context.healRate().set(reply.getRegisterDaemon().getHealBytesPerSecond());
     for (SetConfigMessage config : reply.getRegisterDaemon().getSetsList()) {
@@ -169,6 +173,19 @@ final class Registration {
     onRegistered.run();
     if (first) {
       context.control().schedule(context.options().heartbeatNs(), this::heartbeat);
+    }
+  }
+
+  /** On a full disk, the daemon goes on at its level, and tries again with each heartbeat. */
+  private void adoptLevel(int level) {
+    try {
+      context.data().raiseLevel(level);
+      levelFailed = false;
+    } catch (Outcome e) {
+      if (!levelFailed) {
+        LOG.warn("this daemon stays below feature level {}: {}", level, e.getMessage());
+      }
+      levelFailed = true;
     }
   }
 
@@ -251,6 +268,7 @@ final class Registration {
     if (!reply.hasDaemonHeartbeat()) {
       return;
     }
+    adoptLevel(reply.getDaemonHeartbeat().getLevel());
     master.onMasters(reply.getDaemonHeartbeat().getMastersList());
     onRevoked.accept(reply.getDaemonHeartbeat().getRevokedList());
     context.healRate().set(reply.getDaemonHeartbeat().getHealBytesPerSecond());

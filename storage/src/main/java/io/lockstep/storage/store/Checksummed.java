@@ -59,7 +59,7 @@ final class Checksummed {
       throw new Outcome(
           ErrorCode.CORRUPT, path + " is of kind " + foundKind + ", expected " + kind);
     }
-    int foundVersion = ByteBuffer.wrap(file).getShort(4 + KIND_BYTES) & 0xffff;
+    int foundVersion = version(file);
     if (foundVersion > version) {
       throw new Outcome(
           ErrorCode.WRONG_VERSION,
@@ -72,6 +72,11 @@ final class Checksummed {
     }
     byte[] opened = open(file, path);
     return ByteBuffer.wrap(opened, HEADER_BYTES, opened.length - HEADER_BYTES).slice();
+  }
+
+  /** The version of a file whose {@link #content} can be read. */
+  static int version(byte[] file) {
+    return ByteBuffer.wrap(file).getShort(4 + KIND_BYTES) & 0xffff;
   }
 
   static int crc(byte[] bytes, int length) {

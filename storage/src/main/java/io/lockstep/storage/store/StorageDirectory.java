@@ -6,6 +6,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.DirectoryLock;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
 import java.io.IOException;
@@ -45,6 +46,9 @@ public final class StorageDirectory implements AutoCloseable {
    */
   private static final int VERSION = 2;
 
+  /** The version of the identity is the feature level plus this. */
+  private static final int ABOVE_LEVEL = VERSION - FeatureLevel.FIRST;
+
   private final Path root;
   private final DirectoryLock held;
   private final UUID daemon;
@@ -54,8 +58,11 @@ public final class StorageDirectory implements AutoCloseable {
   @GuardedBy("lock")
   private long cluster;
 
+  private volatile int level;
+
   private StorageDirectory(
-      Path root, DirectoryLock held, UUID daemon, long cluster, long incarnation) {
+      Path root, DirectoryLock held, UUID daemon, long cluster, long incarnation, int level) {
+    this.level = level;
     this.root = root;
     this.held = held;
     this.daemon = daemon;
@@ -110,8 +117,10 @@ public final class StorageDirectory implements AutoCloseable {
     Path identity = root.resolve(IDENTITY);
     UUID daemon = expectedDaemon == null ? fresh : expectedDaemon;
     long cluster = expectedCluster;
+    int level = FeatureLevel.FIRST;
     if (Files.exists(identity)) {
       ByteBuffer content = identity(identity);
+      level = FeatureLevel.of(Checksummed.version(Files.readAllBytes(identity)) - ABOVE_LEVEL);
       cluster = content.getLong();
       daemon = new UUID(content.getLong(), content.getLong());
       checkExpected(root, cluster, daemon, expectedCluster, expectedDaemon);
@@ -129,18 +138,22 @@ public final class StorageDirectory implements AutoCloseable {
     }
     if (!Files.exists(identity) || (cluster == 0 && expectedCluster != 0)) {
       cluster = cluster == 0 ? expectedCluster : cluster;
-      DurableFiles.replace(identity, identityFile(cluster, daemon));
+      DurableFiles.replace(identity, identityFile(cluster, daemon, level));
     }
     long incarnation = lastIncarnation(root) + 1;
     DurableFiles.replace(
         root.resolve(INCARNATION),
         Checksummed.file(
             INCARNATION_KIND, VERSION, ByteBuffer.allocate(8).putLong(incarnation).array()));
-    return new StorageDirectory(root, held, daemon, cluster, incarnation);
+    return new StorageDirectory(root, held, daemon, cluster, incarnation, level);
   }
 
   private static ByteBuffer identity(Path file) throws IOException, Outcome {
-    return Checksummed.content(Files.readAllBytes(file), IDENTITY_KIND, VERSION, file.toString());
+    return Checksummed.content(
+        Files.readAllBytes(file),
+        IDENTITY_KIND,
+        FeatureLevel.HIGHEST + ABOVE_LEVEL,
+        file.toString());
   }
 
   /** The cluster that a data directory belongs to; 0 if it has not joined one yet. */
@@ -189,11 +202,11 @@ public final class StorageDirectory implements AutoCloseable {
         .getLong();
   }
 
-  private static byte[] identityFile(long cluster, UUID daemon) {
+  private static byte[] identityFile(long cluster, UUID daemon, int level) {
     ByteBuffer content = ByteBuffer.allocate(24);
     content.putLong(cluster);
     content.putLong(daemon.getMostSignificantBits()).putLong(daemon.getLeastSignificantBits());
-    return Checksummed.file(IDENTITY_KIND, VERSION, content.array());
+    return Checksummed.file(IDENTITY_KIND, level + ABOVE_LEVEL, content.array());
   }
 
   private static Outcome unusable(Path root, String what, IOException e) {
@@ -262,7 +275,7 @@ public final class StorageDirectory implements AutoCloseable {
       throw otherCluster(root, known, joined);
     }
     try {
-      DurableFiles.replace(root.resolve(IDENTITY), identityFile(joined, daemon));
+      DurableFiles.replace(root.resolve(IDENTITY), identityFile(joined, daemon, level));
     } catch (IOException e) {
       throw unusable(root, "cannot be written", e);
     }
@@ -272,6 +285,30 @@ public final class StorageDirectory implements AutoCloseable {
     } finally {
       lock.unlock();
     }
+  }
+
+  /** The feature level whose formats the daemon may write here (P19). It never falls. */
+  public int level() {
+    return level;
+  }
+
+  /**
+   * Adopts the level of the cluster, if it is higher. Older software refuses the directory before
+   * {@link #level} shows it. Called by the thread that calls {@link #joinCluster}.
+   */
+  public void raiseLevel(int next) throws Outcome {
+    if (next <= level) {
+      return;
+    }
+    if (next > FeatureLevel.HIGHEST) {
+      throw new Outcome(ErrorCode.WRONG_VERSION, FeatureLevel.refusal(next, FeatureLevel.HIGHEST));
+    }
+    try {
+      DurableFiles.replace(root.resolve(IDENTITY), identityFile(cluster(), daemon, next));
+    } catch (IOException e) {
+      throw unusable(root, "cannot be written", e);
+    }
+    level = next;
   }
 
   @Override

@@ -3,6 +3,7 @@ package io.lockstep.storage.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
@@ -304,7 +305,8 @@ final class TestCluster implements AutoCloseable {
     switch (request.getBodyCase()) {
       case REGISTER_DAEMON -> {
         RegisterDaemon register = request.getRegisterDaemon();
-        RegisterDaemonReply.Builder reply = RegisterDaemonReply.newBuilder().setCluster(CLUSTER);
+        RegisterDaemonReply.Builder reply =
+            RegisterDaemonReply.newBuilder().setCluster(CLUSTER).setLevel(FeatureLevel.HIGHEST);
         if (config().getEpoch() > 0) {
           reply.addSets(config());
         }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -68,7 +69,7 @@ class StorageDirectoryTest {
     Path identity = root.resolve("identity");
     byte[] bytes = Files.readAllBytes(identity);
     byte[] newer = bytes.clone();
-    newer[9] = 3;
+    newer[9] = FeatureLevel.HIGHEST + 2;
     Files.write(identity, newer);
     refused(() -> open(0, null), ErrorCode.WRONG_VERSION, "use a newer Lockstep");
     byte[] flipped = bytes.clone();
@@ -80,6 +81,21 @@ class StorageDirectoryTest {
     Files.delete(identity);
     Files.createDirectory(root.resolve("replicas"));
     refused(() -> open(0, null), ErrorCode.CORRUPT, "no file 'identity'");
+  }
+
+  @Test
+  void levelNeverFallsAndShutsOutOlderDaemonsOnlyOnceRaised() throws Exception {
+    Path identity = root.resolve("identity");
+    try (StorageDirectory directory = open(0, null)) {
+      directory.joinCluster(7);
+      assertThat(Checksummed.version(Files.readAllBytes(identity))).isEqualTo(2);
+      directory.raiseLevel(FeatureLevel.SECOND);
+    }
+    try (StorageDirectory directory = open(7, null)) {
+      directory.raiseLevel(FeatureLevel.FIRST);
+      assertThat(directory.level()).isEqualTo(FeatureLevel.SECOND);
+    }
+    assertThat(Checksummed.version(Files.readAllBytes(identity))).isEqualTo(3);
   }
 
   /** A placement must not prefer the daemon whose disk is gone. */

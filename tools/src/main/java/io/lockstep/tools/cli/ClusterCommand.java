@@ -1,5 +1,6 @@
 package io.lockstep.tools.cli;
 
+import io.lockstep.core.Build;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.MasterViews.MasterView;
@@ -59,7 +60,7 @@ final class ClusterCommand extends CommandGroup {
           state,
           row.getAlive(),
           row.getHeardMsAgo(),
-          row.getVersion(),
+          Build.parse(row.getVersion()).version(),
           row.getMachine(),
           row.getZone(),
           row.getCapacityBytes(),

@@ -1,5 +1,6 @@
 package io.lockstep.tools.cli;
 
+import io.lockstep.core.Build;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
@@ -39,7 +40,12 @@ final class MasterViews {
               ? install(now.self().getInstall(), System.currentTimeMillis())
               : "";
       return new MasterView(
-          row.getMaster(), row.getAddress(), role, now.state(), copies, now.self().getVersion());
+          row.getMaster(),
+          row.getAddress(),
+          role,
+          now.state(),
+          copies,
+          Build.parse(now.self().getVersion()).version());
     }
 
     boolean leads() {

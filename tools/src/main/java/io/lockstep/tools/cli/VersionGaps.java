@@ -1,5 +1,6 @@
 package io.lockstep.tools.cli;
 
+import io.lockstep.core.Build;
 import io.lockstep.core.Shell;
 import io.lockstep.tools.cli.MasterViews.MasterView;
 import io.lockstep.wire.message.ClusterStatusReply;
@@ -35,7 +36,11 @@ final class VersionGaps {
     masters.forEach(master -> all.add(new Running(master.named(), master.version(), RESTART)));
     for (DaemonRow row : status.getDaemonsList()) {
       if (row.getAlive()) {
-        all.add(new Running(Words.name(row.getName(), row.getDaemon()), row.getVersion(), RESTART));
+        all.add(
+            new Running(
+                Words.name(row.getName(), row.getDaemon()),
+                Build.parse(row.getVersion()).version(),
+                RESTART));
       }
     }
     for (SessionRow row : status.getSessionsList()) {
@@ -44,7 +49,11 @@ final class VersionGaps {
               + row.getHost()
               + ", then unmount and mount again; or, if it has -o handover: lockstep mount upgrade "
               + Shell.quote(row.getMountPoint());
-      all.add(new Running("the mount on " + row.getMountPoint(), row.getVersion(), upgrade));
+      all.add(
+          new Running(
+              "the mount on " + row.getMountPoint(),
+              Build.parse(row.getVersion()).version(),
+              upgrade));
     }
     all.removeIf(each -> each.version.isEmpty());
     Comparator<Running> order = Comparator.comparing(Running::numbers, Arrays::compare);

@@ -102,6 +102,7 @@ public final class Permissions {
           LIST_VOLUMES,
           CHANGE_VOLUME,
           SET_HEAL_RATE,
+          RAISE_LEVEL,
           DELETE_VOLUME,
           CREATE_SNAPSHOT,
           DELETE_SNAPSHOT,

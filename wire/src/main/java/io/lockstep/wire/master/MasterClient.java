@@ -1,7 +1,9 @@
 package io.lockstep.wire.master;
 
 import io.lockstep.core.Agent;
+import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.core.Totals;
@@ -76,6 +78,7 @@ public final class MasterClient implements Peer, AutoCloseable {
   private volatile SessionRenewal renewal;
   private volatile long session;
   private volatile long origin;
+  private volatile int level = FeatureLevel.FIRST;
   private volatile boolean ended;
 
   /**
@@ -129,6 +132,11 @@ public final class MasterClient implements Peer, AutoCloseable {
     return session;
   }
 
+  /** The feature level of the cluster, as the session has last heard it. */
+  public int level() {
+    return level;
+  }
+
   /** The address of the master that requests are sent to now. */
   public String leader() {
     return way.leader().current();
@@ -154,6 +162,7 @@ public final class MasterClient implements Peer, AutoCloseable {
             new RenewalListener());
     renewal = begun;
     origin = opened.getOrigin();
+    level = FeatureLevel.of(opened.getLevel());
     sequences.inherit(opened.getLastSequence(), List.of());
     session = opened.getSession();
     enter(begun::start);
@@ -257,13 +266,20 @@ public final class MasterClient implements Peer, AutoCloseable {
     new MasterCall(way, sequences, mutation, sent, payload, timeoutNs, observed).attempt();
   }
 
-  /** Gives all tries to open a session one number, so that the master opens one (P11). */
+  /**
+   * Gives all tries to open a session one number, so that the master opens one (P11). Adds the
+   * feature level that this software knows (P19).
+   */
   private Request named(Request request) {
-    if (!request.hasOpenSession() || request.getOpenSession().getAttempt() != 0) {
+    if (!request.hasOpenSession()) {
       return request;
     }
     Request.Builder named = request.toBuilder();
-    named.getOpenSessionBuilder().setAttempt(way.random().nextLong());
+    OpenSession.Builder open = named.getOpenSessionBuilder();
+    open.setVersion(Build.current(open.getVersion()).text());
+    if (open.getAttempt() == 0) {
+      open.setAttempt(way.random().nextLong());
+    }
     return named.build();
   }
 
@@ -318,6 +334,7 @@ public final class MasterClient implements Peer, AutoCloseable {
   private final class RenewalListener implements SessionRenewal.Listener {
     @Override
     public void onRenewed(long sentNs, RenewSessionReply reply) {
+      level = Math.max(level, reply.getLevel());
       way.leader().onMasters(reply.getMastersList());
       listeners.forEach(
           listener -> listener.onRenewed(sentNs, reply.getLockdTerm(), reply.getEpochsList()));

@@ -3,6 +3,7 @@ package io.lockstep.wire.netty;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Hello;
@@ -47,6 +48,7 @@ final class ClientHandshake {
     Hello.Builder builder =
         Hello.newBuilder()
             .setVersion(ServerHandshake.PROTOCOL_VERSION)
+            .setLevel(FeatureLevel.HIGHEST)
             .setChallenge(ByteString.copyFrom(challenge))
             .setRole(identity.role().message())
             .setSession(session)

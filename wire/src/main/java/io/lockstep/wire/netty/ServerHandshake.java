@@ -3,6 +3,7 @@ package io.lockstep.wire.netty;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.identity.Holder;
@@ -18,6 +19,9 @@ import java.net.SocketAddress;
  */
 final class ServerHandshake {
   static final int PROTOCOL_VERSION = 1;
+
+  /** A field of Hello that only the first release sends. Its other messages differ, too. */
+  private static final int ROLE_AS_TEXT = 3;
 
   enum State {
     /** The client has not sent its hello yet. */
@@ -74,7 +78,8 @@ final class ServerHandshake {
         hello.getConnection(),
         hello.getDaemon().isEmpty() ? null : Convert.uuid(hello.getDaemon()),
         hello.getIncarnation(),
-        pusher);
+        pusher,
+        FeatureLevel.of(hello.getLevel()));
   }
 
   /**
@@ -91,6 +96,11 @@ final class ServerHandshake {
               + PROTOCOL_VERSION
               + ", the client speaks "
               + Integer.toUnsignedString(received.getVersion()));
+    }
+    if (received.getUnknownFields().hasField(ROLE_AS_TEXT)) {
+      return refuse(
+          ErrorCode.WRONG_VERSION,
+          "this version of lockstep is too old for the server: use a newer lockstep");
     }
     role = Role.of(received.getRole());
     if (received.getChallenge().size() != Handshakes.CHALLENGE_BYTES || role == null) {

@@ -1,0 +1,35 @@
+package io.lockstep.core;
+
+/**
+ * The feature levels. The level of a cluster says which log operations, fields and formats its
+ * processes may write (P19). It rises only when all of them know the new one, and never falls.
+ *
+ * <p>Processes learn of a raise at different times. So they ask for the level before they write or
+ * send something, and always read and serve all that they know. Immutable.
+ */
+public final class FeatureLevel {
+  /** Of version 0.1, which reports no level. */
+  public static final int FIRST = 1;
+
+  /** Of version 0.2. */
+  public static final int SECOND = 2;
+
+  /** The highest level that this software knows. A new cluster begins at it. */
+  public static final int HIGHEST = SECOND;
+
+  private FeatureLevel() {}
+
+  /** The level that a field stands for, which is 0 if its writer knew of no levels. */
+  public static int of(int reported) {
+    return Math.max(FIRST, reported);
+  }
+
+  /** What a process is told that knows less than the level of its cluster. */
+  public static String refusal(int level, int known) {
+    return "the cluster is at feature level "
+        + level
+        + ", and this version of lockstep knows only level "
+        + known
+        + ": use a newer lockstep";
+  }
+}

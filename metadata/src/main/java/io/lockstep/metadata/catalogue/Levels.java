@@ -1,0 +1,83 @@
+package io.lockstep.metadata.catalogue;
+
+import io.lockstep.core.Build;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.metadata.kv.Keys;
+import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.DaemonRecord;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.SessionRecord;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Keeps the feature level of the cluster at or below what each registered storage daemon and each
+ * open session knows (P19). The log decides both the raise and the arrival of a process, so their
+ * order does not matter. Not final, so that a test can change one decision. Immutable.
+ */
+public class Levels {
+  public static final Levels PRODUCTION = new Levels();
+
+  private static final int NAMED_MAX = 20;
+
+  Levels() {}
+
+  /** Describes each storage daemon and mount that does not know {@code level}. */
+  public List<String> behind(Catalogue catalogue, int level) {
+    List<String> behind = new ArrayList<>();
+    for (DaemonRecord daemon : catalogue.daemons()) {
+      String name = daemon.getName().isEmpty() ? daemon.getAddress() : daemon.getName();
+      behind("storage daemon " + name, daemon.getVersion(), level).ifPresent(behind::add);
+    }
+    for (SessionRecord session : catalogue.sessions()) {
+      String name = "the mount on " + session.getHost() + ":" + session.getMountPoint();
+      behind(name, session.getVersion(), level).ifPresent(behind::add);
+    }
+    return behind;
+  }
+
+  /** Describes a process that reports this {@link Build}, unless it knows {@code level}. */
+  public static Optional<String> behind(String process, String reported, int level) {
+    Build build = Build.parse(reported);
+    return build.level() < level
+        ? Optional.of(process + " runs version " + build.version())
+        : Optional.empty();
+  }
+
+  /** The answer to a raise that these processes prevent. */
+  public static Reply blocked(int level, List<String> behind) {
+    int named = Math.min(NAMED_MAX, behind.size());
+    return Replies.failure(
+        ErrorCode.CONFLICT,
+        "not all processes are ready for feature level "
+            + level
+            + ": "
+            + String.join(", ", behind.subList(0, named))
+            + (named < behind.size() ? ", and " + (behind.size() - named) + " more" : ""));
+  }
+
+  Reply raise(KvTransaction state, int level) {
+    Catalogue catalogue = new Catalogue(state);
+    if (level <= catalogue.level()) {
+      return Replies.OK;
+    }
+    List<String> behind = behind(catalogue, level);
+    if (!behind.isEmpty()) {
+      return blocked(level, behind);
+    }
+    state.put(Keys.of(Tables.LEVEL), Keys.numbers(level));
+    return Replies.OK;
+  }
+
+  /** Whether a storage daemon or a mount that reports this {@link Build} may take part. */
+  Reply admit(Catalogue catalogue, String reported) {
+    int level = catalogue.level();
+    int known = Build.parse(reported).level();
+    return known >= level
+        ? Replies.OK
+        : Replies.failure(ErrorCode.WRONG_VERSION, FeatureLevel.refusal(level, known));
+  }
+}

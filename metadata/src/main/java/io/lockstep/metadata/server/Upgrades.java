@@ -1,0 +1,130 @@
+package io.lockstep.metadata.server;
+
+import io.lockstep.core.Build;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.Levels;
+import io.lockstep.wire.PeerDirectory;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.ListMasters;
+import io.lockstep.wire.message.ListMastersReply;
+import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.RaiseLevel;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Raises the feature level (P19). The log knows the storage daemons and mounts, but not what the
+ * masters run: the leader asks each of them, and one that does not answer prevents the raise.
+ *
+ * <p>The entry is proposed only if it is expected to succeed. Older masters cannot read it even if
+ * it fails, so it ends the way back to them.
+ *
+ * <p>Confined to the master agent.
+ */
+final class Upgrades {
+  private static final Logger LOG = LoggerFactory.getLogger(Upgrades.class);
+  private static final long ASK_NS = TimeUnit.SECONDS.toNanos(3);
+  private static final Request LIST =
+      Request.newBuilder().setListMasters(ListMasters.getDefaultInstance()).build();
+
+  private final MasterContext context;
+  private final Supplier<Map<String, String>> otherMasters;
+  private final PeerDirectory peers;
+  private final Build own;
+
+  Upgrades(
+      MasterContext context,
+      Supplier<Map<String, String>> otherMasters,
+      PeerDirectory peers,
+      Build own) {
+    this.context = context;
+    this.otherMasters = otherMasters;
+    this.peers = peers;
+    this.own = own;
+  }
+
+  /** Called before a new leader serves. A cluster that has never served begins at {@code level}. */
+  void begin(int level) {
+    boolean fresh = Objects.equals(context.catalogue(Catalogue::lockdTerm), 0L);
+    if (fresh) {
+      raise(level, reply -> {});
+    }
+  }
+
+  void raise(int level, Consumer<Reply> then) {
+    if (level <= context.level()) {
+      then.accept(Replies.OK);
+      return;
+    }
+    Map<String, String> asked = otherMasters.get();
+    Map<String, Reply> answers = new TreeMap<>();
+    if (asked.isEmpty()) {
+      decide(level, answers, then);
+    }
+    asked.forEach(
+        (name, address) ->
+            ask(
+                address,
+                reply -> {
+                  answers.put(name, reply);
+                  if (answers.size() == asked.size()) {
+                    decide(level, answers, then);
+                  }
+                }));
+  }
+
+  private void ask(String address, Consumer<Reply> then) {
+    if (address.isEmpty()) {
+      then.accept(Replies.failure(ErrorCode.DISCONNECTED, "its address is not known"));
+      return;
+    }
+    peers
+        .peer(address)
+        .call(
+            LIST,
+            ASK_NS,
+            (reply, payload) -> {
+              payload.release();
+              context.enter(() -> then.accept(reply));
+            });
+  }
+
+  private void decide(int level, Map<String, Reply> answers, Consumer<Reply> then) {
+    List<String> others = context.catalogue(all -> Levels.PRODUCTION.behind(all, level));
+    if (others == null) {
+      then.accept(Replies.failure(ErrorCode.CLOSING, "this master is stopping"));
+      return;
+    }
+    List<String> behind = new ArrayList<>();
+    Levels.behind("the leading master", own.text(), level).ifPresent(behind::add);
+    // A master may have joined since the others were asked.
+    for (String name : otherMasters.get().keySet()) {
+      ListMastersReply said =
+          answers.getOrDefault(name, Reply.getDefaultInstance()).getListMasters();
+      if (said.getSelf().equals(name)) {
+        Levels.behind("master " + name, said.getVersion(), level).ifPresent(behind::add);
+      } else {
+        behind.add("master " + name + " does not answer");
+      }
+    }
+    behind.addAll(others);
+    if (!behind.isEmpty()) {
+      then.accept(Levels.blocked(level, behind));
+      return;
+    }
+    LOG.info("raising the feature level to {}", level);
+    context.log(
+        LogOperation.newBuilder().setRaiseLevel(RaiseLevel.newBuilder().setLevel(level)), then);
+  }
+}
