@@ -150,7 +150,7 @@ class ArchitectureTest {
   void vfsKnowsNoFuseType() {
     classes()
         .that()
-        .resideInAPackage("io.lockstep.fs.vfs..")
+        .resideInAnyPackage("io.lockstep.fs.vfs..", "io.lockstep.fs.kernel..")
         .should()
         .onlyDependOnClassesThat(
             DescribedPredicate.describe(

@@ -37,7 +37,7 @@ class LincheckTest {
       List.of(
           "core.AgentThread",
           "fs.behind.UnreportedLosses",
-          "fs.fuse.MovedDirectories",
+          "fs.kernel.MovedDirectories",
           "replication.pages.DropQueue",
           "replication.pages.KernelSizes",
           "fs.vfs.LentNames",

@@ -4,73 +4,44 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.fs.kernel.KernelCaches;
+import io.lockstep.fs.kernel.KernelCaches.Answer;
+import io.lockstep.fs.kernel.KernelCaches.Name;
+import io.lockstep.fs.kernel.KernelCaches.Write;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
-import io.lockstep.fs.vfs.KernelLoans;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.RenameMode;
 import io.lockstep.fs.vfs.Vfs;
-import io.lockstep.replication.pages.KernelCache;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
-import io.lockstep.wire.message.FileType;
-import io.lockstep.wire.message.RenameEntryReply;
 import java.nio.ByteBuffer;
-import java.util.concurrent.TimeUnit;
-import java.util.function.IntSupplier;
 
 /**
  * Serves kernel requests, with one method for each kind: it decodes the request, calls the vfs once
- * and replies. libfuse calls these methods on the {@link FuseThread} that received the request.
+ * and replies. If the answer changes what the kernel caches, that call goes through {@link
+ * KernelCaches}. libfuse calls these methods on the {@link FuseThread} that received the request.
  * Immutable.
  */
 final class FuseOperations {
-  private static final ByteString SELF = ByteString.copyFromUtf8(".");
-  private static final ByteString PARENT = ByteString.copyFromUtf8("..");
-  private static final int PLACES_MAX = 1 << 15;
   private static final int ENOENT = 2;
-
-  /** How long an operation waits for the kernel to write back pages before it fails. */
-  private static final long MAPPED_NS = TimeUnit.SECONDS.toNanos(10);
 
   private final FuseLibrary fuse;
   private final Vfs vfs;
-  private final KernelCache kernelCache;
-  private final SizeNotices sizes;
-  private final double keepSeconds;
-  private final Timeouts timeouts;
+  private final KernelCaches caches;
   private final LockOperations locks;
   private final XattrOperations xattrs;
-  private final MovedDirectories moved;
   private final RequestFrame frame;
   private final Journal journal;
 
-  /**
-   * @param device the descriptor of /dev/fuse, once it is open
-   */
-  FuseOperations(
-      FuseLibrary fuse,
-      Vfs vfs,
-      KernelCache kernelCache,
-      MountOptions options,
-      IntSupplier device,
-      Journal journal) {
+  FuseOperations(FuseLibrary fuse, Vfs vfs, KernelCaches caches, Journal journal) {
     this.fuse = fuse;
     this.vfs = vfs;
+    this.caches = caches;
     this.journal = journal;
-    this.kernelCache = kernelCache;
-    this.sizes = new SizeNotices(vfs, kernelCache);
-    this.keepSeconds = options.keepSeconds();
-    this.moved =
-        new MovedDirectories(PLACES_MAX, () -> MountTable.mayHaveMountsBelow(options.mountPoint()));
-    this.frame = new RequestFrame(fuse, vfs, moved);
-    this.timeouts = new Timeouts(vfs, frame, moved, device, keepSeconds);
+    this.frame = new RequestFrame(fuse, vfs, caches);
     this.locks = new LockOperations(fuse, frame, vfs.locks(), journal);
     this.xattrs = new XattrOperations(fuse, frame, vfs);
-    // Reads of a descriptor that lost a lock must fail, so the kernel may not answer them from its
-    // pages.
-    vfs.locks().onLost(inode -> kernelCache.drop(node(inode)));
-    vfs.loans().onOutdated(inode -> kernelCache.dropAttributes(node(inode)));
   }
 
   RequestFrame frame() {
@@ -89,30 +60,7 @@ final class FuseOperations {
 
   void lookup(long request, long parent, long name) {
     serve(
-        Kind.LOOKUP,
-        request,
-        parent,
-        t -> {
-          ByteString asked = t.name(name);
-          vfs.loans().onQuestion(t.memory().pid());
-          if (asked.equals(SELF)) {
-            // The kernel has a file handle of a node that it has forgotten.
-            entry(t, parent, vfs.byHandle(inode(parent)));
-          } else if (asked.equals(PARENT)) {
-            entry(t, vfs.lookup(inode(parent), asked));
-          } else {
-            Attributes found = vfs.lookup(inode(parent), asked);
-            long node = nodeIn(t, parent, found);
-            if (found.getType() == FileType.DIRECTORY && node == node(found.getInode())) {
-              vfs.loans().onFound(inode(parent), asked, found.getInode());
-            }
-            if (moved.isWatched(parent)) {
-              kernelCache.dropAttributes(parent);
-            }
-            Attributes shown = sizes.beforeShowing(node, found);
-            reply(t, node, shown, timeouts.ofLookup(t.memory(), parent, asked, node, shown));
-          }
-        });
+        Kind.LOOKUP, request, parent, t -> entry(t, caches.lookup(t.pid(), parent, t.name(name))));
   }
 
   /** Does nothing, because the mount keeps nothing for a node. */
@@ -121,21 +69,10 @@ final class FuseOperations {
   }
 
   void getattr(long request, long node, long fileInfo) {
+    // The kernel sends a descriptor when a program reads behind the end that the kernel knows.
+    boolean readsOn = fileInfo != 0;
     serve(
-        Kind.GETATTR,
-        request,
-        node,
-        t -> {
-          vfs.loans().onQuestion(t.memory().pid());
-          vfs.loans().awaitRightNames(lender(node));
-          // The kernel sends a descriptor when a program reads behind the end that the kernel
-          // knows.
-          Attributes shown =
-              fileInfo == 0
-                  ? sizes.beforeShowing(node, vfs.attributes(inode(node)))
-                  : sizes.beforeReadingOn(node, inode(node));
-          attributes(t, shown, timeouts.ofStat(node, shown));
-        });
+        Kind.GETATTR, request, node, t -> attributes(t, caches.attributes(t.pid(), node, readsOn)));
   }
 
   void setattr(long request, long node, long stat, int set, long fileInfo) {
@@ -144,44 +81,15 @@ final class FuseOperations {
         request,
         node,
         t -> {
-          AttributeChange change = change(stat, set);
+          AttributeChange change = StatLayout.change(stat, set);
           if (t.memory().setattrKillsPrivileges()) {
             vfs.dropPrivileges(inode(node));
           }
           // Only ftruncate has a handle.
           long handle = fileInfo == 0 ? Files.NO_HANDLE : FuseRequest.handle(fileInfo);
           Caller caller = t.memory().callerWithGroups();
-          Attributes after = vfs.setAttributes(caller, inode(node), handle, change);
-          sizes.onSet(node, after.getSize());
-          attributes(t, after, keepSeconds);
+          attributes(t, caches.setAttributes(caller, node, handle, change));
         });
-  }
-
-  private static AttributeChange change(long stat, int set) {
-    AttributeChange change = new AttributeChange();
-    if ((set & LinuxFlags.SET_MODE) != 0) {
-      change.mode(StatLayout.mode(stat) & 07777);
-    }
-    if ((set & LinuxFlags.SET_UID) != 0) {
-      change.uid(StatLayout.uid(stat));
-    }
-    if ((set & LinuxFlags.SET_GID) != 0) {
-      change.gid(StatLayout.gid(stat));
-    }
-    if ((set & LinuxFlags.SET_SIZE) != 0) {
-      change.size(StatLayout.size(stat));
-    }
-    if ((set & LinuxFlags.SET_ATIME_NOW) != 0) {
-      change.atimeNow();
-    } else if ((set & LinuxFlags.SET_ATIME) != 0) {
-      change.atime(StatLayout.atime(stat));
-    }
-    if ((set & LinuxFlags.SET_MTIME_NOW) != 0) {
-      change.mtimeNow();
-    } else if ((set & LinuxFlags.SET_MTIME) != 0) {
-      change.mtime(StatLayout.mtime(stat));
-    }
-    return change;
   }
 
   void readlink(long request, long node) {
@@ -204,8 +112,9 @@ final class FuseOperations {
         request,
         parent,
         t ->
-            entry(
+            made(
                 t,
+                parent,
                 vfs.makeNode(
                     t.caller(),
                     inode(parent),
@@ -220,11 +129,11 @@ final class FuseOperations {
         Kind.MKDIR,
         request,
         parent,
-        t -> {
-          Attributes made =
-              vfs.makeDirectory(t.caller(), inode(parent), t.name(name), mode & 07777);
-          entry(t, nodeIn(t, parent, made), made);
-        });
+        t ->
+            made(
+                t,
+                parent,
+                vfs.makeDirectory(t.caller(), inode(parent), t.name(name), mode & 07777)));
   }
 
   void unlink(long request, long parent, long name) {
@@ -244,8 +153,7 @@ final class FuseOperations {
         request,
         parent,
         t -> {
-          vfs.removeDirectory(t.caller(), inode(parent), t.name(name));
-          vfs.loans().onRemoved(lender(parent), t.name(name));
+          caches.removeDirectory(t.caller(), parent, t.name(name));
           ok(t);
         });
   }
@@ -255,7 +163,7 @@ final class FuseOperations {
         Kind.SYMLINK,
         request,
         parent,
-        t -> entry(t, vfs.symlink(t.caller(), inode(parent), t.name(name), t.name(target))));
+        t -> made(t, parent, vfs.symlink(t.caller(), inode(parent), t.name(name), t.name(target))));
   }
 
   void rename(long request, long parent, long name, long newParent, long newName) {
@@ -264,34 +172,11 @@ final class FuseOperations {
         request,
         parent,
         t -> {
-          rename(t, parent, t.name(name), newParent, t.name(newName), RenameMode.PLAIN);
+          Name from = new Name(parent, t.name(name));
+          Name to = new Name(newParent, t.name(newName));
+          caches.rename(t.pid(), t.caller(), from, to, RenameMode.PLAIN);
           ok(t);
         });
-  }
-
-  void rename(
-      FuseThread t,
-      long parent,
-      ByteString name,
-      long newParent,
-      ByteString newName,
-      RenameMode mode)
-      throws Outcome {
-    vfs.loans().onQuestion(t.memory().pid());
-    KernelLoans.Rename lent =
-        vfs.loans().beginRename(lender(parent), name, lender(newParent), newName, mode);
-    RenameEntryReply done = null;
-    try {
-      done = vfs.rename(t.caller(), inode(parent), name, inode(newParent), newName, mode);
-    } finally {
-      lent.end(done != null);
-    }
-    if (done.getMoved().getType() == FileType.DIRECTORY) {
-      moved.onRenamed(parent, newParent, node(done.getMoved().getInode()));
-    }
-    if (mode.exchange() && done.getReplaced().getType() == FileType.DIRECTORY) {
-      moved.onRenamed(newParent, parent, node(done.getReplaced().getInode()));
-    }
   }
 
   void link(long request, long node, long newParent, long newName) {
@@ -299,7 +184,11 @@ final class FuseOperations {
         Kind.LINK,
         request,
         node,
-        t -> entry(t, vfs.link(t.caller(), inode(node), inode(newParent), t.name(newName))));
+        t ->
+            made(
+                t,
+                newParent,
+                vfs.link(t.caller(), inode(node), inode(newParent), t.name(newName))));
   }
 
   void access(long request, long node, int wanted) {
@@ -340,12 +229,7 @@ final class FuseOperations {
                       LinuxFlags.mode(flags));
           journal.onOpened(created.handle());
           FuseRequest.opened(fileInfo, created.handle(), LinuxFlags.bypassesPages(flags));
-          Attributes attributes = created.attributes();
-          // The file may have existed, and another mount may be writing it: the kernel must not
-          // keep its size.
-          long node = node(attributes.getInode());
-          sizes.onTold(node, attributes.getSize());
-          long entry = t.memory().entry(node, attributes, keepSeconds, 0);
+          long entry = t.memory().entry(caches.created(created.attributes()));
           if (t.replied(fuse.fuse_reply_create(request, entry, fileInfo)) == -ENOENT) {
             // The program no longer waits for the descriptor, so the kernel will never close it.
             vfs.files().release(created.handle());
@@ -363,14 +247,7 @@ final class FuseOperations {
           if (t.memory().openKillsPrivileges()) {
             vfs.dropPrivileges(inode(node));
           }
-          long handle = vfs.files().open(t.caller(), inode(node), LinuxFlags.mode(flags));
-          if (LinuxFlags.mode(flags).truncate()) {
-            sizes.onTold(node, 0);
-          }
-          if (keepSeconds > 0) {
-            // The size that the kernel keeps may be older than a close on another mount.
-            kernelCache.dropAttributes(node);
-          }
+          long handle = caches.open(t.caller(), node, LinuxFlags.mode(flags));
           journal.onOpened(handle);
           if (replyOpened(t, handle, LinuxFlags.openReply(flags)) == -ENOENT) {
             vfs.files().release(handle);
@@ -385,8 +262,7 @@ final class FuseOperations {
         node,
         t -> {
           ByteBuffer target = t.memory().data((int) size);
-          int count = vfs.files().read(FuseRequest.handle(fileInfo), offset, target);
-          sizes.onRead(node, new Range(offset, offset + count), count < size);
+          int count = caches.read(node, FuseRequest.handle(fileInfo), offset, target);
           t.replied(fuse.fuse_reply_buf(request, t.memory().dataAddress(), count));
           vfs.operations().onRead(count);
         });
@@ -408,20 +284,17 @@ final class FuseOperations {
           }
           long handle = FuseRequest.handle(fileInfo);
           ByteBuffer bytes = t.memory().view(buffer, (int) size);
-          sizes.write(
-              node,
-              handle,
-              new Range(offset, offset + size),
-              !LinuxFlags.bypassesPages(flags) && !mapped,
+          boolean paged = !LinuxFlags.bypassesPages(flags) && !mapped;
+          caches.write(
+              new Write(
+                  node,
+                  handle,
+                  new Range(offset, offset + size),
+                  paged,
+                  LinuxFlags.isAppend(flags)),
               () -> write(handle, offset, bytes, flags),
               () -> t.replied(fuse.fuse_reply_write(request, size)));
           vfs.operations().onWritten(size);
-          if (LinuxFlags.isAppend(flags)) {
-            // The kernel may have pages of the old end, read through other descriptors. An older
-            // kernel (6.1) keeps them when a write bypasses them, and no kernel knows the real
-            // offset of an append.
-            kernelCache.drop(node);
-          }
         });
   }
 
@@ -496,25 +369,9 @@ final class FuseOperations {
           boolean keep = (mode & LinuxFlags.FALLOC_KEEP_SIZE) != 0;
           boolean punch = (mode & LinuxFlags.FALLOC_PUNCH_HOLE) != 0;
           boolean zero = (mode & LinuxFlags.FALLOC_ZERO_RANGE) != 0;
-          vfs.files().allocate(handle, offset, length, keep, punch, zero);
-          if (!keep) {
-            sizes.beforeExtending(node, offset + length);
-          }
+          caches.allocate(handle, offset, length, keep, punch, zero);
           ok(t);
         });
-  }
-
-  /**
-   * Makes the kernel write back what programs of this machine have stored through mappings of the
-   * file, so that it counts as data. Such a mapping needs a descriptor that is open to read and
-   * write.
-   */
-  void writeMapped(long node) throws Outcome {
-    boolean written =
-        !vfs.files().isOpenToReadAndWrite(inode(node)) || kernelCache.dropNow(node, MAPPED_NS);
-    if (!written) {
-      throw new Outcome(ErrorCode.TIMED_OUT, "the kernel does not write back the file's pages");
-    }
   }
 
   // ---- directories
@@ -569,30 +426,17 @@ final class FuseOperations {
 
   // ---- replies
 
-  /** The node of what is, or was made, in a directory. */
-  private long nodeIn(FuseThread t, long parent, Attributes attributes) {
-    long node = node(attributes.getInode());
-    boolean directory = attributes.getType() == FileType.DIRECTORY;
-    return directory ? moved.onFound(t.memory().pid(), parent, node) : node;
+  private void made(FuseThread t, long parent, Attributes made) {
+    entry(t, caches.made(t.pid(), parent, made));
   }
 
-  private void entry(FuseThread t, Attributes attributes) {
-    entry(t, node(attributes.getInode()), attributes);
+  private void entry(FuseThread t, Answer answer) {
+    t.replied(fuse.fuse_reply_entry(t.request(), t.memory().entry(answer)));
   }
 
-  private void entry(FuseThread t, long node, Attributes found) {
-    reply(t, node, sizes.beforeShowing(node, found), timeouts.loose());
-  }
-
-  private void reply(FuseThread t, long node, Attributes shown, Timeouts.Entry keep) {
-    sizes.onTold(node, shown.getSize());
-    long entry = t.memory().entry(node, shown, keep.nameSeconds(), keep.attributeSeconds());
-    t.replied(fuse.fuse_reply_entry(t.request(), entry));
-  }
-
-  private void attributes(FuseThread t, Attributes attributes, double timeoutSeconds) {
-    sizes.onTold(node(attributes.getInode()), attributes.getSize());
-    t.replied(fuse.fuse_reply_attr(t.request(), t.memory().stat(attributes), timeoutSeconds));
+  private void attributes(FuseThread t, Answer answer) {
+    long stat = t.memory().stat(answer.attributes());
+    t.replied(fuse.fuse_reply_attr(t.request(), stat, answer.attributeSeconds()));
   }
 
   /** {@code fuse_open_out: handle 8 | flags 4 | pad 4}. libfuse 2 does not know all the flags. */
@@ -608,17 +452,6 @@ final class FuseOperations {
 
   private void serve(Kind kind, long request, long node, RequestFrame.Body body) {
     frame.serve(kind, request, node, body);
-  }
-
-  private long node(long inode) {
-    return frame.node(inode);
-  }
-
-  /** The directory under which the names that the kernel keeps in this node are on record. */
-  private long lender(long node) {
-    // The kernel has other names below an alias than below the directory's own node. No
-    // lookup confirms one that is renamed to there, so it is waited out.
-    return node == MovedDirectories.withoutAlias(node) ? inode(node) : node;
   }
 
   private long inode(long node) {

@@ -3,6 +3,7 @@ package io.lockstep.fs.fuse;
 import com.google.protobuf.ByteString;
 import com.kenai.jffi.MemoryIO;
 import io.lockstep.core.Check;
+import io.lockstep.fs.kernel.KernelCaches.Answer;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import java.nio.ByteBuffer;
@@ -242,15 +243,12 @@ final class FuseRequest implements AutoCloseable {
   /**
    * A {@code struct fuse_entry_param}. Its generation is always 0, because the master never uses an
    * inode number again.
-   *
-   * @param keepNameSeconds how long the kernel may keep the name
-   * @param keepSeconds how long the kernel may keep the attributes
    */
-  long entry(long node, Attributes attributes, double keepNameSeconds, double keepSeconds) {
-    MEMORY.putLong(structs + ENTRY_NODE, node);
-    MEMORY.putDouble(structs + ENTRY_KEEP_ATTRIBUTES, keepSeconds);
-    MEMORY.putDouble(structs + ENTRY_KEEP_NAME, keepNameSeconds);
-    StatLayout.putStat(structs + ENTRY_STAT, attributes);
+  long entry(Answer answer) {
+    MEMORY.putLong(structs + ENTRY_NODE, answer.node());
+    MEMORY.putDouble(structs + ENTRY_KEEP_ATTRIBUTES, answer.attributeSeconds());
+    MEMORY.putDouble(structs + ENTRY_KEEP_NAME, answer.nameSeconds());
+    StatLayout.putStat(structs + ENTRY_STAT, answer.attributes());
     return structs;
   }
 

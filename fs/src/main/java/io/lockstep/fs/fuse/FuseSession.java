@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Check;
 import io.lockstep.core.Life;
 import io.lockstep.core.Range;
+import io.lockstep.fs.kernel.KernelCaches;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.pages.KernelCache;
 import io.lockstep.replication.pages.WaitingRequests;
@@ -13,6 +14,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
+import jnr.ffi.LastError;
 import jnr.ffi.Pointer;
 import jnr.ffi.Runtime;
 import org.slf4j.Logger;
@@ -42,6 +44,8 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   /** How long {@link #close} waits for the answers to requests for locks. */
   private static final long LOCKS_NS = TimeUnit.SECONDS.toNanos(2);
 
+  private static final int EINVAL = 22;
+
   private final FuseLibrary fuse;
   private final Vfs vfs;
   private final MountOptions options;
@@ -49,6 +53,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   private final Life life;
   private final LibC libC = LibC.load();
   private final KernelCache kernelCache = new KernelCache(new Invalidation());
+  private final KernelCaches caches;
   private final FuseOperations operations;
   private final OperationTable table;
   private final CountDownLatch initialized = new CountDownLatch(1);
@@ -82,7 +87,14 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
     this.options = options;
     this.journal = journal;
     this.life = lives.make("the mount on " + options.mountPoint(), this::tearDown);
-    this.operations = new FuseOperations(fuse, vfs, kernelCache, options, this::device, journal);
+    this.caches =
+        new KernelCaches(
+            vfs,
+            kernelCache,
+            options.keepSeconds(),
+            () -> MountTable.mayHaveMountsBelow(options.mountPoint()),
+            this::isKnown);
+    this.operations = new FuseOperations(fuse, vfs, caches, journal);
     this.table = new OperationTable(operations, initialized::countDown);
   }
 
@@ -126,7 +138,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
       throw new MountFailed("libfuse refused its session options: " + sessionOptions);
     }
     fuse.fuse_session_add_chan(session, channel);
-    rawRequests = new RawRequests(fuse, channel, operations, vfs);
+    rawRequests = new RawRequests(fuse, channel, operations.frame(), caches);
   }
 
   private void startThreads(int count) {
@@ -241,6 +253,17 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
     }
   }
 
+  /**
+   * Whether the kernel has the inode. A notice to store no bytes in it changes nothing. Newer
+   * kernels refuse it with EINVAL after they have found an inode that is no regular file.
+   */
+  private boolean isKnown(long node) {
+    FuseRequest memory = FuseThread.current().memory();
+    StoreNotice.putEmpty(memory.data(StoreNotice.BYTES), node);
+    long written = libC.write(device(), memory.dataAddress(), StoreNotice.BYTES);
+    return written >= 0 || LastError.getLastError(Runtime.getSystemRuntime()) == EINVAL;
+  }
+
   /** Runs a call that uses the device. Skips it if the session is closed. */
   private void ifLive(Runnable call) {
     Life.Use use = life.tryEnter(Thread.currentThread().getName()).orElse(null);
@@ -288,7 +311,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
    * fails.
    */
   void dropCache(long inode, WaitingRequests waiting, Runnable dropped) {
-    kernelCache.drop(operations.frame().node(inode), waiting, dropped);
+    kernelCache.drop(caches.node(inode), waiting, dropped);
   }
 
   boolean awaitInitialized(long timeoutNs) throws InterruptedException {

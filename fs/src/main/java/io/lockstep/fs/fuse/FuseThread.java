@@ -96,6 +96,11 @@ final class FuseThread extends Thread {
     return memory.caller();
   }
 
+  /** The thread of the program that waits for the answer. */
+  int pid() {
+    return memory.pid();
+  }
+
   long request() {
     return request;
   }

@@ -3,9 +3,10 @@ package io.lockstep.fs.fuse;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.kernel.KernelCaches;
+import io.lockstep.fs.kernel.KernelCaches.Name;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.RenameMode;
-import io.lockstep.fs.vfs.Vfs;
 import jnr.ffi.Pointer;
 
 /**
@@ -26,14 +27,14 @@ final class RawRequests {
 
   private final FuseLibrary fuse;
   private final Pointer channel;
-  private final FuseOperations operations;
-  private final Vfs vfs;
+  private final RequestFrame frame;
+  private final KernelCaches caches;
 
-  RawRequests(FuseLibrary fuse, Pointer channel, FuseOperations operations, Vfs vfs) {
+  RawRequests(FuseLibrary fuse, Pointer channel, RequestFrame frame, KernelCaches caches) {
     this.fuse = fuse;
     this.channel = channel;
-    this.operations = operations;
-    this.vfs = vfs;
+    this.frame = frame;
+    this.caches = caches;
   }
 
   /** Serves the request on the thread that received it; false if libfuse has to. */
@@ -58,7 +59,8 @@ final class RawRequests {
           RenameMode mode = LinuxFlags.renameMode(request.intAt(8));
           ByteString name = request.name(request.bodyAddress() + 16);
           ByteString newName = request.name(request.bodyAddress() + 16 + name.size() + 1);
-          operations.rename(t, request.node(), name, newParent, newName, mode);
+          Name from = new Name(request.node(), name);
+          caches.rename(t.pid(), t.caller(), from, new Name(newParent, newName), mode);
           reply(t, 0);
         });
   }
@@ -76,16 +78,15 @@ final class RawRequests {
           if (whence != LinuxFlags.SEEK_DATA && whence != LinuxFlags.SEEK_HOLE) {
             throw new Outcome(ErrorCode.INVALID_ARGUMENT, "lseek with " + whence);
           }
-          operations.writeMapped(request.node());
           boolean hole = whence == LinuxFlags.SEEK_HOLE;
-          long found = vfs.files().seek(request.longAt(0), request.longAt(8), hole);
+          long found = caches.seek(request.node(), request.longAt(0), request.longAt(8), hole);
           request.data(Long.BYTES).putLong(found);
           reply(t, Long.BYTES);
         });
   }
 
   private void serve(Kind kind, FuseRequest request, RequestFrame.Body body) {
-    operations.frame().serve(kind, 0, request.node(), body, (t, errno) -> send(t, errno, 0));
+    frame.serve(kind, 0, request.node(), body, (t, errno) -> send(t, errno, 0));
   }
 
   /** Success, with the first {@code sizeBytes} of {@link FuseRequest#data} behind the header. */

@@ -3,6 +3,7 @@ package io.lockstep.fs.fuse;
 import io.lockstep.core.Check.BrokenInvariant;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.kernel.KernelCaches;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.Vfs;
 import java.util.Set;
@@ -12,11 +13,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * What all kernel requests have in common: each is recorded, and a failure becomes an errno. No
- * exception ever reaches libfuse. Also converts the kernel's numbers of nodes. Safe for threads.
+ * exception ever reaches libfuse. Safe for threads.
  */
 final class RequestFrame {
-  static final long ROOT_NODE = 1;
-
   private static final Logger LOG = LoggerFactory.getLogger(RequestFrame.class);
   private static final int EIO = 5;
   private static final int EAGAIN = 11;
@@ -33,32 +32,18 @@ final class RequestFrame {
 
   private final FuseLibrary fuse;
   private final Vfs vfs;
-  private final MovedDirectories moved;
-  private final long root;
+  private final KernelCaches caches;
   private final Set<String> reported = ConcurrentHashMap.newKeySet();
 
-  RequestFrame(FuseLibrary fuse, Vfs vfs, MovedDirectories moved) {
+  RequestFrame(FuseLibrary fuse, Vfs vfs, KernelCaches caches) {
     this.fuse = fuse;
     this.vfs = vfs;
-    this.moved = moved;
-    this.root = vfs.options().root();
-  }
-
-  // ---- nodes: the kernel's number of the root is 1, every other inode keeps its own
-
-  /** Converts an inode to the kernel's node, or back: the root and inode 1 swap their numbers. */
-  long node(long inode) {
-    if (inode == root) {
-      return ROOT_NODE;
-    }
-    return inode == ROOT_NODE ? root : inode;
+    this.caches = caches;
   }
 
   long inode(long node) {
-    return node(MovedDirectories.withoutAlias(node));
+    return caches.inode(node);
   }
-
-  // ---- requests
 
   /** Serves a request of libfuse. */
   void serve(Kind kind, long request, long node, Body body) {
@@ -73,7 +58,7 @@ final class RequestFrame {
   void serve(Kind kind, long request, long node, Body body, Refusal refusal) {
     FuseThread thread = FuseThread.current();
     thread.begin(kind, request, inode(node), vfs.clock().nowNs());
-    moved.onRequest(thread.memory().pid(), kind, node);
+    caches.onRequest(thread.memory().pid(), kind, node);
     int errno = 0;
     try {
       body.run(thread);

@@ -2,6 +2,7 @@ package io.lockstep.fs.fuse;
 
 import com.kenai.jffi.MemoryIO;
 import io.lockstep.core.Check;
+import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;
@@ -118,6 +119,34 @@ final class StatLayout {
 
   private static long sectors(Attributes from) {
     return from.getType() == FileType.REGULAR ? Convert.allocated(from) / SECTOR_BYTES : 0;
+  }
+
+  /** What a SETATTR changes: the fields of {@code stat} that {@code set} names. */
+  static AttributeChange change(long stat, int set) {
+    AttributeChange change = new AttributeChange();
+    if ((set & LinuxFlags.SET_MODE) != 0) {
+      change.mode(mode(stat) & 07777);
+    }
+    if ((set & LinuxFlags.SET_UID) != 0) {
+      change.uid(uid(stat));
+    }
+    if ((set & LinuxFlags.SET_GID) != 0) {
+      change.gid(gid(stat));
+    }
+    if ((set & LinuxFlags.SET_SIZE) != 0) {
+      change.size(size(stat));
+    }
+    if ((set & LinuxFlags.SET_ATIME_NOW) != 0) {
+      change.atimeNow();
+    } else if ((set & LinuxFlags.SET_ATIME) != 0) {
+      change.atime(atime(stat));
+    }
+    if ((set & LinuxFlags.SET_MTIME_NOW) != 0) {
+      change.mtimeNow();
+    } else if ((set & LinuxFlags.SET_MTIME) != 0) {
+      change.mtime(mtime(stat));
+    }
+    return change;
   }
 
   static int mode(long stat) {

@@ -1,4 +1,4 @@
-package io.lockstep.fs.fuse;
+package io.lockstep.fs.kernel;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

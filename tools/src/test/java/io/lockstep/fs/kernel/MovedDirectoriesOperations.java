@@ -1,4 +1,4 @@
-package io.lockstep.fs.fuse;
+package io.lockstep.fs.kernel;
 
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import org.jetbrains.lincheck.datastructures.Operation;

@@ -1,4 +1,4 @@
-package io.lockstep.fs.fuse;
+package io.lockstep.fs.kernel;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.fs.vfs.OperationLog.Kind;

@@ -1,11 +1,9 @@
-package io.lockstep.fs.fuse;
+package io.lockstep.fs.kernel;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.Attributes;
-import java.util.function.IntSupplier;
-import jnr.ffi.LastError;
-import jnr.ffi.Runtime;
+import java.util.function.LongPredicate;
 
 /**
  * Decides for how long the kernel may keep the name and the attributes in an answer, in seconds
@@ -19,8 +17,6 @@ import jnr.ffi.Runtime;
  * <p>Immutable.
  */
 final class Timeouts {
-  private static final int EINVAL = 22;
-
   /**
    * Each absolute path needs the attributes of the root. But people stat the mount point to see
    * whether a mount is dead, so the kernel keeps them only for a moment.
@@ -31,26 +27,20 @@ final class Timeouts {
   record Entry(double nameSeconds, double attributeSeconds) {}
 
   private final Vfs vfs;
-  private final RequestFrame frame;
+  private final Nodes nodes;
   private final MovedDirectories moved;
-  private final IntSupplier device;
+  private final LongPredicate known;
   private final double looseSeconds;
-  private final LibC libC = LibC.load();
 
   /**
-   * @param device the descriptor of /dev/fuse
+   * @param known whether the kernel has a node
    * @param looseSeconds how long the kernel may keep everything, without a lease; usually 0
    */
-  Timeouts(
-      Vfs vfs,
-      RequestFrame frame,
-      MovedDirectories moved,
-      IntSupplier device,
-      double looseSeconds) {
+  Timeouts(Vfs vfs, Nodes nodes, MovedDirectories moved, LongPredicate known, double looseSeconds) {
     this.vfs = vfs;
-    this.frame = frame;
+    this.nodes = nodes;
     this.moved = moved;
-    this.device = device;
+    this.known = known;
     this.looseSeconds = looseSeconds;
   }
 
@@ -59,40 +49,25 @@ final class Timeouts {
       return looseSeconds;
     }
     double seconds = isPlain(node) ? vfs.loans().lend(shown) / 1e9 : 0;
-    return node == RequestFrame.ROOT_NODE ? Math.min(seconds, ROOT_SECONDS) : seconds;
+    return node == Nodes.ROOT ? Math.min(seconds, ROOT_SECONDS) : seconds;
   }
 
-  /** For an answer that lends nothing. */
-  Entry loose() {
-    return new Entry(looseSeconds, looseSeconds);
-  }
-
-  Entry ofLookup(FuseRequest request, long parent, ByteString name, long node, Attributes shown) {
+  Entry ofLookup(int thread, long parent, ByteString name, long node, Attributes shown) {
     if (looseSeconds > 0 || !isPlain(node)) {
-      return loose();
+      return new Entry(looseSeconds, looseSeconds);
     }
     long nameNs =
-        isPlain(parent) ? vfs.loans().lendName(request.pid(), frame.inode(parent), name, shown) : 0;
+        isPlain(parent) ? vfs.loans().lendName(thread, nodes.inode(parent), name, shown) : 0;
     if (nameNs > 0) {
       // Without attributes the thread asks again at once, which shows when the name's time began.
       return new Entry(nameNs / 1e9, 0);
     }
     double seconds = ofStat(node, shown);
-    return new Entry(0, seconds > 0 && isKnown(request, node) ? seconds : 0);
+    return new Entry(0, seconds > 0 && known.test(node) ? seconds : 0);
   }
 
   /** A notice does not reach an alias, and all questions about a watched node must arrive. */
   private boolean isPlain(long node) {
     return node == MovedDirectories.withoutAlias(node) && !moved.isWatched(node);
-  }
-
-  /**
-   * Whether the kernel has the inode. A notice to store no bytes in it changes nothing. Newer
-   * kernels refuse it with EINVAL after they have found an inode that is no regular file.
-   */
-  private boolean isKnown(FuseRequest request, long node) {
-    StoreNotice.putEmpty(request.data(StoreNotice.BYTES), node);
-    long written = libC.write(device.getAsInt(), request.dataAddress(), StoreNotice.BYTES);
-    return written >= 0 || LastError.getLastError(Runtime.getSystemRuntime()) == EINVAL;
   }
 }

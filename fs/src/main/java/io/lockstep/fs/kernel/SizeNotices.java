@@ -1,7 +1,9 @@
-package io.lockstep.fs.fuse;
+package io.lockstep.fs.kernel;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.fs.kernel.KernelCaches.Store;
+import io.lockstep.fs.kernel.KernelCaches.Write;
 import io.lockstep.fs.vfs.OpenFile;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.pages.KernelCache;
@@ -18,11 +20,6 @@ import java.util.concurrent.TimeUnit;
 final class SizeNotices {
   /** How long an answer waits for the reads that hold the file's pages. */
   private static final long DROP_NS = TimeUnit.SECONDS.toNanos(1);
-
-  /** Hands the bytes of a request to the vfs. */
-  interface Write {
-    void run() throws Outcome;
-  }
 
   private final Vfs vfs;
   private final KernelCache kernel;
@@ -100,22 +97,17 @@ final class SizeNotices {
     sizes.writeEnded(node, size);
   }
 
-  /**
-   * Runs a write, and then answers it.
-   *
-   * @param bytes those that the kernel will count into the size
-   * @param paged whether the bytes have gone through the kernel's pages. It has then cleared the
-   *     gap before them, and lets no other write into the file
-   */
-  void write(long node, long handle, Range bytes, boolean paged, Write write, Runnable answer)
-      throws Outcome {
+  /** Runs a write, and then answers it. */
+  void write(Write write, Store store, Runnable answer) throws Outcome {
+    long node = write.node();
+    Range bytes = write.bytes();
     sizes.writeBegins(node, bytes.end());
     long end = KernelSizes.FAILED;
     try {
-      if (paged && sizes.takeDoubt(node)) {
-        writeAndRepair(node, vfs.files().get(handle), bytes, write);
+      if (write.paged() && sizes.takeDoubt(node)) {
+        writeAndRepair(node, vfs.files().get(write.handle()), bytes, store);
       } else {
-        write.run();
+        store.run();
       }
       answer.run();
       end = bytes.end();
@@ -124,10 +116,10 @@ final class SizeNotices {
     }
   }
 
-  private void writeAndRepair(long node, OpenFile file, Range bytes, Write write) throws Outcome {
+  private void writeAndRepair(long node, OpenFile file, Range bytes, Store store) throws Outcome {
     long size;
     try {
-      write.run();
+      store.run();
     } finally {
       size = file.content().dropPages(bytes);
     }

@@ -1,0 +1,264 @@
+package io.lockstep.fs.kernel;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
+import io.lockstep.fs.vfs.AttributeChange;
+import io.lockstep.fs.vfs.KernelLoans;
+import io.lockstep.fs.vfs.OpenMode;
+import io.lockstep.fs.vfs.OperationLog.Kind;
+import io.lockstep.fs.vfs.RenameMode;
+import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.replication.pages.KernelCache;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.RenameEntryReply;
+import java.nio.ByteBuffer;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongPredicate;
+
+/**
+ * The operations of the vfs whose answers change what the kernel caches. Each method does what has
+ * to happen before the kernel gets that answer. Files and directories are named by the kernel's
+ * nodes. A {@code thread} is the one that waits for the answer; 0 = the kernel does not say which.
+ * Immutable.
+ */
+public final class KernelCaches {
+  private static final ByteString SELF = ByteString.copyFromUtf8(".");
+  private static final ByteString PARENT = ByteString.copyFromUtf8("..");
+  private static final int PLACES_MAX = 1 << 15;
+
+  /** How long an operation waits for the kernel to write back pages before it fails. */
+  private static final long MAPPED_NS = TimeUnit.SECONDS.toNanos(10);
+
+  /** What the kernel is told of a node, and how long it may keep the name and the attributes. */
+  public record Answer(
+      long node, Attributes attributes, double nameSeconds, double attributeSeconds) {}
+
+  /** A name in a directory. */
+  public record Name(long parent, ByteString name) {}
+
+  /**
+   * A write as the kernel sees it.
+   *
+   * @param bytes those that the kernel will count into the size
+   * @param paged whether the bytes have gone through the kernel's pages. It has then cleared the
+   *     gap before them, and lets no other write into the file
+   */
+  public record Write(long node, long handle, Range bytes, boolean paged, boolean append) {}
+
+  /** Hands the bytes of a write to the vfs. */
+  public interface Store {
+    void run() throws Outcome;
+  }
+
+  private final Vfs vfs;
+  private final KernelCache kernel;
+  private final double looseSeconds;
+  private final Nodes nodes;
+  private final SizeNotices sizes;
+  private final MovedDirectories moved;
+  private final Timeouts timeouts;
+
+  /**
+   * @param looseSeconds how long the kernel may keep everything, without a lease; usually 0
+   * @param mountsBelow whether other filesystems are mounted inside this mount
+   * @param known whether the kernel has a node
+   */
+  public KernelCaches(
+      Vfs vfs,
+      KernelCache kernel,
+      double looseSeconds,
+      BooleanSupplier mountsBelow,
+      LongPredicate known) {
+    this.vfs = vfs;
+    this.kernel = kernel;
+    this.looseSeconds = looseSeconds;
+    this.nodes = new Nodes(vfs.options().root());
+    this.sizes = new SizeNotices(vfs, kernel);
+    this.moved = new MovedDirectories(PLACES_MAX, mountsBelow);
+    this.timeouts = new Timeouts(vfs, nodes, moved, known, looseSeconds);
+    // Reads of a descriptor that lost a lock must fail, so the kernel may not answer them from its
+    // pages.
+    vfs.locks().onLost(inode -> kernel.drop(node(inode)));
+    vfs.loans().onOutdated(inode -> kernel.dropAttributes(node(inode)));
+  }
+
+  public long node(long inode) {
+    return nodes.node(inode);
+  }
+
+  public long inode(long node) {
+    return nodes.inode(node);
+  }
+
+  /** To be called at the start of every request. */
+  public void onRequest(int thread, Kind kind, long node) {
+    moved.onRequest(thread, kind, node);
+  }
+
+  // ---- names and attributes
+
+  public Answer lookup(int thread, long parent, ByteString name) throws Outcome {
+    vfs.loans().onQuestion(thread);
+    if (name.equals(SELF)) {
+      // The kernel has a file handle of a node that it has forgotten.
+      return entry(parent, vfs.byHandle(inode(parent)));
+    }
+    Attributes found = vfs.lookup(inode(parent), name);
+    if (name.equals(PARENT)) {
+      return entry(node(found.getInode()), found);
+    }
+    long node = nodeIn(thread, parent, found);
+    if (found.getType() == FileType.DIRECTORY && node == node(found.getInode())) {
+      vfs.loans().onFound(inode(parent), name, found.getInode());
+    }
+    if (moved.isWatched(parent)) {
+      kernel.dropAttributes(parent);
+    }
+    Attributes shown = sizes.beforeShowing(node, found);
+    Timeouts.Entry keep = timeouts.ofLookup(thread, parent, name, node, shown);
+    return answer(node, shown, keep.nameSeconds(), keep.attributeSeconds());
+  }
+
+  /**
+   * @param readsOn whether a program reads behind the end that the kernel knows
+   */
+  public Answer attributes(int thread, long node, boolean readsOn) throws Outcome {
+    vfs.loans().onQuestion(thread);
+    vfs.loans().awaitRightNames(lender(node));
+    Attributes shown =
+        readsOn
+            ? sizes.beforeReadingOn(node, inode(node))
+            : sizes.beforeShowing(node, vfs.attributes(inode(node)));
+    return answer(node, shown, 0, timeouts.ofStat(node, shown));
+  }
+
+  public Answer setAttributes(Caller caller, long node, long handle, AttributeChange change)
+      throws Outcome {
+    Attributes after = vfs.setAttributes(caller, inode(node), handle, change);
+    sizes.onSet(node, after.getSize());
+    return answer(node, after, 0, looseSeconds);
+  }
+
+  /** The answer to a request that has made a name in a directory. */
+  public Answer made(int thread, long parent, Attributes made) {
+    return entry(nodeIn(thread, parent, made), made);
+  }
+
+  /**
+   * The answer to a create. The file may have existed, and another mount may be writing it: the
+   * kernel must not keep its size.
+   */
+  public Answer created(Attributes file) {
+    return answer(node(file.getInode()), file, looseSeconds, 0);
+  }
+
+  public void removeDirectory(Caller caller, long parent, ByteString name) throws Outcome {
+    vfs.removeDirectory(caller, inode(parent), name);
+    vfs.loans().onRemoved(lender(parent), name);
+  }
+
+  public void rename(int thread, Caller caller, Name from, Name to, RenameMode mode)
+      throws Outcome {
+    vfs.loans().onQuestion(thread);
+    KernelLoans.Rename lent =
+        vfs.loans().beginRename(lender(from.parent), from.name, lender(to.parent), to.name, mode);
+    RenameEntryReply done = null;
+    try {
+      done = vfs.rename(caller, inode(from.parent), from.name, inode(to.parent), to.name, mode);
+    } finally {
+      lent.end(done != null);
+    }
+    if (done.getMoved().getType() == FileType.DIRECTORY) {
+      moved.onRenamed(from.parent, to.parent, node(done.getMoved().getInode()));
+    }
+    if (mode.exchange() && done.getReplaced().getType() == FileType.DIRECTORY) {
+      moved.onRenamed(to.parent, from.parent, node(done.getReplaced().getInode()));
+    }
+  }
+
+  /** The node of what is, or was made, in a directory. */
+  private long nodeIn(int thread, long parent, Attributes attributes) {
+    long node = node(attributes.getInode());
+    return attributes.getType() == FileType.DIRECTORY ? moved.onFound(thread, parent, node) : node;
+  }
+
+  /** An answer that lends nothing. */
+  private Answer entry(long node, Attributes found) {
+    return answer(node, sizes.beforeShowing(node, found), looseSeconds, looseSeconds);
+  }
+
+  private Answer answer(long node, Attributes shown, double nameSeconds, double attributeSeconds) {
+    sizes.onTold(node, shown.getSize());
+    return new Answer(node, shown, nameSeconds, attributeSeconds);
+  }
+
+  /** The directory under which the names that the kernel keeps in this node are on record. */
+  private long lender(long node) {
+    // The kernel has other names below an alias than below the directory's own node. No
+    // lookup confirms one that is renamed to there, so it is waited out.
+    return node == MovedDirectories.withoutAlias(node) ? inode(node) : node;
+  }
+
+  // ---- files
+
+  /** Returns the handle. */
+  public long open(Caller caller, long node, OpenMode mode) throws Outcome {
+    long handle = vfs.files().open(caller, inode(node), mode);
+    if (mode.truncate()) {
+      sizes.onTold(node, 0);
+    }
+    if (looseSeconds > 0) {
+      // The size that the kernel keeps may be older than a close on another mount.
+      kernel.dropAttributes(node);
+    }
+    return handle;
+  }
+
+  /**
+   * Returns the number of bytes: fewer than fit into {@code target} only at the end of the file.
+   */
+  public int read(long node, long handle, long offset, ByteBuffer target) throws Outcome {
+    int asked = target.remaining();
+    int count = vfs.files().read(handle, offset, target);
+    sizes.onRead(node, new Range(offset, offset + count), count < asked);
+    return count;
+  }
+
+  /** Stores the bytes of a write, and then answers it. */
+  public void write(Write write, Store store, Runnable answer) throws Outcome {
+    sizes.write(write, store, answer);
+    if (write.append) {
+      // The kernel may have pages of the old end, read through other descriptors. An older
+      // kernel (6.1) keeps them when a write bypasses them, and no kernel knows the real
+      // offset of an append.
+      kernel.drop(write.node);
+    }
+  }
+
+  /** fallocate(2): {@code punch} and {@code zero} make zeros, {@code keepSize} never grows. */
+  public void allocate(
+      long handle, long offset, long length, boolean keepSize, boolean punch, boolean zero)
+      throws Outcome {
+    vfs.files().allocate(handle, offset, length, keepSize, punch, zero);
+    if (!keepSize) {
+      sizes.beforeExtending(node(vfs.files().inode(handle)), offset + length);
+    }
+  }
+
+  /**
+   * lseek(2) for data, or for a hole. The kernel first writes back what programs of this machine
+   * have stored through mappings of the file, so that it counts as data. Such a mapping needs a
+   * descriptor that is open to read and write.
+   */
+  public long seek(long node, long handle, long offset, boolean hole) throws Outcome {
+    if (vfs.files().isOpenToReadAndWrite(inode(node)) && !kernel.dropNow(node, MAPPED_NS)) {
+      throw new Outcome(ErrorCode.TIMED_OUT, "the kernel does not write back the file's pages");
+    }
+    return vfs.files().seek(handle, offset, hole);
+  }
+}
