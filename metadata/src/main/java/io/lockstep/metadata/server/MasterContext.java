@@ -12,6 +12,7 @@ import io.lockstep.metadata.raft.GroupCommit;
 import io.lockstep.metadata.raft.ReplicatedLog;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.Stalls;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -34,6 +35,7 @@ final class MasterContext {
   private final GroupCommit commit;
   private final PeerDirectory peers;
   private final Function<UUID, String> addresses;
+  private final Stalls stalls = new Stalls();
 
   /**
    * @param addresses returns the address of a daemon, or null if unknown; called on the agent
@@ -59,6 +61,11 @@ final class MasterContext {
 
   long nowNs() {
     return agent.clock().nowNs();
+  }
+
+  /** The objects whose settling keeps failing. */
+  Stalls stalls() {
+    return stalls;
   }
 
   long wallTimeNs() {

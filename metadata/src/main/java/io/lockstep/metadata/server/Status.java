@@ -65,6 +65,7 @@ final class Status {
                       .setHealBytesPerSecond(catalogue.healBytesPerSecond())
                       .addAllDaemons(daemons.rows(nowNs))
                       .addAllForeignDaemons(daemons.foreign().rows(nowNs))
+                      .addAllSettleStalls(ports.stalls().rows(nowNs))
                       .addAllVolumes(volumes.all(state));
               for (SessionRecord session : catalogue.sessions()) {
                 status.addSessions(row(catalogue, session, nowNs));

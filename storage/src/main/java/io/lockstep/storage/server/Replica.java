@@ -8,6 +8,7 @@ import io.lockstep.core.SetConfig;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.RequestTallies;
+import io.lockstep.wire.Stalls;
 import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.PendingMark;
@@ -79,6 +80,9 @@ final class Replica {
 
   /** Used by the control agent only. */
   final ScrubState scrub;
+
+  /** The objects whose heal keeps failing. Used by the control agent only. */
+  final Stalls stalls = new Stalls();
 
   private volatile View view;
   private volatile String note = "";

@@ -1,5 +1,6 @@
 package io.lockstep.storage.server;
 
+import io.lockstep.core.MemberMode;
 import io.lockstep.core.Totals;
 import io.lockstep.storage.registry.ReplicaRecord;
 import io.lockstep.wire.Convert;
@@ -24,6 +25,9 @@ final class ReplicaRows {
       Replica replica = context.replicas().get(record.set());
       if (replica != null) {
         fill(row, replica);
+        if (replica.view().mode() != MemberMode.RW) {
+          replica.stalls.rows(context.nowNs()).forEach(row::setHealStall);
+        }
       }
       if (!record.whole()) {
         // The rebuild may end before the next heartbeat, and the master would show this row.
