@@ -40,6 +40,11 @@ public record HostPort(String host, int port) {
     return parse((bare ? "[" + text + "]" : text) + ":" + MASTER_PORT);
   }
 
+  /** A host as this record keeps it: {@code [::1]} becomes {@code ::1}. */
+  public static String withoutBrackets(String host) {
+    return host.replaceFirst("^\\[(.+)\\]$", "$1");
+  }
+
   /** Whether nobody can connect to this host: it stands for all addresses of a machine. */
   public static boolean isWildcard(String host) {
     return host.matches("[0.]+|[0:]*::[0:]*|(0+:){7}0+");

@@ -4,6 +4,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 
 /**
  * How and where to mount. Immutable.
@@ -104,7 +105,7 @@ public record MountOptions(
   /** The options that libfuse passes to mount(2) or to fusermount. */
   String optionText() {
     List<String> all = new ArrayList<>();
-    all.add("fsname=" + source.replace("\\", "\\\\").replace(",", "\\,"));
+    all.add("fsname=" + source);
     all.add("subtype=lockstep");
     all.add("default_permissions");
     all.add(readOnly ? "ro" : "rw");
@@ -115,6 +116,8 @@ public record MountOptions(
       all.add("nonempty");
     }
     all.addAll(kernelOptions);
-    return String.join(",", all);
+    return all.stream()
+        .map(option -> option.replace("\\", "\\\\").replace(",", "\\,"))
+        .collect(Collectors.joining(","));
   }
 }

@@ -4,14 +4,14 @@ import io.lockstep.core.Outcome;
 import io.lockstep.storage.heal.HealRate;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.config.Quantity;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetHealRate;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -30,8 +30,7 @@ import picocli.CommandLine.Parameters;
 final class HealRateCommand implements Callable<Integer> {
   private static final long CHANGE_NS = TimeUnit.SECONDS.toNanos(30);
   private static final long UNLIMITED = Long.MAX_VALUE;
-  private static final long MIB = 1L << 20;
-  private static final Pattern RATE = Pattern.compile("([1-9]\\d{0,5})(MiB|GiB)(/s)?");
+  private static final Quantity RATE = Quantity.bytes("1MiB", "1000TiB");
 
   @Mixin private ClusterOptions cluster;
   @Mixin private OutputOptions output;
@@ -60,17 +59,11 @@ final class HealRateCommand implements Callable<Integer> {
 
   /** Returns the bytes in a second; 0 = the default. */
   static long parse(String rate) throws UserError {
-    if (rate.equals("default") || rate.equals("unlimited")) {
-      return rate.equals("default") ? 0 : UNLIMITED;
-    }
-    Matcher number = RATE.matcher(rate);
-    if (!number.matches()) {
-      throw UserError.misuse(
-          "the rate is '%s', expected a number with MiB or GiB such as 200MiB, or unlimited, or"
-              + " default",
-          rate);
-    }
-    return Long.parseLong(number.group(1)) * (number.group(2).equals("MiB") ? MIB : MIB << 10);
+    return switch (rate.toLowerCase(Locale.ROOT)) {
+      case "default" -> 0;
+      case "unlimited" -> UNLIMITED;
+      default -> RATE.parse("the rate", rate);
+    };
   }
 
   /** The rate that holds now. */

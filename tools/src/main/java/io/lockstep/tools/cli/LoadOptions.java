@@ -1,32 +1,33 @@
 package io.lockstep.tools.cli;
 
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.config.Quantity;
 import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Option;
 
 /** The number of threads of a load, and its duration. Confined to its command. */
 final class LoadOptions {
-  private static final int SECONDS_MAX = (int) TimeUnit.DAYS.toSeconds(365);
+  private static final Quantity SECONDS = Quantity.millis("1s", "365d");
 
   @Option(
       names = "--threads",
       paramLabel = "N",
       defaultValue = "8",
-      description = "(default: ${DEFAULT-VALUE})")
+      description = "that work at once (default: ${DEFAULT-VALUE})")
   private int threads;
 
   @Option(
       names = "--seconds",
-      paramLabel = "N",
+      paramLabel = "TIME",
       defaultValue = "30",
-      description = "(default: ${DEFAULT-VALUE})")
-  private int seconds;
+      description = "how long it runs (default: ${DEFAULT-VALUE})")
+  private String seconds;
 
   int threads(int min, int max) throws UserError {
     return Bounds.within("--threads", threads, min, max);
   }
 
   long durationNs() throws UserError {
-    return TimeUnit.SECONDS.toNanos(Bounds.within("--seconds", seconds, 1, SECONDS_MAX));
+    return TimeUnit.MILLISECONDS.toNanos(SECONDS.parse("--seconds", seconds));
   }
 }

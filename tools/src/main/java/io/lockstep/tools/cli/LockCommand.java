@@ -13,6 +13,7 @@ import io.lockstep.tools.cli.LockViews.MountView;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.FileNames;
+import io.lockstep.tools.config.Quantity;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.ReadyFile;
 import io.lockstep.wire.Calls;
@@ -269,9 +270,8 @@ final class LockCommand extends CommandGroup {
     @Option(
         names = "--older-than",
         paramLabel = "AGE",
-        converter = Age.Converter.class,
         description = "granted at least so long ago, like 30s or 5m")
-    private Age olderThan;
+    private String olderThan;
 
     @Option(
         names = "--client",
@@ -288,7 +288,10 @@ final class LockCommand extends CommandGroup {
       ClearLeases clear =
           ClearLeases.newBuilder()
               .setSession(client == null ? 0 : client)
-              .setOlderThanMs(olderThan == null ? 0 : olderThan.ms())
+              .setOlderThanMs(
+                  olderThan == null
+                      ? 0
+                      : Quantity.millis("1ms", "999999999d").parse("--older-than", olderThan))
               .build();
       try (AdminConnection connection = cluster.connectToDestroy()) {
         if (client != null) {

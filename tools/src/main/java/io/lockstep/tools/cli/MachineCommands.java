@@ -5,6 +5,7 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.TokenText;
+import io.lockstep.tools.config.Quantity;
 import io.lockstep.tools.machine.Machine;
 import io.lockstep.tools.machine.MachineFile;
 import io.lockstep.tools.quickstart.LocalCluster;
@@ -139,7 +140,7 @@ final class MachineCommands {
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep cluster token --uses 5 --hours 1"})
   static final class Invitation implements Callable<Integer> {
-    private static final int HOURS_MAX = 24 * 365;
+    private static final Quantity HOURS = Quantity.millis("1min", "365d").withBareUnit("h");
 
     @Spec private CommandSpec spec;
     @Mixin private MachineOption where;
@@ -153,17 +154,17 @@ final class MachineCommands {
 
     @Option(
         names = "--hours",
-        paramLabel = "N",
+        paramLabel = "TIME",
         defaultValue = "24",
         description = "how long it is valid (default: ${DEFAULT-VALUE})")
-    private int hours;
+    private String hours;
 
     @Override
     public Integer call() throws UserError, IOException, Outcome {
       Bounds.within("--uses", uses, 1, 10_000);
-      Bounds.within("--hours", hours, 1, HOURS_MAX);
+      Duration life = Duration.ofMillis(HOURS.parse("--hours", hours));
       Machine machine = where.machine(where.joined());
-      print(spec, machine.token(uses, Duration.ofHours(hours)));
+      print(spec, machine.token(uses, life));
       return 0;
     }
   }
@@ -184,8 +185,11 @@ final class MachineCommands {
     @Mixin private OutputOptions output;
     @Mixin private MetricsOption metrics;
 
-    @Parameters(paramLabel = "TOKEN", description = "from the first machine")
-    private String token;
+    @Parameters(
+        paramLabel = "TOKEN",
+        arity = "1..*",
+        description = "from the first machine; spaces and line breaks in it are ignored")
+    private List<String> token;
 
     @Option(
         names = "--listen",
@@ -205,7 +209,7 @@ final class MachineCommands {
     @Override
     public Integer call() throws UserError, IOException, Outcome {
       Bounds.within("--masters", masters, 1, ClusterDirectory.MASTERS_MAX);
-      JoinToken parsed = TokenText.parse(token);
+      JoinToken parsed = TokenText.parse(String.join("", token));
       String address = listen == null ? OwnAddress.towards(parsed.getMastersList()) : listen;
       ClusterDirectory directory = where.directory();
       metrics.keepIfNew(directory);

@@ -3,7 +3,9 @@ package io.lockstep.tools.cli;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.config.HomePath;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -14,10 +16,12 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.IExecutionExceptionHandler;
 import picocli.CommandLine.IParameterExceptionHandler;
+import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.Spec;
+import picocli.CommandLine.TypeConversionException;
 
 /** The command {@code lockstep}. Confined to the main thread. */
 @Command(
@@ -101,6 +105,7 @@ public final class Main implements Callable<Integer> {
           }
         });
     return lockstep
+        .registerConverter(Path.class, new PathConverter())
         .setCaseInsensitiveEnumValuesAllowed(true)
         .setParameterExceptionHandler(new OnMisuse())
         .setExecutionExceptionHandler(new OnFailure());
@@ -117,6 +122,17 @@ public final class Main implements Callable<Integer> {
     @Override
     public int handleParseException(ParameterException e, String[] arguments) {
       return complain(e.getCommandLine(), Misuse.message(e), EXIT_MISUSE);
+    }
+  }
+
+  private static final class PathConverter implements ITypeConverter<Path> {
+    @Override
+    public Path convert(String text) {
+      try {
+        return HomePath.expand(text);
+      } catch (UserError e) {
+        throw new TypeConversionException(e.getMessage());
+      }
     }
   }
 

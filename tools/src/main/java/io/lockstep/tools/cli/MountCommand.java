@@ -7,6 +7,7 @@ import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.config.MountSettings;
+import io.lockstep.tools.config.Quantity;
 import io.lockstep.tools.process.Lifetime;
 import io.lockstep.tools.process.MountFlags;
 import io.lockstep.tools.process.MountPoint;
@@ -31,7 +32,7 @@ import picocli.CommandLine.Option;
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep mount photos ~/photos -o ro"})
 final class MountCommand implements Callable<Integer> {
-  private static final int WAIT_S_MAX = 3600;
+  private static final Quantity WAIT = Quantity.millis("0s", "1h");
   private static final long ASK_NS = TimeUnit.SECONDS.toNanos(5);
 
   @Mixin private MountArguments mount;
@@ -41,10 +42,10 @@ final class MountCommand implements Callable<Integer> {
 
   @Option(
       names = "--wait",
-      paramLabel = "SECONDS",
-      defaultValue = "10",
+      paramLabel = "TIME",
+      defaultValue = "10s",
       description = "for the master to be there (default: ${DEFAULT-VALUE})")
-  private int waitS;
+  private String wait;
 
   /** For a keeper: the descriptors of /dev/fuse and of the state memory. */
   @Option(names = "--inherit", arity = "2", hidden = true)
@@ -62,8 +63,8 @@ final class MountCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws UserError, IOException, Outcome, InterruptedException {
-    Bounds.within("--wait", waitS, 0, WAIT_S_MAX);
-    MountSettings settings = mount.settings(TimeUnit.SECONDS.toNanos(waitS));
+    long waitMs = WAIT.parse("--wait", wait);
+    MountSettings settings = mount.settings(TimeUnit.MILLISECONDS.toNanos(waitMs));
     if (inherited != null) {
       Handover.Descriptors kept = new Handover.Descriptors(inherited[0], inherited[1]);
       Lifetime.run(
@@ -74,7 +75,7 @@ final class MountCommand implements Callable<Integer> {
     new MountPoint(settings.directory()).clearIfDead(ClusterDirectory.state());
     MountFlags.parse(settings.directory(), settings.options()).prepare();
     if (!foreground) {
-      if (waitS > 0) {
+      if (waitMs > 0) {
         refuseIfUnknown(settings);
       }
       BackgroundMount.start(LocalCluster.launcher(), settings, ClusterDirectory.state());

@@ -5,6 +5,7 @@ import io.lockstep.metadata.catalogue.Schedules;
 import io.lockstep.metadata.catalogue.SnapshotOperations;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.config.Quantity;
 import io.lockstep.wire.message.ListSnapshotsReply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.ScheduleSnapshots;
@@ -40,9 +41,8 @@ final class SnapshotScheduleCommand implements Callable<Integer> {
   @Option(
       names = "--every",
       paramLabel = "TIME",
-      converter = Age.Converter.class,
       description = "the interval, like 15m, 1h or 7d; each has its own schedule")
-  private Age every;
+  private String every;
 
   @Option(names = "--keep", paramLabel = "N", description = "how many of its snapshots stay")
   private Integer keep;
@@ -73,13 +73,13 @@ final class SnapshotScheduleCommand implements Callable<Integer> {
     if (every == null || off == (keep != null)) {
       throw UserError.misuse("expected --every TIME with either --keep N or --off");
     }
-    long seconds = every.ms() / 1000;
-    if (every.ms() % 1000 != 0 || seconds > Schedules.EVERY_SECONDS_MAX) {
-      throw UserError.misuse(
-          "--every is %s, expected whole seconds, 1s to 366d", Age.text(every.ms()));
+    long everyMs =
+        Quantity.millis("1s", Schedules.text(Schedules.EVERY_SECONDS_MAX)).parse("--every", every);
+    if (everyMs % 1000 != 0) {
+      throw UserError.misuse("--every is \"%s\", expected whole seconds", every);
     }
     return SnapshotSchedule.newBuilder()
-        .setEverySeconds(seconds)
+        .setEverySeconds(everyMs / 1000)
         .setKeep(off ? 0 : Bounds.within("--keep", keep, 1, SnapshotOperations.SNAPSHOTS_MAX - 1))
         .build();
   }

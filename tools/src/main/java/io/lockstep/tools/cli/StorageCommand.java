@@ -57,21 +57,21 @@ final class StorageCommand implements Callable<Integer> {
 
   @Option(
       names = "--scrub-days",
-      paramLabel = "N",
+      paramLabel = "TIME",
       description = "compare each replica with its checksums so often (default: 7; 0: never)")
-  private Integer scrubDays;
+  private String scrubDays;
 
   @Option(
       names = "--scrub-mib",
-      paramLabel = "N",
+      paramLabel = "SIZE",
       description = "read so many MiB a second for that (default: 32)")
-  private Integer scrubMib;
+  private String scrubMib;
 
   @Option(
       names = "--quarantine-days",
-      paramLabel = "N",
+      paramLabel = "TIME",
       description = "keep unknown files in its directory aside for so long (default: 30)")
-  private Integer quarantineDays;
+  private String quarantineDays;
 
   @Override
   public Integer call() throws UserError, IOException, Outcome, InterruptedException {

@@ -4,6 +4,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.Probe;
+import io.lockstep.tools.config.Quantity;
 import io.lockstep.wire.Calls;
 import io.lockstep.wire.message.Activity;
 import io.lockstep.wire.message.ClusterStatusReply;
@@ -37,28 +38,26 @@ final class TopCommand implements Callable<Integer> {
       Request.newBuilder().setListActivity(ListActivity.getDefaultInstance()).build();
 
   /** Mounts report once a second, so a shorter sample could miss them. */
-  private static final int INTERVAL_S_MIN = 2;
-
-  private static final int INTERVAL_S_MAX = 3600;
+  private static final Quantity INTERVAL = Quantity.millis("2s", "1h");
 
   @Mixin private ClusterOptions cluster;
   @Mixin private OutputOptions output;
 
   @Option(
       names = "--interval",
-      paramLabel = "SECONDS",
-      defaultValue = "2",
+      paramLabel = "TIME",
+      defaultValue = "2s",
       description = "how long a sample lasts (default: ${DEFAULT-VALUE})")
-  private int intervalS;
+  private String interval;
 
   @Override
   public Integer call() throws UserError, Outcome, InterruptedException {
-    Bounds.within("--interval", intervalS, INTERVAL_S_MIN, INTERVAL_S_MAX);
+    long intervalMs = INTERVAL.parse("--interval", interval);
     boolean live = Terminal.isStdout() && !output.isJson();
     try (AdminConnection connection = cluster.connect()) {
       TopView.Reading before = read(connection);
       do {
-        TimeUnit.SECONDS.sleep(intervalS);
+        TimeUnit.MILLISECONDS.sleep(intervalMs);
         TopView.Reading after = read(connection);
         TopView view = TopView.between(before, after);
         output.out().print(live ? CLEAR_SCREEN : "");

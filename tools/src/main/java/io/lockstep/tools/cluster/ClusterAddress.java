@@ -3,6 +3,7 @@ package io.lockstep.tools.cluster;
 import io.lockstep.core.IoReason;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.Entries;
+import io.lockstep.tools.config.HomePath;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -83,7 +84,7 @@ public record ClusterAddress(List<String> masters, Path secretFile) {
     }
     String fromEnvironment = environment.get("LOCKSTEP_SECRET_FILE");
     if (fromEnvironment != null && !fromEnvironment.isEmpty()) {
-      return Path.of(fromEnvironment);
+      return HomePath.expand(fromEnvironment);
     }
     if (quickstart.isEmpty()) {
       throw UserError.misuse(

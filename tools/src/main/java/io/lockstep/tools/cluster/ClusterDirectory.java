@@ -3,6 +3,7 @@ package io.lockstep.tools.cluster;
 import io.lockstep.core.Shell;
 import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.config.HomePath;
 import io.lockstep.tools.records.PortFile;
 import io.lockstep.tools.records.ProcessRecords;
 import java.io.IOException;
@@ -114,8 +115,7 @@ public record ClusterDirectory(Path top) {
 
   /** {@code ~} as the shell understands it. */
   public static Path home() {
-    String home = System.getenv("HOME");
-    return Path.of(home == null || home.isEmpty() ? System.getProperty("user.home") : home);
+    return HomePath.home();
   }
 
   public Path secretFile() {

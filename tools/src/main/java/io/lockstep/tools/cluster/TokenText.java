@@ -23,7 +23,8 @@ public final class TokenText {
   /** Fails if the text is no token, for example because a part of it was not copied. */
   public static JoinToken parse(String text) throws UserError {
     try {
-      JoinToken token = JoinToken.parseFrom(Base64.getUrlDecoder().decode(text.trim()));
+      JoinToken token =
+          JoinToken.parseFrom(Base64.getUrlDecoder().decode(text.replaceAll("(?U)\\s", "")));
       if (token.getVersion() > VERSION) {
         throw UserError.failed(
             "this join token is of a newer version of lockstep: install that version here");

@@ -56,10 +56,19 @@ public final class Entries {
     if (value == null) {
       return fallback;
     }
+    if (value instanceof String quoted && quoted.matches("[0-9]{1,9}")) {
+      value = Integer.valueOf(quoted);
+    }
     if (value instanceof Integer number && number >= min && number <= max) {
       return number;
     }
     throw refuse(key, value, "a whole number from " + min + " to " + max);
+  }
+
+  /** A size or a duration, as {@code reader} returns it. The fallback is in its bare unit. */
+  public long quantity(String key, int fallback, Quantity reader) throws UserError {
+    Object value = take(key);
+    return reader.parse(origin + ": " + key, String.valueOf(value == null ? fallback : value));
   }
 
   /** The path made absolute, or null if the key is absent. */
@@ -75,7 +84,7 @@ public final class Entries {
       throw refuse(key, value, "a path");
     }
     try {
-      return Path.of(text).toAbsolutePath().normalize();
+      return HomePath.expand(text).toAbsolutePath().normalize();
     } catch (InvalidPathException e) {
       throw refuse(key, value, "a path");
     }
@@ -94,7 +103,7 @@ public final class Entries {
     String host = text(key, fallback, Pattern.compile("\\S{1,255}"), "a host name or address");
     try {
       InetAddress.getByName(host);
-      return host;
+      return HostPort.withoutBrackets(host);
     } catch (UnknownHostException e) {
       throw refuse(key, host, "a known host name or address");
     }

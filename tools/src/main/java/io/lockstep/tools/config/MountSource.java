@@ -8,7 +8,7 @@ import java.util.stream.Stream;
 
 /**
  * What to mount: {@code VOLUME[/SUBDIR]}, or as mount(8) and fstab name it, {@code
- * HOST[:PORT][,...]:/VOLUME[/SUBDIR]}. Immutable.
+ * HOST[:PORT][,...]:[/]VOLUME[/SUBDIR]}. Immutable.
  *
  * @param text as it was given
  * @param masters host:port of each master; none if the text names no host
@@ -17,7 +17,6 @@ import java.util.stream.Stream;
  */
 public record MountSource(
     String text, List<String> masters, String volume, List<String> directory) {
-  private static final String HOSTS_END = ":/";
 
   public MountSource {
     masters = List.copyOf(masters);
@@ -26,15 +25,15 @@ public record MountSource(
 
   /** Does not check the name of the volume. */
   public static MountSource parse(String text) throws UserError {
-    // An address of IPv6 has colons, but none before a slash.
-    int hostsEnd = text.indexOf(HOSTS_END);
+    // Hosts and directories may have colons, but no host has a slash and no volume a colon.
+    int hostsEnd = text.split("/", -1)[0].lastIndexOf(':');
     List<String> masters = new ArrayList<>();
     if (hostsEnd >= 0) {
       for (String host : text.substring(0, hostsEnd).split(",", -1)) {
         masters.add(address(host));
       }
     }
-    String path = hostsEnd < 0 ? text : text.substring(hostsEnd + HOSTS_END.length());
+    String path = text.substring(hostsEnd + 1);
     List<String> names = Stream.of(path.split("/", -1)).filter(name -> !name.isEmpty()).toList();
     if (names.isEmpty() || names.contains(".") || names.contains("..")) {
       throw UserError.misuse(

@@ -2,6 +2,7 @@ package io.lockstep.tools.config;
 
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Shell;
 import io.lockstep.tools.UserError;
 import io.lockstep.wire.identity.CertifiedKey;
 import io.lockstep.wire.netty.Credentials;
@@ -75,14 +76,14 @@ public final class SecretFile {
       Set<PosixFilePermission> mode = Files.getPosixFilePermissions(file);
       if (!OWNER_ONLY.containsAll(mode)) {
         throw UserError.failed(
-            "%s: mode is %s, others could read the secret; run chmod 600",
-            file, PosixFilePermissions.toString(mode));
+            "%s: mode is %s, others could read the secret; run chmod 600 %s",
+            file, PosixFilePermissions.toString(mode), Shell.quote(file));
       }
-      String text = Files.readString(file);
+      String text = TextFile.read(file);
       if (CertifiedKey.isPem(text)) {
         return new Credentials.Certificate(CertifiedKey.parse(text), 0);
       }
-      byte[] secret = HexFormat.of().parseHex(text.trim());
+      byte[] secret = HexFormat.of().parseHex(text.replaceAll("(?U)\\s", ""));
       if (secret.length != SECRET_BYTES) {
         throw UserError.failed(
             "%s: holds %d bytes, expected %d in hexadecimal", file, secret.length, SECRET_BYTES);

@@ -5,6 +5,7 @@ import io.lockstep.tools.UserError;
 import io.lockstep.wire.HostPort;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 
 /**
@@ -39,8 +40,8 @@ public record StorageSettings(
     Path readyFile,
     Path logFile,
     String zone) {
-  private static final int DAYS_MAX = 3650;
-  private static final int MIB_MAX = 1_000_000;
+  private static final Quantity DAYS = Quantity.millis("0s", "3650d").withBareUnit("d");
+  private static final Quantity MIB = Quantity.bytes("1MB", "1TiB").withBareUnit("MiB");
 
   static final Pattern WORD = Pattern.compile("[A-Za-z0-9._-]{0,64}");
 
@@ -91,15 +92,20 @@ public record StorageSettings(
             entries.requiredPath("secret-file"),
             entries.text("name", "", WORD, WORD_EXPECTED),
             entries.text("machine", "", WORD, WORD_EXPECTED),
-            Upkeep.of(
-                entries.integer("scrub-days", Upkeep.SCRUB_DAYS, 0, DAYS_MAX),
-                entries.integer("scrub-mib", Upkeep.SCRUB_MIB, 1, MIB_MAX),
-                entries.integer("quarantine-days", Upkeep.QUARANTINE_DAYS, 0, DAYS_MAX)),
+            upkeep(entries),
             entries.listenAddress("metrics"),
             entries.path("ready-file"),
             entries.path("log-file"),
             entries.text("zone", "", WORD, WORD_EXPECTED));
     entries.refuseOthers();
     return settings;
+  }
+
+  private static Upkeep upkeep(Entries entries) throws UserError {
+    return new Upkeep(
+        TimeUnit.MILLISECONDS.toNanos(entries.quantity("scrub-days", Upkeep.SCRUB_DAYS, DAYS)),
+        entries.quantity("scrub-mib", Upkeep.SCRUB_MIB, MIB),
+        TimeUnit.MILLISECONDS.toNanos(
+            entries.quantity("quarantine-days", Upkeep.QUARANTINE_DAYS, DAYS)));
   }
 }

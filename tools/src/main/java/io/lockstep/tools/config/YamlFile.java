@@ -10,14 +10,13 @@ import com.fasterxml.jackson.dataformat.yaml.YAMLFactory;
 import io.lockstep.core.IoReason;
 import io.lockstep.tools.UserError;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Map;
 
 /** Reads a YAML file of keys and values. Duplicate keys are refused. Immutable. */
 public final class YamlFile {
-  private static final long FILE_BYTES_MAX = 1 << 20;
+
   private static final ObjectMapper YAML =
       new ObjectMapper(new YAMLFactory())
           .enable(JsonParser.Feature.STRICT_DUPLICATE_DETECTION)
@@ -27,12 +26,11 @@ public final class YamlFile {
 
   public static Entries read(Path file) throws UserError {
     try {
-      if (Files.size(file) > FILE_BYTES_MAX) {
-        throw UserError.misuse("%s: larger than %d bytes", file, FILE_BYTES_MAX);
-      }
-      String text = Files.readString(file);
+      String text = TextFile.read(file);
       Map<String, Object> values =
-          text.isBlank() ? Map.of() : YAML.readValue(text, new TypeReference<>() {});
+          text.lines().allMatch(line -> line.isBlank() || line.strip().startsWith("#"))
+              ? Map.of()
+              : YAML.readValue(text, new TypeReference<>() {});
       return new Entries(file.toString(), values == null ? Map.of() : values);
     } catch (NoSuchFileException e) {
       throw UserError.misuse("%s: no such file", file);

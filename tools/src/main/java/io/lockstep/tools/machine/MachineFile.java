@@ -23,8 +23,10 @@ public record MachineFile(String name, String listen, int port) {
 
   /** With the address as name, unless another one is given. */
   public static MachineFile of(String name, String listen, int port) throws UserError {
-    String usual = listen.replace(':', '-');
-    return new MachineFile(name == null ? usual : name, checked(listen), port);
+    String host = checked(listen);
+    // A name that begins with a dash would be taken for an option.
+    String usual = host.replaceFirst("^:", "0:").replaceAll("[:%]", "-");
+    return new MachineFile(name == null ? usual : name, host, port);
   }
 
   /** The same machine at another address. */
@@ -33,13 +35,18 @@ public record MachineFile(String name, String listen, int port) {
   }
 
   private static String checked(String listen) throws UserError {
-    if (HostPort.isWildcard(listen)) {
+    String host = HostPort.withoutBrackets(listen);
+    if (!HOST.matcher(host).matches() || HostPort.parse(listen) != null) {
+      throw UserError.misuse(
+          "--listen is \"%s\", expected a host name or address, without a port", listen);
+    }
+    if (HostPort.isWildcard(host)) {
       throw UserError.misuse(
           "--listen is \"%s\", which stands for every address of this machine; give the one that"
               + " the other machines reach",
           listen);
     }
-    return listen;
+    return host;
   }
 
   public static MachineFile read(Path file) throws UserError {

@@ -6,6 +6,7 @@ import io.lockstep.fs.fuse.MountOptions;
 import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.Entries;
+import io.lockstep.tools.config.Quantity;
 import io.lockstep.wire.HostPort;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -13,6 +14,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The checked options of {@code -o}: those of Lockstep, and those of mount(2) that the kernel
@@ -30,6 +34,8 @@ public record MountFlags(
     HostPort metrics,
     boolean handover,
     boolean namesBehind) {
+  private static final Logger LOG = LoggerFactory.getLogger(MountFlags.class);
+  private static final Quantity IDLE = Quantity.millis("1s", "3h");
   private static final String LEASE_IDLE = "lease-idle=";
   private static final String NAMES_BEHIND = "names=behind";
   private static final String NAMES_SYNC = "names=sync";
@@ -43,21 +49,18 @@ public record MountFlags(
           "noexec", "exec", "nosuid", "suid", "nodev", "dev", "noatime", "atime", "sync",
           "dirsync");
 
-  /** Ignored: options meant for mount(8) and fstab, or ones that ask for the default. */
-  private static final Set<String> NEEDLESS =
-      Set.of(
-          "defaults",
-          "auto",
-          "noauto",
-          "nouser",
-          "nofail",
-          "_netdev",
-          "async",
-          "relatime",
-          "nostrictatime",
-          "nolazytime",
-          "silent",
-          "loud");
+  /** Labels of SELinux, which the kernel applies. */
+  private static final Pattern CONTEXT = Pattern.compile("(fs|def|root)?context=.+");
+
+  /**
+   * Ignored: options meant for mount(8) and fstab, ones that ask for the default, and ones about
+   * times and counters that the kernel does not keep for FUSE.
+   */
+  private static final Pattern NEEDLESS =
+      Pattern.compile(
+          "|defaults|nofail|_netdev|async|silent|loud|symfollow|sloppy|no(users?|owner|group)"
+              + "|(no)?(auto|relatime|strictatime|diratime|lazytime|iversion|mand)"
+              + "|(?i:x-|comment=|user=|u?helper=).*");
 
   /** mount(8) decides who may mount; these are the kernel options that follow from each choice. */
   private static final Map<String, List<String>> ANYBODY =
@@ -69,7 +72,7 @@ public record MountFlags(
 
   private static final String KNOWN =
       "ro, rw, allow_other, nonempty, handover, cache=coherent|loose, writeback=on|off, names=behind|sync, "
-          + "lease-idle=SECONDS, metrics=[HOST:]PORT, "
+          + "lease-idle=TIME, metrics=[HOST:]PORT, "
           + String.join(", ", KERNEL.stream().sorted().toList())
           + ", and those of fstab";
 
@@ -93,27 +96,13 @@ public record MountFlags(
         case "writeback=off" -> client = client.withWriteback(false);
         default -> {
           if (option.startsWith(LEASE_IDLE)) {
-            client = client.withLeaseIdleNs(secondsNs(option.substring(LEASE_IDLE.length())));
-            continue;
-          }
-          if (option.startsWith(METRICS)) {
+            long idleMs = IDLE.parse("lease-idle", option.substring(LEASE_IDLE.length()));
+            client = client.withLeaseIdleNs(TimeUnit.MILLISECONDS.toNanos(idleMs));
+          } else if (option.startsWith(METRICS)) {
             values.override("metrics", option.substring(METRICS.length()));
-            continue;
+          } else {
+            kernel.addAll(forKernel(option, options.contains("sloppy")));
           }
-          if (ANYBODY.containsKey(option)) {
-            kernel.addAll(ANYBODY.get(option));
-            continue;
-          }
-          if (NEEDLESS.contains(option) || option.matches("(?i)x-.*|comment=.*")) {
-            continue;
-          }
-          if (option.equals("remount")) {
-            throw UserError.misuse("remount is not possible: unmount, then mount again");
-          }
-          if (!KERNEL.contains(option)) {
-            throw UserError.misuse("unknown mount option \"%s\" (known: %s)", option, KNOWN);
-          }
-          kernel.add(option);
         }
       }
     }
@@ -138,11 +127,25 @@ public record MountFlags(
     return asked || !options.contains(NAMES_SYNC);
   }
 
-  private static long secondsNs(String text) throws UserError {
-    if (!text.matches("[0-9]{1,4}s?") || text.matches("0+s?")) {
-      throw UserError.misuse("%s%s: expected seconds, like %s5", LEASE_IDLE, text, LEASE_IDLE);
+  /** The options for the kernel that follow from a generic option of mount(8). */
+  private static List<String> forKernel(String option, boolean sloppy) throws UserError {
+    if (KERNEL.contains(option) || CONTEXT.matcher(option).matches()) {
+      return List.of(option);
     }
-    return TimeUnit.SECONDS.toNanos(Long.parseLong(text.replace("s", "")));
+    if (ANYBODY.containsKey(option) || NEEDLESS.matcher(option).matches()) {
+      return ANYBODY.getOrDefault(option, List.of());
+    }
+    if (option.equals("remount")) {
+      throw UserError.misuse("remount is not possible: unmount, then mount again");
+    }
+    if (option.equals("nosymfollow")) {
+      throw UserError.misuse("nosymfollow needs mount(8): as root, use mount -t lockstep");
+    }
+    if (!sloppy) {
+      throw UserError.misuse("unknown mount option \"%s\" (known: %s)", option, KNOWN);
+    }
+    LOG.warn("unknown mount option \"{}\" is ignored", option);
+    return List.of();
   }
 
   /** Checks that the directory can be mounted on, before anything is started. */

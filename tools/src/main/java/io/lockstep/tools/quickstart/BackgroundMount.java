@@ -74,7 +74,7 @@ public final class BackgroundMount {
             List.of("setsid", launcher.toString(), "mount", "--foreground", "--stop-with-stdin"));
     command.add("--master=" + String.join(",", settings.masters()));
     command.add("--secret-file=" + settings.secretFile());
-    command.add("--wait=" + TimeUnit.NANOSECONDS.toSeconds(settings.waitNs()));
+    command.add("--wait=" + TimeUnit.NANOSECONDS.toMillis(settings.waitNs()) + "ms");
     command.add("--ready-file=" + ready);
     command.add("--log-file=" + log);
     for (String option : settings.options()) {

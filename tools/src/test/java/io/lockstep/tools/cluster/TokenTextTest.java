@@ -20,6 +20,8 @@ class TokenTextTest {
   @Test
   void tokenSurvivesBeingCopied() throws Exception {
     assertThat(TokenText.parse(TokenText.of(TOKEN) + "\n")).isEqualTo(TOKEN);
+    assertThat(TokenText.parse(TokenText.of(TOKEN).replaceAll(".{30}", "$0\r\n  ")))
+        .isEqualTo(TOKEN);
     assertThat(TokenText.of(TOKEN)).matches("[A-Za-z0-9_-]+");
   }
 

@@ -3,6 +3,7 @@ package io.lockstep.tools.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.lockstep.storage.server.Upkeep;
 import io.lockstep.tools.UserError;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -100,6 +101,7 @@ class EntriesTest {
 
   @Test
   void emptyFileMissesItsKeys() {
+    assertThatThrownBy(() -> read("# data: /srv")).hasMessageContaining("data is missing");
     assertThatThrownBy(() -> read("")).hasMessageContaining("data is missing");
   }
 
@@ -107,5 +109,51 @@ class EntriesTest {
   void fileThatIsNotThereIsNamed() {
     assertThatThrownBy(() -> YamlFile.read(directory.resolve("none.yaml")))
         .hasMessageContaining("none.yaml: no such file");
+  }
+
+  @Test
+  void numberAloneHasTheUnitInTheNameOfItsKey() throws Exception {
+    assertThat(read(GOOD).upkeep()).isEqualTo(Upkeep.DEFAULT);
+    assertThat(read(GOOD + "scrub-days: 14\nscrub-mib: 1024\nquarantine-days: 2").upkeep())
+        .isEqualTo(Upkeep.of(14, 1024, 2))
+        .isEqualTo(read(GOOD + "scrub-days: 2w\nscrub-mib: 1 GiB\nquarantine-days: 48h").upkeep());
+  }
+
+  @Test
+  void portMayHaveQuotesAndHostBrackets() throws Exception {
+    assertThat(read(GOOD + "port: '20123'\nhost: '[::1]'"))
+        .isEqualTo(read(GOOD + "port: 20123\nhost: '::1'"));
+  }
+
+  @Test
+  void tildeIsTheHome() throws Exception {
+    assertThat(read(GOOD.replace("/srv", "~")).data())
+        .isEqualTo(HomePath.home().resolve("storage"));
+    assertThatThrownBy(() -> read(GOOD.replace("/srv", "~ann")))
+        .hasMessageContaining("give the whole path");
+  }
+
+  @Test
+  void dataInADirectoryNamedTildeIsStillFound() throws Exception {
+    Path stored = Files.createDirectories(directory.resolve("~/storage"));
+
+    assertThat(HomePath.expand("~/storage", directory)).isEqualTo(stored);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"UTF-8", "UTF-16LE", "UTF-16BE"})
+  void fileMayComeFromWindows(String charset) throws Exception {
+    Path file =
+        Files.write(
+            directory.resolve("windows.yaml"),
+            ("\ufeff" + GOOD.replace("\n", "\r\n")).getBytes(charset));
+
+    assertThat(StorageSettings.from(YamlFile.read(file))).isEqualTo(read(GOOD));
+  }
+
+  @Test
+  void endlessFileIsRefused() {
+    assertThatThrownBy(() -> YamlFile.read(Path.of("/dev/zero")))
+        .hasMessageContaining("larger than 1 MiB");
   }
 }

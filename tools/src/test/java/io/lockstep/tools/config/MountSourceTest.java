@@ -20,6 +20,8 @@ class MountSourceTest {
         "host1,host2:77:/p/a   | [host1:14240, host2:77] | p     | [a]    | host1,host2:77:/p/a",
         "[fd00::1]:/photos     | [[fd00::1]:14240]      | photos | []     | [fd00::1]:/photos",
         "fd00::1:/photos       | [[fd00::1]:14240]      | photos | []     | fd00::1:/photos",
+        "host1:photos          | [host1:14240]          | photos | []     | host1:photos",
+        "[::1]:77:p/a:b        | [[::1]:77]             | p      | [a:b]  | [::1]:77:p/a:b",
         "h:/photos/a:/b        | [h:14240]              | photos | [a:, b] | h:/photos/a:/b",
       })
   void namesMastersVolumeAndDirectory(

@@ -3,10 +3,12 @@ package io.lockstep.tools.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.lockstep.tools.UserError;
 import io.lockstep.wire.identity.CertifiedKey;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.identity.TestAuthority;
 import io.lockstep.wire.netty.Credentials;
+import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -68,5 +70,29 @@ class SecretFileTest {
     Files.writeString(file, key.pem().substring(300));
     assertThatThrownBy(() -> SecretFile.read(file))
         .hasMessage(file + ": expected a private key and two certificates, in PEM");
+  }
+
+  @Test
+  void secretMayHaveAByteOrderMarkAndLineBreaks() throws Exception {
+    Path file = directory.resolve("secret");
+    SecretFile.ensure(file);
+    byte[] key = SecretFile.read(file).proofKey();
+    Files.writeString(
+        file, new StringBuilder("\ufeff" + Files.readString(file)).insert(61, "\r\n"));
+
+    assertThat(SecretFile.read(file).proofKey()).isEqualTo(key);
+  }
+
+  @Test
+  void hugeFileIsRefused() throws Exception {
+    Path file = directory.resolve("secret");
+    SecretFile.ensure(file);
+    try (RandomAccessFile sparse = new RandomAccessFile(file.toFile(), "rw")) {
+      sparse.setLength(3L << 30);
+    }
+
+    assertThatThrownBy(() -> SecretFile.read(file))
+        .isInstanceOf(UserError.class)
+        .hasMessageContaining("larger than 1 MiB");
   }
 }

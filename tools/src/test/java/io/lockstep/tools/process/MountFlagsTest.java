@@ -49,7 +49,8 @@ class MountFlagsTest {
   @Test
   void optionsOfFstabAreTaken() throws UserError {
     String fstab =
-        "defaults,rw,auto,noauto,nofail,_netdev,async,relatime,x-systemd.automount,comment=a";
+        "defaults,rw,auto,noauto,nofail,_netdev,async,relatime,x-systemd.automount,comment=a"
+            + ",,nodiratime,lazytime,strictatime,norelatime,iversion,nomand,nousers,user=ann";
     assertThat(parse(fstab.split(",")).mount().kernelOptions()).isEmpty();
     assertThat(parse("user", "exec", "noatime").mount().kernelOptions())
         .containsExactly("noexec", "nosuid", "nodev", "exec", "noatime");
@@ -60,13 +61,21 @@ class MountFlagsTest {
       delimiter = '|',
       value = {
         "cache=sometimes | unknown mount option \"cache=sometimes\"",
-        "lease-idle=0    | lease-idle=0: expected seconds, like lease-idle=5",
-        "lease-idle=-1   | lease-idle=-1: expected seconds, like lease-idle=5",
-        "lease-idle=soon | lease-idle=soon: expected seconds, like lease-idle=5"
+        "lease-idle=0    | lease-idle is \"0\", expected a duration",
+        "lease-idle=-1   | lease-idle is \"-1\", expected a duration",
+        "lease-idle=soon | lease-idle is \"soon\", expected a duration"
       })
   void whatIsNotUnderstoodIsRefused(String option, String because) {
     assertThatThrownBy(() -> parse(option))
         .isInstanceOf(UserError.class)
         .hasMessageContaining(because);
+  }
+
+  @Test
+  void sloppyIgnoresUnknownOptionsButNoProtection() throws UserError {
+    assertThat(parse("soft", "sloppy", "nodev", "context=a:b").mount().kernelOptions())
+        .containsExactly("nodev", "context=a:b");
+    assertThatThrownBy(() -> parse("sloppy", "nosymfollow"))
+        .hasMessageContaining("mount -t lockstep");
   }
 }

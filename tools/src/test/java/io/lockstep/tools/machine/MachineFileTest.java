@@ -1,0 +1,31 @@
+package io.lockstep.tools.machine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.lockstep.tools.UserError;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class MachineFileTest {
+  @ParameterizedTest
+  @CsvSource({
+    "[::1], 0--1, [::1]:7",
+    "::1, 0--1, [::1]:7",
+    "fd00::1, fd00--1, [fd00::1]:7",
+    "a.b, a.b, a.b:7"
+  })
+  void addressGivesANameThatIsNoOption(String listen, String name, String master) throws UserError {
+    MachineFile file = MachineFile.of(null, listen, 7);
+
+    assertThat(file.name()).isEqualTo(name);
+    assertThat(file.masterAddress()).isEqualTo(master);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"", "[::]", "[::1]:7", "10.0.0.1:7", "a,b"})
+  void whatIsNotOneHostIsRefused(String listen) {
+    assertThatThrownBy(() -> MachineFile.of(null, listen, 7)).hasMessageStartingWith("--listen is");
+  }
+}
