@@ -1,5 +1,7 @@
 package io.lockstep.simulation.explore;
 
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.errorprone.annotations.FormatMethod;
 import io.lockstep.replication.eagerlock.EagerLockVariant;
 import java.io.PrintStream;
@@ -27,6 +29,11 @@ import picocli.CommandLine.Spec;
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep explore eager-lock --variant afr-before --writers 2"})
 public final class Explore implements Callable<Integer> {
+  enum Format {
+    table,
+    json
+  }
+
   private final PrintStream out = System.out;
 
   @Spec private CommandSpec spec;
@@ -94,6 +101,13 @@ public final class Explore implements Callable<Integer> {
       description = "changes of the configuration: 0 to 2 (default: ${DEFAULT-VALUE})")
   private int epochs;
 
+  @Option(
+      names = "--output",
+      paramLabel = "FORMAT",
+      defaultValue = "table",
+      description = "table or json (default: ${DEFAULT-VALUE})")
+  private Format format;
+
   /** The launcher passes the whole command line. */
   public static void main(String[] args) {
     CommandSpec explore =
@@ -104,7 +118,7 @@ public final class Explore implements Callable<Integer> {
   }
 
   @Override
-  public Integer call() {
+  public Integer call() throws JsonProcessingException {
     EagerLockBounds bounds =
         new EagerLockBounds(
             within("--writers", writers, 1, EagerLockBounds.WRITERS_MAX),
@@ -121,13 +135,15 @@ public final class Explore implements Callable<Integer> {
     if (bounds.equals(EagerLockBounds.WRITERS) && !variant.isHistoric()) {
       all.add(EagerLockBounds.MIXED);
     }
-    boolean good = true;
-    for (EagerLockBounds each : all) {
-      Exploration exploration = Exploration.of(variant, each, Explore::tellProgress);
-      print(exploration);
-      good &= exploration.isGood();
+    List<Exploration> explorations =
+        all.stream().map(each -> Exploration.of(variant, each, Explore::tellProgress)).toList();
+    if (format == Format.json) {
+      out.println(
+          new ObjectMapper().writerWithDefaultPrettyPrinter().writeValueAsString(explorations));
+    } else {
+      explorations.forEach(this::print);
     }
-    return good ? 0 : 1;
+    return explorations.stream().allMatch(Exploration::isGood) ? 0 : 1;
   }
 
   private int within(String option, int value, int min, int max) {
