@@ -310,7 +310,8 @@ final class Certificates {
     Holder holder = new Holder(identity.getName(), grants, generation);
     Authority authority = Authority.of(authority());
     Instant now = Instant.ofEpochSecond(0, ports.wallTimeNs());
-    X509Certificate signed = authority.sign(request, holder, Validity.startingAt(now, grants));
+    Validity validity = Validity.startingAt(now, grants).backdatedTo(authority.certificate());
+    X509Certificate signed = authority.sign(request, holder, validity);
     return Reply.newBuilder()
         .setCertificate(
             CertificateReply.newBuilder()

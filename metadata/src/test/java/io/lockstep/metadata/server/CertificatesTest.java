@@ -33,6 +33,7 @@ import io.lockstep.wire.message.RoleMessage;
 import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SetLock;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -45,7 +46,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** A real master with an authority: who joins, who is shut out, and what a client may touch. */
 class CertificatesTest {
   @TempDir Path directory;
-  private final Authority authority = Authority.create(Instant.now());
+  private final Authority authority = Authority.create(Instant.now().minus(Duration.ofDays(400)));
   private MasterFixture master;
 
   @BeforeEach
@@ -160,6 +161,18 @@ class CertificatesTest {
     Holder unknown = new Holder("m2", List.of(Grant.of(Role.CLIENT), Grant.of(Role.STORAGE)));
     assertThat(holder(as(unknown, renew).getCertificate())).isEqualTo(unknown);
     assertThat(list()).extracting(IdentityRow::getName).containsExactly("laptop", "m1", "m2");
+  }
+
+  @Test
+  void certificateOfALeaderWhoseClockIsAYearAheadIsAccepted() throws Exception {
+    JoinToken token = token("laptop", client("", true));
+    CertificateReply reply = master.ok(enrol(token, "", KeyRequest.create())).getCertificate();
+    Holder holder =
+        Holder.verified(
+            CertifiedKey.certificate(reply.getCertificate().toByteArray()),
+            authority.certificate(),
+            Instant.now().minus(Duration.ofDays(365)));
+    assertThat(holder.name()).isEqualTo("laptop");
   }
 
   @Test

@@ -74,7 +74,7 @@ final class CertificateRenewal {
     agent.schedule(PERIOD_NS, this::check);
     takeNewer();
     Instant now = Instant.ofEpochSecond(0, agent.clock().wallTimeNs());
-    if (now.isBefore(current.key().validity().renewAt())) {
+    if (now.isBefore(current.key().validity().renewAt(current.holder().grants()))) {
       return;
     }
     KeyRequest fresh = KeyRequest.create();
@@ -96,12 +96,16 @@ final class CertificateRenewal {
   private void takeNewer() {
     try {
       if (SecretFile.read(file) instanceof Credentials.Certificate stored
-          && stored.key().validity().until().isAfter(current.key().validity().until())) {
+          && lastsLonger(stored.key())) {
         become(stored.key());
       }
     } catch (UserError e) {
       LOG.warn("{}", e.getMessage());
     }
+  }
+
+  private boolean lastsLonger(CertifiedKey other) {
+    return other.validity().until().isAfter(current.key().validity().until());
   }
 
   private void onReply(KeyRequest fresh, Reply reply) {
@@ -111,6 +115,10 @@ final class CertificateRenewal {
           fresh.with(
               CertifiedKey.certificate(reply.getCertificate().getCertificate().toByteArray()),
               CertifiedKey.certificate(reply.getCertificate().getAuthority().toByteArray()));
+      if (!lastsLonger(renewed)) {
+        warn("the new one would not last longer; check the clock of the leading master");
+        return;
+      }
       SecretFile.write(file, renewed);
       become(renewed);
     } catch (Outcome e) {

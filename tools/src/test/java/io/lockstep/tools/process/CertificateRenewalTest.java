@@ -19,6 +19,7 @@ import io.lockstep.wire.message.CertificateReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.netty.Credentials;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
@@ -39,10 +40,11 @@ class CertificateRenewalTest {
 
   @TempDir private Path directory;
   private final ManualAgent agent = new ManualAgent();
-  private final Authority authority = Authority.create(now());
+  private final Authority authority = Authority.create(now().minus(Duration.ofDays(400)));
   private final List<Request> asked = new ArrayList<>();
   private final List<Credentials> used = new ArrayList<>();
   private boolean away;
+  private Duration masterBehind = Duration.ZERO;
   private Path file;
 
   private Instant now() {
@@ -79,7 +81,12 @@ class CertificateRenewalTest {
                   .setCertificate(
                       ByteString.copyFrom(
                           authority
-                              .sign(key, "m1", GRANTS, Validity.startingAt(now(), GRANTS))
+                              .sign(
+                                  key,
+                                  "m1",
+                                  GRANTS,
+                                  Validity.startingAt(now().minus(masterBehind), GRANTS)
+                                      .backdatedTo(authority.certificate()))
                               .getEncoded()))
                   .setAuthority(ByteString.copyFrom(authority.certificate().getEncoded())))
           .build();
@@ -122,5 +129,15 @@ class CertificateRenewalTest {
     agent.advance(4 * HOUR_MS);
     assertThat(used).hasSize(1);
     assertThat(asked).isEmpty();
+  }
+
+  @Test
+  void masterWhoseClockIsBehindDoesNotShortenTheCertificate() throws Exception {
+    String before = Files.readString(file);
+    masterBehind = Duration.ofDays(200);
+    agent.advance(4 * HOUR_MS);
+    assertThat(asked).isNotEmpty();
+    assertThat(used).isEmpty();
+    assertThat(file).hasContent(before);
   }
 }

@@ -25,8 +25,22 @@ public record Validity(Instant from, Instant until) {
 
   /** The life of a certificate for these grants that is signed now. */
   public static Validity startingAt(Instant now, List<Grant> grants) {
-    boolean machine = Grant.allow(grants, Role.MASTER) || Grant.allow(grants, Role.STORAGE);
-    return new Validity(now.minus(EARLY), now.plus(machine ? MACHINE_LIFE : LIFE));
+    return new Validity(now.minus(EARLY), now.plus(life(grants)));
+  }
+
+  private static Duration life(List<Grant> grants) {
+    return Grant.allow(grants, Role.MASTER) || Grant.allow(grants, Role.STORAGE)
+        ? MACHINE_LIFE
+        : LIFE;
+  }
+
+  /**
+   * The same, but valid since the authority is. If the signer's clock is ahead, or the clock of a
+   * peer is behind, the certificate is still accepted.
+   */
+  public Validity backdatedTo(X509Certificate authority) {
+    Instant birth = of(authority).from();
+    return birth.isBefore(from) ? new Validity(birth, until) : this;
   }
 
   public static Validity of(X509Certificate certificate) {
@@ -34,7 +48,12 @@ public record Validity(Instant from, Instant until) {
         certificate.getNotBefore().toInstant(), certificate.getNotAfter().toInstant());
   }
 
-  /** When two thirds of {@link #LIFE} are over. */
+  /** When to renew a certificate for these grants. Only its end tells when it was signed. */
+  public Instant renewAt(List<Grant> grants) {
+    return startingAt(until.minus(life(grants)), grants).renewAt();
+  }
+
+  /** When two thirds of {@link #LIFE} are over, unless the certificate is backdated. */
   public Instant renewAt() {
     return from.plus(EARLY.plus(LIFE).multipliedBy(2).dividedBy(3));
   }
