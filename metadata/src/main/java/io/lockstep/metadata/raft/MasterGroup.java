@@ -275,11 +275,13 @@ public final class MasterGroup implements RequestHandler {
   private void change(Membership next, Responder responder) {
     List<RaftPeer> votes = new ArrayList<>();
     List<RaftPeer> copies = new ArrayList<>();
+    int priority = priority(next);
     for (Master master : next.masters()) {
       RaftPeer.Builder peer =
           RaftPeer.newBuilder()
               .setId(master.name())
-              .setAddress(master.name().equals(self()) ? address : master.address())
+              .setAddress(addressToLog(master))
+              .setPriority(priority)
               .setStartupRole(master.votes() ? RaftPeerRole.FOLLOWER : RaftPeerRole.LISTENER);
       (master.votes() ? votes : copies).add(peer.build());
     }
@@ -295,6 +297,28 @@ public final class MasterGroup implements RequestHandler {
                     copies)),
         () -> {},
         responder);
+  }
+
+  private String addressToLog(Master master) {
+    return master.name().equals(self()) ? address : master.address();
+  }
+
+  /**
+   * The priority of all masters in the next group. Ratis compares groups by names and priorities,
+   * and would drop a change of addresses alone. So each move raises the priority of all, which
+   * favours none in an election.
+   */
+  private int priority(Membership next) {
+    int priority =
+        division.getRaftConf().getCurrentPeers().stream()
+            .mapToInt(RaftPeer::getPriority)
+            .max()
+            .orElse(0);
+    Membership now = membership();
+    boolean moved =
+        next.masters().stream()
+            .anyMatch(master -> now.isElsewhere(master.name(), addressToLog(master)));
+    return moved ? priority + 1 : priority;
   }
 
   /** A change of the group that Ratis begins. */
@@ -359,14 +383,7 @@ public final class MasterGroup implements RequestHandler {
   }
 
   private String addressOf(String master) {
-    if (master.equals(self())) {
-      return address;
-    }
-    return membership().masters().stream()
-        .filter(each -> each.name().equals(master))
-        .map(Master::address)
-        .findFirst()
-        .orElse("");
+    return master.equals(self()) ? address : transport.addressOf(master);
   }
 
   private Membership membership() {

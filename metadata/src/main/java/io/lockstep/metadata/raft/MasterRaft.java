@@ -2,6 +2,7 @@ package io.lockstep.metadata.raft;
 
 import io.lockstep.core.AgentThread;
 import io.lockstep.core.Clock;
+import io.lockstep.core.DurableFiles;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Shell;
 import io.lockstep.metadata.kv.KvReader;
@@ -12,6 +13,7 @@ import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.message.LogEntry;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -92,8 +94,12 @@ public final class MasterRaft implements ReplicatedLog {
     this.clock = clock;
     this.group = RaftGroupId.valueOf(new UUID(0x6c6f636b73746570L, directory.cluster()));
     this.self = RaftPeerId.valueOf(directory.master());
-    this.transport = new PeerTransport(directory.master(), peers, clock, RaftSettings.ELECTION_NS);
-    boolean known = Files.isDirectory(directory.raft().resolve(group.getUuid().toString()));
+    Path stored = directory.raft().resolve(group.getUuid().toString());
+    DurableVote vote = new DurableVote(() -> DurableFiles.sync(stored.resolve("current")));
+    this.transport =
+        new PeerTransport(
+            directory.master(), peers, clock, RaftSettings.ELECTION_NS, options.seeds(), vote);
+    boolean known = Files.isDirectory(stored);
     if (known) {
       transport.onRestart();
     }

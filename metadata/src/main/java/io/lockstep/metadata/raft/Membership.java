@@ -36,6 +36,13 @@ record Membership(List<Master> masters) {
     return masters.stream().anyMatch(master -> master.name().equals(name));
   }
 
+  /** Whether this master is known at another address. */
+  boolean isElsewhere(String name, String address) {
+    return masters.stream()
+        .filter(master -> master.name().equals(name) && !master.address().isEmpty())
+        .anyMatch(master -> !master.address().equals(address));
+  }
+
   /** With a new master, or with the new address of a known one. */
   Membership with(String name, String address, String leader) {
     List<Master> next = new ArrayList<>(without(name));

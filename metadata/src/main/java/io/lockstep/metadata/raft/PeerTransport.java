@@ -15,7 +15,9 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.net.InetSocketAddress;
 import java.util.Collection;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
@@ -89,7 +91,8 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
   private final long electionNs;
   private final LeaderLease lease;
   private final Votes votes;
-  private final Map<RaftPeerId, String> addresses = new ConcurrentHashMap<>();
+  private final MasterAddresses addresses;
+  private final DurableVote durable;
   private final Map<RaftPeerId, PeerAppender> appenders = new ConcurrentHashMap<>();
   private final ThreadPoolExecutor incoming;
   private volatile String ownAddress = "";
@@ -100,14 +103,23 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
 
   /**
    * @param electionNs the minimal election time-out of all masters
+   * @param seeds addresses at which to look for masters that do not answer
    */
-  PeerTransport(String self, PeerDirectory peers, Clock clock, long electionNs) {
+  PeerTransport(
+      String self,
+      PeerDirectory peers,
+      Clock clock,
+      long electionNs,
+      List<String> seeds,
+      DurableVote durable) {
     this.self = self;
     this.peers = peers;
     this.clock = clock;
     this.electionNs = electionNs;
     this.lease = new LeaderLease(electionNs);
     this.votes = new Votes(electionNs);
+    this.addresses = new MasterAddresses(self, peers, seeds, clock.nowNs());
+    this.durable = durable;
     this.incoming =
         new ThreadPoolExecutor(
             0,
@@ -136,7 +148,7 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
 
   /** The last known address of another master, or an empty text. */
   String addressOf(String master) {
-    return addresses.getOrDefault(RaftPeerId.valueOf(master), "");
+    return addresses.of(master);
   }
 
   LeaderLease lease() {
@@ -198,11 +210,8 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
   @Override
   public void addRaftPeers(Collection<RaftPeer> masters) {
     for (RaftPeer master : masters) {
-      if (!master.getId().toString().equals(self)
-          && master.getAddress() != null
-          && !master.getAddress().isEmpty()) {
-        addresses.put(master.getId(), master.getAddress());
-      }
+      addresses.onLogged(
+          master.getId().toString(), Objects.requireNonNullElse(master.getAddress(), ""));
     }
   }
 
@@ -218,6 +227,9 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
 
   @Override
   public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
+    if (!request.getPreVote()) {
+      durable.onVote(request.getCandidateTerm());
+    }
     return RequestVoteReplyProto.parseFrom(
         ask(request.getServerRequest(), Kind.REQUEST_VOTE, request.toByteArray()).message());
   }
@@ -246,7 +258,7 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
   public StartLeaderElectionReplyProto startLeaderElection(StartLeaderElectionRequestProto request)
       throws IOException {
     lease.end();
-    for (RaftPeerId other : addresses.keySet()) {
+    for (String other : addresses.masters()) {
       try {
         ask(other, Kind.RELEASE, new byte[0]);
       } catch (InterruptedIOException e) {
@@ -265,19 +277,25 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
   }
 
   private RaftFrame ask(RaftRpcRequestProto to, Kind kind, byte[] message) throws IOException {
-    return ask(RaftPeerId.valueOf(to.getReplyId()), kind, message);
+    try {
+      return ask(to.getReplyId().toStringUtf8(), kind, message);
+    } catch (IOException e) {
+      addresses.maybeSearch(clock.nowNs());
+      throw e;
+    }
   }
 
   /** Sends one message and waits for the answer, at most for the minimal election time-out. */
-  private RaftFrame ask(RaftPeerId master, Kind kind, byte[] message) throws IOException {
-    String address = addresses.get(master);
-    if (address == null) {
+  private RaftFrame ask(String master, Kind kind, byte[] message) throws IOException {
+    String address = addresses.of(master);
+    if (address.isEmpty()) {
       throw new IOException("its address is not known");
     }
     RaftMessage head =
         RaftMessage.newBuilder()
             .setKind(kind)
             .setMaster(self)
+            .setTo(master)
             .setAddress(ownAddress)
             .setOrder(orders.incrementAndGet())
             .build();
@@ -316,8 +334,11 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
     RaftFrame frame = RaftFrame.of(request.getRaftMessage(), payload);
     payload.release();
     RaftMessage head = frame.head();
-    if (!head.getAddress().isEmpty()) {
-      addresses.put(RaftPeerId.valueOf(head.getMaster()), head.getAddress());
+    addresses.onHeard(head.getMaster(), head.getAddress());
+    if (!head.getTo().isEmpty() && !head.getTo().equals(self)) {
+      // Ratis would answer, and the sender would count this master twice.
+      responder.fail(ErrorCode.NOT_FOUND, "master " + self + " listens here, not " + head.getTo());
+      return;
     }
     try {
       incoming.execute(() -> serve(frame, responder));
@@ -375,7 +396,11 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
       throw new IOException("this master has just heard a leader");
     }
     try {
-      return RaftFrame.of(Kind.REQUEST_VOTE, ratis.requestVote(request).toByteArray());
+      RequestVoteReplyProto reply = ratis.requestVote(request);
+      if (reply.getServerReply().getSuccess()) {
+        durable.onVote(request.getCandidateTerm());
+      }
+      return RaftFrame.of(Kind.REQUEST_VOTE, reply.toByteArray());
     } finally {
       votes.endVote();
     }
@@ -424,6 +449,7 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
     long begun =
         votes.beginAppend(asked.head().getMaster(), asked.head().getOrder(), clock.nowNs());
     AppendEntriesReplyProto reply = ratis.appendEntries(request);
+    durable.onLeader(request.getLeaderTerm());
     pauseElectionsWithoutAVote(ratis, request.getServerRequest());
     boolean bound = reply.getResult() != AppendResult.NOT_LEADER && votes.binds(begun);
     RaftMessage head =

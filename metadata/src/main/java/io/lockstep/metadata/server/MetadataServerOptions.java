@@ -100,7 +100,7 @@ public record MetadataServerOptions(
         itsCluster,
         master,
         version,
-        new RaftOptions(raft.snapshotEntries(), true, raft.install()),
+        new RaftOptions(raft.snapshotEntries(), true, raft.install(), raft.seeds()),
         times,
         keeperTimes,
         queryThreads,

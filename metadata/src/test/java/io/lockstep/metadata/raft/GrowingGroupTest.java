@@ -167,8 +167,46 @@ class GrowingGroupTest {
     return masters.values().stream().allMatch(master -> master.appliedIndex() > index);
   }
 
+  @Test
+  void mastersThatHaveAllMovedFindEachOtherAndLogTheirAddresses() throws IOException {
+    start("m3");
+    await().atMost(SOON).until(() -> Replies.isOk(join("m3").get()));
+    await().atMost(SOON).until(() -> allExecuteEntriesAfter(first.appliedIndex() - 1));
+    stop();
+    masters.clear();
+
+    Map<String, String> moved = Map.of("m1", "new:1", "m2", "new:2", "m3", "new:3");
+    for (String name : moved.keySet()) {
+      start(name, moved.get(name), List.copyOf(moved.values()));
+    }
+    moved.forEach(
+        (name, address) ->
+            await()
+                .atMost(SOON)
+                .until(
+                    () -> {
+                      first =
+                          masters.values().stream()
+                              .filter(MasterRaft::leads)
+                              .findAny()
+                              .orElse(null);
+                      return first != null && Replies.isOk(join(name, address).get());
+                    }));
+
+    await()
+        .atMost(SOON)
+        .untilAsserted(
+            () ->
+                assertThat(MasterDirectory.glance(directory.resolve("m1")).others())
+                    .containsExactly("new:2", "new:3"));
+  }
+
   private CompletableFuture<Reply> join(String name) {
-    JoinMasters.Builder joins = JoinMasters.newBuilder().setMaster(name).setAddress(name + ":1");
+    return join(name, name + ":1");
+  }
+
+  private CompletableFuture<Reply> join(String name, String address) {
+    JoinMasters.Builder joins = JoinMasters.newBuilder().setMaster(name).setAddress(address);
     return ask(Request.newBuilder().setJoinMasters(joins).build());
   }
 
@@ -177,15 +215,19 @@ class GrowingGroupTest {
   }
 
   private MasterRaft start(String name) throws IOException {
+    return start(name, name + ":1", List.of());
+  }
+
+  private MasterRaft start(String name, String address, List<String> seeds) throws IOException {
     MasterRaft master =
         MasterRaft.open(
             MasterDirectory.open(directory.resolve(name), 7, name),
-            new RaftOptions(snapshotEntries, !name.equals("m1")),
+            new RaftOptions(snapshotEntries, !name.equals("m1"), InstallRules.PRODUCTION, seeds),
             this::peer,
             SystemClock.INSTANCE,
             new Stops(name, stopped));
-    masters.put(name + ":1", master);
-    master.announce(name + ":1");
+    masters.put(address, master);
+    master.announce(address);
     master.start();
     return master;
   }
@@ -197,14 +239,14 @@ class GrowingGroupTest {
             body.release();
             onReply.onReply(Replies.failure(ErrorCode.DISCONNECTED, "cut"), Payload.EMPTY);
           };
-      if (isCut.getAsBoolean()) {
+      MasterRaft called = masters.get(address);
+      if (isCut.getAsBoolean() || called == null) {
         lost.onReply(Reply.getDefaultInstance(), payload);
         return;
       }
       boolean loses =
           address.equals("m3:1") && startsTheLog(request, payload) && losesAnswer.getAndSet(false);
-      new LocalPeer(masters.get(address).masters())
-          .call(request, payload, timeoutNs, loses ? lost : onReply);
+      new LocalPeer(called.masters()).call(request, payload, timeoutNs, loses ? lost : onReply);
     };
   }
 

@@ -29,7 +29,7 @@ class MasterGroupTest {
   }
 
   /** Answers each method with the value of its name, and a call for listeners with none. */
-  private static <T> T fixed(Class<T> type, Map<String, Object> values) {
+  static <T> T fixed(Class<T> type, Map<String, Object> values) {
     return type.cast(
         Proxy.newProxyInstance(
             type.getClassLoader(),
@@ -58,7 +58,7 @@ class MasterGroupTest {
         new MasterGroup(
             fixed(RaftServer.class, Map.of("getId", self)),
             fixed(RaftServer.Division.class, Map.of("getRaftConf", group, "getInfo", info)),
-            new PeerTransport("m1", address -> null, SystemClock.INSTANCE, 1),
+            new PeerTransport("m1", address -> null, SystemClock.INSTANCE, 1, List.of(), null),
             null,
             null,
             7);

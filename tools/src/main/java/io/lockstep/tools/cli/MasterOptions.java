@@ -12,7 +12,8 @@ final class MasterOptions {
   @Option(
       names = "--join",
       paramLabel = "HOST:PORT[,HOST:PORT...]",
-      description = "masters of the cluster to join; ignored if the directory is not new")
+      description =
+          "masters of the cluster to join; if the directory is not new, where to look for masters that have moved")
   private String join;
 
   @Option(

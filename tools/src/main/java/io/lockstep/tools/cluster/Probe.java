@@ -8,7 +8,7 @@ import io.lockstep.wire.message.ClusterStatus;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.StatObject;
-import java.util.Comparator;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -60,13 +60,30 @@ public final class Probe {
     while (true) {
       List<Probe> probes =
           addresses.stream().map(each -> ask(connection, each, MASTER, waitNs)).toList();
-      ProcessState best =
-          probes.stream().map(Probe::await).min(Comparator.naturalOrder()).orElseThrow();
+      ProcessState best = best(probes);
       if (best != ProcessState.DEAD || System.nanoTime() - deadlineNs >= 0) {
         return best;
       }
       LockSupport.parkNanos(POLL_NS);
     }
+  }
+
+  /**
+   * Does not wait for the others once one runs: nothing answers at the former address of a master.
+   */
+  private static ProcessState best(List<Probe> probes) {
+    CompletableFuture<ProcessState> best = new CompletableFuture<>();
+    for (Probe probe : probes) {
+      probe.state.thenAccept(
+          state -> {
+            if (state == ProcessState.RUNNING) {
+              best.complete(state);
+            } else if (probes.stream().allMatch(each -> each.state.isDone())) {
+              best.complete(Collections.min(probes.stream().map(Probe::await).toList()));
+            }
+          });
+    }
+    return best.join();
   }
 
   /** Probes the storage daemon at {@code address}. */

@@ -14,11 +14,11 @@ import io.lockstep.wire.message.JoinMasters;
 import io.lockstep.wire.message.ListMasters;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -42,7 +42,7 @@ record Joining(
    * @param install what readers get while this master installs the state of another one
    */
   static Joining of(MasterSettings settings, InstallRules install) throws IOException, UserError {
-    RaftOptions log = new RaftOptions(settings.logEntries(), false, install);
+    RaftOptions log = new RaftOptions(settings.logEntries(), false, install, settings.join());
     MasterDirectory.Glance known = MasterDirectory.glance(settings.data());
     String name = known.master().isEmpty() ? settings.name() : known.master();
     if (known.cluster() != 0) {
@@ -101,8 +101,11 @@ record Joining(
 
   /** Has the leader add this master. One that comes back does not wait for that. */
   void join(String address) throws UserError {
-    List<String> all = new ArrayList<>(others);
-    all.add(address);
+    List<String> all =
+        Stream.of(settings.join(), others, List.of(address))
+            .flatMap(List::stream)
+            .distinct()
+            .toList();
     if (fresh) {
       ask(address, false, all);
       LOG.info("master {} at {} is one of the masters", options.master(), address);

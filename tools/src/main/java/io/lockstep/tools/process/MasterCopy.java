@@ -17,13 +17,15 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Finds out whether a master runs twice, because its directory was copied to another machine. The
- * two would have one name and two votes. Immutable.
+ * two would have one name and two votes. Also keeps a restored master from leading beside another
+ * one. Immutable.
  *
  * @param peers connections of the master that starts
  * @param master its name
  * @param address where it listens
+ * @param alone whether it would lead without asking others, as after a restore
  */
-record MasterCopy(PeerDirectory peers, String master, String address) {
+record MasterCopy(PeerDirectory peers, String master, String address, boolean alone) {
   private static final long ASK_NS = TimeUnit.SECONDS.toNanos(1);
 
   /**
@@ -54,6 +56,14 @@ record MasterCopy(PeerDirectory peers, String master, String address) {
           "master %s runs on another machine already: one of the two directories is a copy; keep"
               + " the one that was used last, and let the other machine join with a new token",
           master);
+    }
+    for (MasterRow row : reply.getMastersList()) {
+      if (alone && row.getLeads() && !row.getMaster().equals(master)) {
+        throw UserError.failed(
+            "master %s at %s leads this cluster, and this one would lead beside it; move the directory of this one away,"
+                + " and let it join with an empty one",
+            row.getMaster(), row.getAddress());
+      }
     }
   }
 

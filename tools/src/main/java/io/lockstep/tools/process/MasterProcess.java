@@ -106,7 +106,8 @@ public final class MasterProcess {
     Listener listener = Listener.start(place, settings.data(), credentials, identity, counted);
     NettyServer server = lifetime.closes(listener.server());
     metadata.announce(listener.address());
-    new MasterCopy(peers, joining.options().master(), listener.address()).refuse(joining.known());
+    new MasterCopy(peers, joining.options().master(), listener.address(), !joining.isNeeded())
+        .refuse(joining.known());
     joining.leave(listener.address());
     metadata.start();
     metrics.watch(new MasterSampler(gate, counted.requests(), agent));

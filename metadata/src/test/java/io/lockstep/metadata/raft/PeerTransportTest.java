@@ -1,0 +1,153 @@
+package io.lockstep.metadata.raft;
+
+import static io.lockstep.metadata.raft.MasterGroupTest.fixed;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.SystemClock;
+import io.lockstep.wire.Calls;
+import io.lockstep.wire.LocalPeer;
+import io.lockstep.wire.Payload;
+import io.lockstep.wire.Peer;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.RaftMessage;
+import io.lockstep.wire.message.RaftMessage.Kind;
+import io.lockstep.wire.message.Request;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftGroupIdProto;
+import org.apache.ratis.proto.RaftProtos.RaftRpcReplyProto;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.server.DivisionInfo;
+import org.apache.ratis.server.RaftConfiguration;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.util.LifeCycle;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** What master m1 lets other masters know, when Ratis agrees to everything. */
+class PeerTransportTest {
+  private static final RaftRpcRequestProto TO_M2 =
+      RaftRpcRequestProto.newBuilder()
+          .setReplyId(RaftPeerId.valueOf("m2").toByteString())
+          .setRaftGroupId(
+              RaftGroupIdProto.newBuilder().setId(RaftGroupId.emptyGroupId().toByteString()))
+          .build();
+  private static final RequestVoteRequestProto VOTE =
+      RequestVoteRequestProto.newBuilder().setServerRequest(TO_M2).setCandidateTerm(5).build();
+
+  private final List<String> events = new CopyOnWriteArrayList<>();
+  private final Peer other =
+      (request, payload, timeoutNs, onReply) -> {
+        events.add("sent");
+        onReply.onReply(Replies.OK, Payload.EMPTY);
+      };
+  private final PeerTransport transport =
+      new PeerTransport(
+          "m1",
+          address -> other,
+          SystemClock.INSTANCE,
+          1,
+          List.of(),
+          new DurableVote(() -> events.add("synced")));
+
+  @BeforeEach
+  void start() {
+    RaftConfiguration group =
+        fixed(
+            RaftConfiguration.class,
+            Map.of("getCurrentPeers", List.of(), "getPreviousPeers", List.of()));
+    DivisionInfo info =
+        fixed(DivisionInfo.class, Map.of("getLifeCycleState", LifeCycle.State.RUNNING));
+    RequestVoteReplyProto granted =
+        RequestVoteReplyProto.newBuilder()
+            .setServerReply(RaftRpcReplyProto.newBuilder().setSuccess(true))
+            .build();
+    transport.newRaftServerRpc(
+        fixed(
+            RaftServer.class,
+            Map.of(
+                "getId",
+                RaftPeerId.valueOf("m1"),
+                "getDivision",
+                fixed(RaftServer.Division.class, Map.of("getRaftConf", group, "getInfo", info)),
+                "requestVote",
+                granted,
+                "appendEntries",
+                AppendEntriesReplyProto.getDefaultInstance())));
+    log("old:1");
+  }
+
+  @AfterEach
+  void stop() {
+    transport.close();
+  }
+
+  private void log(String address) {
+    transport.addRaftPeers(List.of(RaftPeer.newBuilder().setId("m2").setAddress(address).build()));
+  }
+
+  private void receive(String to, Kind kind, byte[] message) {
+    RaftMessage head =
+        RaftMessage.newBuilder()
+            .setKind(kind)
+            .setMaster("m2")
+            .setAddress("said:1")
+            .setTo(to)
+            .setRest(ByteString.copyFrom(message))
+            .build();
+    Request request = Request.newBuilder().setRaftMessage(head).build();
+    events.add(
+        Replies.code(
+                Calls.async(new LocalPeer(transport), request, TimeUnit.MINUTES.toNanos(1)).join())
+            .name());
+  }
+
+  @Test
+  void voteIsDurableBeforeAnotherMasterLearnsOfIt() throws IOException {
+    transport.requestVote(VOTE);
+    receive("m1", Kind.REQUEST_VOTE, VOTE.toByteArray());
+    assertThat(events).containsExactly("synced", "sent", "synced", "OK");
+  }
+
+  @Test
+  void onlyTheFirstAppendOfATermCostsASync() {
+    for (long term : List.of(5L, 5L, 6L)) {
+      receive(
+          "m1",
+          Kind.APPEND_ENTRIES,
+          AppendEntriesRequestProto.newBuilder()
+              .setServerRequest(TO_M2)
+              .setLeaderTerm(term)
+              .build()
+              .toByteArray());
+    }
+    assertThat(events).containsExactly("synced", "OK", "OK", "synced", "OK");
+  }
+
+  @Test
+  void masterDoesNotAnswerForTheOneWhoseAddressItHasNow() {
+    receive("m3", Kind.REQUEST_VOTE, VOTE.toByteArray());
+    assertThat(events).containsExactly("NOT_FOUND");
+  }
+
+  @Test
+  void addressThatAMasterSaysHoldsUntilTheLogHasANewOne() {
+    receive("", Kind.RELEASE, new byte[0]);
+    log("old:1");
+    assertThat(transport.addressOf("m2")).isEqualTo("said:1");
+    log("new:1");
+    assertThat(transport.addressOf("m2")).isEqualTo("new:1");
+  }
+}
