@@ -2,7 +2,6 @@ package io.lockstep.fs.vfs;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Clock;
-import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.fs.behind.ChangeQueue;
@@ -216,48 +215,6 @@ public final class Names implements SessionEvents {
               .setReleaseNames(ReleaseNames.newBuilder().addAllLeases(released))
               .build());
     }
-  }
-
-  // ---- changes
-
-  /**
-   * Sends a change. A failure is recorded in the cache and thrown; the caller records a success.
-   */
-  Reply send(MasterCalls master, PendingMutation change, Request.Builder request) throws Outcome {
-    try {
-      master.awaitChanges(true);
-    } catch (Outcome e) {
-      cache.onRefused(change);
-      throw e;
-    }
-    try {
-      return master.mutate(request.setFoundNamesLease(change.ask.foundLease));
-    } catch (Outcome e) {
-      failed(change, e.code());
-      throw e;
-    }
-  }
-
-  void failed(PendingMutation change, ErrorCode code) {
-    if (isRefusal(code)) {
-      cache.onRefused(change);
-    } else {
-      cache.onUnknown(change);
-      release();
-    }
-  }
-
-  PendingMutation change(boolean make, long... inodes) {
-    return cache.change(make && isValid(), inodes);
-  }
-
-  /** Whether this code proves that the request was not executed, and never will be. */
-  static boolean isRefusal(ErrorCode code) {
-    return code.advice() == ErrorCode.Advice.FIX
-        || switch (code) {
-          case NOT_SUPPORTED, NOT_IMPLEMENTED, BAD_REQUEST, STALE_TOKEN, SESSION_ENDED -> true;
-          default -> false;
-        };
   }
 
   // ---- the session

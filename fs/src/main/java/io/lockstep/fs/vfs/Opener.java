@@ -8,7 +8,6 @@ import io.lockstep.replication.leases.LeaseProposal;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.CreateInode;
-import io.lockstep.wire.message.CreateInodeReply;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.LeaseGrant;
 import io.lockstep.wire.message.LeaseMode;
@@ -43,6 +42,7 @@ final class Opener {
   private final Contents contents;
   private final Lookups lookups;
   private final Names names;
+  private final NameChanges changes;
   private final WriteBehind behind;
   private final OpenInodes openInodes;
 
@@ -57,6 +57,7 @@ final class Opener {
     this.contents = contents;
     this.lookups = lookups;
     this.names = names;
+    this.changes = new NameChanges(master, names);
     this.behind = behind;
     this.openInodes = openInodes;
   }
@@ -167,25 +168,8 @@ final class Opener {
   private @Nullable Reply createInode(
       CreateInode create, OpenMode mode, @Nullable LeaseProposal proposal) throws Outcome {
     try {
-      PendingMutation change = names.change(false, create.getParent());
-      Request.Builder request =
-          proposing(proposal).setCreateInode(create.toBuilder().setExistingOk(!mode.exclusive()));
-      Reply reply = names.send(master, change, request);
-      CreateInodeReply created = reply.getCreateInode();
-      if (created.getCreated()) {
-        names
-            .cache()
-            .onMade(
-                change,
-                create.getParent(),
-                create.getName(),
-                created.getAttributes(),
-                reply.getNames());
-        names.release();
-      } else {
-        names.cache().onRefused(change);
-      }
-      return reply;
+      return changes.send(
+          proposing(proposal).setCreateInode(create.toBuilder().setExistingOk(!mode.exclusive())));
     } catch (Outcome e) {
       withdraw(proposal);
       if (e.code() == ErrorCode.EXISTS && !mode.exclusive()) {

@@ -13,7 +13,6 @@ import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.GetXattr;
 import io.lockstep.wire.message.LinkInode;
 import io.lockstep.wire.message.ListXattr;
-import io.lockstep.wire.message.NamesGrant;
 import io.lockstep.wire.message.ReadLink;
 import io.lockstep.wire.message.RemoveEntry;
 import io.lockstep.wire.message.RemoveXattr;
@@ -54,6 +53,7 @@ public final class Vfs implements AutoCloseable {
   private final Directories directories;
   private final Names names;
   private final Lookups lookups;
+  private final NameChanges changes;
   private final WriteBehind behind;
   private final Locks locks;
   private final KernelLoans loans;
@@ -85,6 +85,7 @@ public final class Vfs implements AutoCloseable {
     this.closer = new OpenInodeCloser(openInodes, this.master);
     this.names = names;
     this.lookups = new Lookups(this.master, contents, names, options.root());
+    this.changes = new NameChanges(this.master, names);
     this.behind = new WriteBehind(this.master, contents, names);
     this.files = new Files(this.master, contents, lookups, names, openInodes, options);
     this.directories = new Directories(lookups, contents, options);
@@ -250,12 +251,10 @@ public final class Vfs implements AutoCloseable {
     if (answered != null) {
       return answered;
     }
-    PendingMutation change = names.change(type == FileType.DIRECTORY, parent);
-    Reply reply = names.send(master, change, Request.newBuilder().setCreateInode(create));
-    Attributes made = reply.getCreateInode().getAttributes();
-    names.cache().onMade(change, parent, name, made, reply.getNames());
-    names.release();
-    return made;
+    return changes
+        .send(Request.newBuilder().setCreateInode(create))
+        .getCreateInode()
+        .getAttributes();
   }
 
   public void unlink(Caller caller, long parent, ByteString name) throws Outcome {
@@ -275,14 +274,9 @@ public final class Vfs implements AutoCloseable {
             .setName(name)
             .setDirectory(directory)
             .setCaller(caller);
-    if (behind.tryRemove(remove.build())) {
-      return;
+    if (!behind.tryRemove(remove.build())) {
+      changes.send(Request.newBuilder().setRemoveEntry(remove));
     }
-    PendingMutation change = names.change(false, parent);
-    Reply reply = names.send(master, change, Request.newBuilder().setRemoveEntry(remove));
-    Attributes removed = reply.getRemoveEntry().getAttributes();
-    names.cache().onRemoved(change, parent, name, removed, reply.getNames());
-    names.release();
   }
 
   public void rename(
@@ -316,12 +310,7 @@ public final class Vfs implements AutoCloseable {
             .setExchange(mode.exchange())
             .setWhiteout(mode.whiteout())
             .setCaller(caller);
-    PendingMutation change =
-        parent == newParent ? names.change(false, parent) : names.change(false, parent, newParent);
-    Reply reply = names.send(master, change, Request.newBuilder().setRenameEntry(rename));
-    names.cache().onRenamed(change, rename, reply.getRenameEntry(), reply.getNames());
-    names.release();
-    return reply.getRenameEntry();
+    return changes.send(Request.newBuilder().setRenameEntry(rename)).getRenameEntry();
   }
 
   public Attributes link(Caller caller, long inode, long newParent, ByteString newName)
@@ -336,12 +325,7 @@ public final class Vfs implements AutoCloseable {
             .setNewParent(newParent)
             .setNewName(newName)
             .setCaller(caller);
-    PendingMutation change = names.change(false, newParent, inode);
-    Reply reply = names.send(master, change, Request.newBuilder().setLinkInode(link));
-    Attributes linked = reply.getAttributes().getAttributes();
-    names.cache().onMade(change, newParent, newName, linked, reply.getNames());
-    names.release();
-    return shown(reply);
+    return shown(changes.send(Request.newBuilder().setLinkInode(link)));
   }
 
   /**
@@ -401,29 +385,21 @@ public final class Vfs implements AutoCloseable {
       }
     }
     Attributes answered = set.hasSize() ? null : behind.trySetAttributes(set.build());
-    return answered == null ? shown(changeAtMaster(inode, set)) : contents.overlay(answered);
+    return answered == null ? shown(changeAtMaster(set)) : contents.overlay(answered);
   }
 
-  private Reply changeAtMaster(long inode, SetAttributes.Builder set) throws Outcome {
-    PendingMutation change = names.change(false, inode);
-    Reply reply = names.send(master, change, Request.newBuilder().setSetAttributes(set));
-    Attributes after = reply.getAttributes().getAttributes();
-    names.cache().onChanged(change, after, reply.getNames());
-    names.release();
-    return reply;
+  private Reply changeAtMaster(SetAttributes.Builder set) throws Outcome {
+    return changes.send(Request.newBuilder().setSetAttributes(set));
   }
 
   private Attributes changeContent(Attributes now, SetAttributes set, long handle) throws Outcome {
-    PendingMutation change = names.change(false, now.getInode());
-    try {
-      Attributes after = files.setAttributes(now, set, handle);
-      names.cache().onChanged(change, after, NamesGrant.getDefaultInstance());
-      names.release();
-      return after;
-    } catch (Outcome e) {
-      names.failed(change, e.code());
-      throw e;
-    }
+    NameChanges.Execution byContent =
+        pending -> {
+          Attributes after = files.setAttributes(now, set, handle);
+          return new NameChanges.Result(NameChanges.replyWith(after), null);
+        };
+    Reply reply = changes.run(Request.newBuilder().setSetAttributes(set), byContent).reply();
+    return reply.getAttributes().getAttributes();
   }
 
   /**
@@ -442,7 +418,7 @@ public final class Vfs implements AutoCloseable {
       SnapshotTree.checkChange(inode);
       AttributeChange change = new AttributeChange().mode(dropped);
       SetAttributes.Builder set = change.message(inode).setCaller(Caller.getDefaultInstance());
-      changeAtMaster(inode, set);
+      changeAtMaster(set);
     }
     unprivileged.add(inode, mark);
   }
@@ -463,7 +439,7 @@ public final class Vfs implements AutoCloseable {
             .setCreate(create)
             .setReplace(replace)
             .setCaller(caller);
-    changeXattr(inode, Request.newBuilder().setSetXattr(set));
+    changes.send(Request.newBuilder().setSetXattr(set));
   }
 
   public void removeXattr(Caller caller, long inode, ByteString name) throws Outcome {
@@ -471,14 +447,7 @@ public final class Vfs implements AutoCloseable {
     checkWritable(inode);
     RemoveXattr.Builder remove =
         RemoveXattr.newBuilder().setInode(inode).setName(name).setCaller(caller);
-    changeXattr(inode, Request.newBuilder().setRemoveXattr(remove));
-  }
-
-  private void changeXattr(long inode, Request.Builder request) throws Outcome {
-    PendingMutation change = names.change(false, inode);
-    names.send(master, change, request);
-    names.cache().onChanged(change);
-    names.release();
+    changes.send(Request.newBuilder().setRemoveXattr(remove));
   }
 
   /** fsync(2) of a directory: all changes of names that this mount has answered are durable. */

@@ -13,6 +13,7 @@ import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.ApplyChangesReply;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.CreateInode;
+import io.lockstep.wire.message.CreateInodeReply;
 import io.lockstep.wire.message.Delegate;
 import io.lockstep.wire.message.DelegateReply;
 import io.lockstep.wire.message.Delegation;
@@ -21,6 +22,8 @@ import io.lockstep.wire.message.LeaseGrant;
 import io.lockstep.wire.message.LeaseMode;
 import io.lockstep.wire.message.NamesGrant;
 import io.lockstep.wire.message.RemoveEntry;
+import io.lockstep.wire.message.RemoveEntryReply;
+import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
@@ -57,6 +60,7 @@ final class WriteBehind {
   private final MasterCalls master;
   private final Contents contents;
   private final Names names;
+  private final NameChanges changes;
 
   /** Null with {@code names=sync}. */
   private final @Nullable ChangeQueue queue;
@@ -65,6 +69,7 @@ final class WriteBehind {
     this.master = master;
     this.contents = contents;
     this.names = names;
+    this.changes = new NameChanges(master, names);
     this.queue = names.queue();
   }
 
@@ -119,8 +124,15 @@ final class WriteBehind {
   private @Nullable Attributes make(CreateInode asked, @Nullable LeaseProposal proposal)
       throws Outcome {
     long ticket = queue.ticket();
-    PendingMutation pending =
-        names.change(asked.getType() == FileType.DIRECTORY, asked.getParent());
+    Reply reply =
+        answer(
+            Request.newBuilder().setCreateInode(asked),
+            pending -> queueMaking(ticket, pending, asked, proposal));
+    return reply == null ? null : reply.getCreateInode().getAttributes();
+  }
+
+  private NameChanges.@Nullable Result queueMaking(
+      long ticket, PendingMutation pending, CreateInode asked, @Nullable LeaseProposal proposal) {
     Attributes parent = parentIfFree(asked);
     ApplyChanges.Change.Builder change =
         change()
@@ -142,11 +154,10 @@ final class WriteBehind {
     }
     NamesGrant.Builder grant =
         counted(parent, asked.getType(), 1, change).setFound(true).setFoundEmpty(true);
-    names
-        .cache()
-        .onMadeBehind(pending, asked.getParent(), asked.getName(), made.build(), grant.build());
-    finish(queued);
-    return made.build();
+    CreateInodeReply.Builder created =
+        CreateInodeReply.newBuilder().setCreated(true).setAttributes(made);
+    return new NameChanges.Result(
+        Reply.newBuilder().setCreateInode(created).setNames(grant).build(), queued);
   }
 
   private NewFile newFile(Attributes made, LeaseProposal proposal, ChangeQueue.Queued queued) {
@@ -178,26 +189,30 @@ final class WriteBehind {
       maybeAsk(directory, false);
     }
     long ticket = queue.ticket();
-    PendingMutation pending = names.change(false, asked.getParent(), seen.getInode());
+    NameChanges.Execution removal =
+        pending -> queueRemoval(ticket, pending, asked, seen, directories);
+    return answer(Request.newBuilder().setRemoveEntry(asked), removal, seen.getInode()) != null;
+  }
+
+  private NameChanges.@Nullable Result queueRemoval(
+      long ticket,
+      PendingMutation pending,
+      RemoveEntry asked,
+      Attributes seen,
+      List<Long> directories) {
     Attributes removed = removable(asked);
     Attributes parent = names.attributes(asked.getParent());
     boolean known = parent != null && removed != null && removed.getInode() == seen.getInode();
     ApplyChanges.Change.Builder change = change().setRemoveEntry(asked);
     ChangeQueue.Queued queued = tryAdd(ticket, pending, known, directories, change);
     if (queued == null) {
-      return false;
+      return null;
     }
     NamesGrant grant = counted(parent, removed.getType(), -1, change).build();
-    names
-        .cache()
-        .onRemoved(
-            pending,
-            asked.getParent(),
-            asked.getName(),
-            removed.toBuilder().setNlink(0).build(),
-            grant);
-    finish(queued);
-    return true;
+    RemoveEntryReply.Builder gone =
+        RemoveEntryReply.newBuilder().setAttributes(removed.toBuilder().setNlink(0));
+    return new NameChanges.Result(
+        Reply.newBuilder().setRemoveEntry(gone).setNames(grant).build(), queued);
   }
 
   /** What has the name, if it is known that it can be removed. The cache has no hard links. */
@@ -223,7 +238,16 @@ final class WriteBehind {
     }
     maybeAsk(directory, false);
     long ticket = queue.ticket();
-    PendingMutation pending = names.change(false, inode);
+    Reply reply =
+        answer(
+            Request.newBuilder().setSetAttributes(asked),
+            pending -> queueAttributes(ticket, pending, asked, directory));
+    return reply == null ? null : reply.getAttributes().getAttributes();
+  }
+
+  private NameChanges.@Nullable Result queueAttributes(
+      long ticket, PendingMutation pending, SetAttributes asked, long directory) {
+    long inode = asked.getInode();
     Attributes before = names.attributes(inode);
     Attributes.Builder after = before == null ? Attributes.newBuilder() : before.toBuilder();
     AttributeUpdate update = new AttributeUpdate(after, asked);
@@ -235,9 +259,7 @@ final class WriteBehind {
       return null;
     }
     update.apply(timeOf(change));
-    names.cache().onChanged(pending, after.build(), NamesGrant.getDefaultInstance());
-    finish(queued);
-    return after.build();
+    return new NameChanges.Result(NameChanges.replyWith(after.build()), queued);
   }
 
   private ApplyChanges.Change.Builder change() {
@@ -257,7 +279,7 @@ final class WriteBehind {
   }
 
   /**
-   * Queues the change, or ends it in the cache and returns null.
+   * Queues the change, or returns null.
    *
    * @param known whether the cache, read after the ticket was taken, says that it succeeds
    */
@@ -268,22 +290,24 @@ final class WriteBehind {
       List<Long> directories,
       ApplyChanges.Change.Builder change) {
     boolean alone = names.cache().isAlone(pending, directories.get(0));
-    ChangeQueue.Queued queued = known ? queue.tryAdd(ticket, alone, directories, change) : null;
-    if (queued == null) {
-      names.cache().onRefused(pending);
-    }
-    return queued;
+    return known ? queue.tryAdd(ticket, alone, directories, change) : null;
   }
 
-  /** A mount that was stopped meanwhile may have lost its session (P13). Only the master knows. */
-  private void finish(ChangeQueue.Queued queued) throws Outcome {
-    names.release();
+  /** Returns what the master will answer, or null if the change was not queued. */
+  private @Nullable Reply answer(
+      Request.Builder request, NameChanges.Execution queueing, long... further) throws Outcome {
+    NameChanges.Result result = changes.run(request, queueing, further);
+    if (result == null) {
+      return null;
+    }
     if (!names.isValid()) {
+      // A mount that was stopped meanwhile may have lost its session (P13). Only the master knows.
       master.awaitChanges(false);
     }
-    if (queued.answer().isDone() && queued.answer().join() == null) {
+    if (result.queued().answer().isDone() && result.queued().answer().join() == null) {
       throw new Outcome(ErrorCode.IO_ERROR, "the change was lost with its session");
     }
+    return result.reply();
   }
 
   // ---- delegations
@@ -304,7 +328,7 @@ final class WriteBehind {
       reply = master.mutate(Request.newBuilder().setDelegate(delegate)).getDelegate();
     } catch (Outcome e) {
       queue.onRefused(directory);
-      if (Names.isRefusal(e.code())) {
+      if (NameChanges.isRefusal(e.code())) {
         return;
       }
       throw e;

@@ -1,16 +1,20 @@
 package io.lockstep.fs.vfs;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.ManualAgent;
+import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.NamesGrant;
 import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.RecallNames;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetAttributes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -96,7 +100,14 @@ class LentAttributesTest {
   @Test
   void changeWithUnknownOutcomeDropsItsFile() {
     lendBoth();
-    names.failed(names.change(false, FILE.getInode()), ErrorCode.TIMED_OUT);
+    Request.Builder chmod =
+        Request.newBuilder().setSetAttributes(SetAttributes.newBuilder().setInode(FILE.getInode()));
+    NameChanges.Execution unanswered =
+        pending -> {
+          throw new Outcome(ErrorCode.TIMED_OUT, "no answer");
+        };
+    assertThatThrownBy(() -> new NameChanges(null, names).run(chmod, unanswered))
+        .isInstanceOf(Outcome.class);
     assertThat(told).containsExactly(20L);
   }
 

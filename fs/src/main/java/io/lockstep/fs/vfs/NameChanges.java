@@ -1,0 +1,173 @@
+package io.lockstep.fs.vfs;
+
+import io.lockstep.core.Check;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.fs.behind.ChangeQueue;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.AttributesReply;
+import io.lockstep.wire.message.CreateInode;
+import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.LinkInode;
+import io.lockstep.wire.message.NamesGrant;
+import io.lockstep.wire.message.RemoveEntry;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs each change of names or attributes by this mount, and keeps the cache right (P14). All take
+ * the same steps: the change is announced to the {@link NameCache}, it is executed, its result or
+ * failure is recorded, and the kernel and lockd learn what the cache has given up.
+ *
+ * <p>Changes differ only in what executes them: the master, this mount under a delegation (P18), or
+ * the content of a file. Immutable.
+ */
+final class NameChanges {
+  /**
+   * An executed change.
+   *
+   * @param reply what the master has answered, or would answer
+   * @param queued null unless the change is written behind
+   */
+  record Result(Reply reply, ChangeQueue.@Nullable Queued queued) {}
+
+  /** Executes a change that the cache knows of. */
+  interface Execution {
+    /** Returns null if it has done nothing. */
+    @Nullable Result execute(PendingMutation pending) throws Outcome;
+  }
+
+  private final MasterCalls master;
+  private final Names names;
+  private final NameCache cache;
+
+  NameChanges(MasterCalls master, Names names) {
+    this.master = master;
+    this.names = names;
+    this.cache = names.cache();
+  }
+
+  /** Has the master execute a change, after those that this mount has answered itself. */
+  Reply send(Request.Builder request) throws Outcome {
+    PendingMutation pending = begin(request);
+    try {
+      master.awaitChanges(true);
+    } catch (Outcome e) {
+      cache.onRefused(pending);
+      throw e;
+    }
+    request.setFoundNamesLease(pending.ask.foundLease);
+    return complete(request, pending, begun -> new Result(master.mutate(request), null)).reply;
+  }
+
+  /**
+   * Runs a change that is executed in another way. Returns null if nothing was done.
+   *
+   * @param further inodes that the execution depends on, beside those that the request names
+   */
+  @Nullable Result run(Request.Builder request, Execution execution, long... further)
+      throws Outcome {
+    return complete(request, begin(request, further), execution);
+  }
+
+  /** The answer to a change of attributes. */
+  static Reply replyWith(Attributes after) {
+    return Reply.newBuilder()
+        .setAttributes(AttributesReply.newBuilder().setAttributes(after))
+        .build();
+  }
+
+  private PendingMutation begin(Request.Builder request, long... further) {
+    long[] named = inodes(request);
+    long[] all = Arrays.copyOf(named, named.length + further.length);
+    System.arraycopy(further, 0, all, named.length, further.length);
+    boolean makesDirectory = request.getCreateInode().getType() == FileType.DIRECTORY;
+    return cache.change(makesDirectory && names.isValid(), all);
+  }
+
+  /** The directories whose entries change, then the inode whose attributes do. */
+  private static long[] inodes(Request.Builder request) {
+    return switch (request.getBodyCase()) {
+      case CREATE_INODE -> new long[] {request.getCreateInode().getParent()};
+      case REMOVE_ENTRY -> new long[] {request.getRemoveEntry().getParent()};
+      case RENAME_ENTRY -> {
+        long from = request.getRenameEntry().getParent();
+        long to = request.getRenameEntry().getNewParent();
+        yield from == to ? new long[] {from} : new long[] {from, to};
+      }
+      case LINK_INODE ->
+          new long[] {request.getLinkInode().getNewParent(), request.getLinkInode().getInode()};
+      case SET_ATTRIBUTES -> new long[] {request.getSetAttributes().getInode()};
+      case SET_XATTR -> new long[] {request.getSetXattr().getInode()};
+      case REMOVE_XATTR -> new long[] {request.getRemoveXattr().getInode()};
+      default -> throw Check.unreachable("%s is no change of names", request.getBodyCase());
+    };
+  }
+
+  private @Nullable Result complete(
+      Request.Builder request, PendingMutation pending, Execution execution) throws Outcome {
+    Result result;
+    try {
+      result = execution.execute(pending);
+    } catch (Outcome e) {
+      if (isRefusal(e.code())) {
+        cache.onRefused(pending);
+      } else {
+        cache.onUnknown(pending);
+        names.release();
+      }
+      throw e;
+    }
+    if (result == null) {
+      cache.onRefused(pending);
+    } else {
+      store(request, pending, result);
+      names.release();
+    }
+    return result;
+  }
+
+  private void store(Request.Builder request, PendingMutation pending, Result result) {
+    Reply reply = result.reply;
+    NamesGrant grant = reply.getNames();
+    switch (request.getBodyCase()) {
+      case CREATE_INODE -> {
+        CreateInode asked = request.getCreateInode();
+        Attributes made = reply.getCreateInode().getAttributes();
+        if (!reply.getCreateInode().getCreated()) {
+          cache.onRefused(pending);
+        } else if (result.queued == null) {
+          cache.onMade(pending, asked.getParent(), asked.getName(), made, grant);
+        } else {
+          cache.onMadeBehind(pending, asked.getParent(), asked.getName(), made, grant);
+        }
+      }
+      case REMOVE_ENTRY -> {
+        RemoveEntry asked = request.getRemoveEntry();
+        Attributes removed = reply.getRemoveEntry().getAttributes();
+        cache.onRemoved(pending, asked.getParent(), asked.getName(), removed, grant);
+      }
+      case RENAME_ENTRY ->
+          cache.onRenamed(pending, request.getRenameEntry(), reply.getRenameEntry(), grant);
+      case LINK_INODE -> {
+        LinkInode asked = request.getLinkInode();
+        Attributes linked = reply.getAttributes().getAttributes();
+        cache.onMade(pending, asked.getNewParent(), asked.getNewName(), linked, grant);
+      }
+      case SET_ATTRIBUTES -> cache.onChanged(pending, reply.getAttributes().getAttributes(), grant);
+      case SET_XATTR, REMOVE_XATTR -> cache.onChanged(pending);
+      default -> throw Check.unreachable("%s is no change of names", request.getBodyCase());
+    }
+  }
+
+  /** Whether this code proves that the request was not executed, and never will be. */
+  static boolean isRefusal(ErrorCode code) {
+    return code.advice() == ErrorCode.Advice.FIX
+        || switch (code) {
+          case NOT_SUPPORTED, NOT_IMPLEMENTED, BAD_REQUEST, STALE_TOKEN, SESSION_ENDED -> true;
+          default -> false;
+        };
+  }
+}
