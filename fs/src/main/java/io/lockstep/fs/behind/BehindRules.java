@@ -44,6 +44,11 @@ public class BehindRules {
     return true;
   }
 
+  /** Whether a change waits for the master, because a program may commit with it. */
+  protected boolean mayBeCommit(boolean followsSync, boolean ofSyncedInode) {
+    return followsSync || ofSyncedInode;
+  }
+
   /** Whether programs hear of lost changes. */
   protected boolean reportsLoss() {
     return true;

@@ -83,6 +83,9 @@ public final class ChangeQueue {
   private final HeldDelegations delegations = new HeldDelegations();
 
   @GuardedBy("lock")
+  private final RecentSyncs syncs;
+
+  @GuardedBy("lock")
   private final ArrayDeque<Batch> waiting = new ArrayDeque<>();
 
   /** What the batches give back, so that a repeated recall adds nothing. */
@@ -118,6 +121,7 @@ public final class ChangeQueue {
     this.master = master;
     this.agent = agent;
     this.rules = rules;
+    this.syncs = new RecentSyncs(rules);
     this.losses = new UnreportedLosses(rules);
   }
 
@@ -158,9 +162,30 @@ public final class ChangeQueue {
 
   /** A program wants to make a change, which may be one of many. */
   public void onChange() {
+    tryBegin(0);
+  }
+
+  /**
+   * As {@link #onChange}. Returns false if the change may be a commit, which has to go to the
+   * master.
+   *
+   * @param inode that is changed or removed; 0 = a new or an unknown one
+   */
+  public boolean tryBegin(long inode) {
     lock.lock();
     try {
       delegations.onChange(nowNs());
+      return !syncs.onChange(inode);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** A program has synced a file or a directory. */
+  public void onSynced(long inode) {
+    lock.lock();
+    try {
+      syncs.onSynced(inode);
     } finally {
       lock.unlock();
     }

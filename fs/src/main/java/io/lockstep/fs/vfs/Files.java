@@ -182,7 +182,11 @@ public final class Files {
     }
     OperationLog.phase("content");
     try {
-      return file.content().write(offset, source, sync, file.descriptor());
+      long start = file.content().write(offset, source, sync, file.descriptor());
+      if (sync) {
+        behind.onSynced(file.inode());
+      }
+      return start;
     } finally {
       names.takeBack(file.inode());
     }
@@ -227,6 +231,7 @@ public final class Files {
     master.awaitChanges(true);
     OperationLog.phase("content");
     file.content().fsync(file.descriptor(), times);
+    behind.onSynced(file.inode());
     behind.checkNotLostAtFsync(file.inode());
   }
 

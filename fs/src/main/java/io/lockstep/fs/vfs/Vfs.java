@@ -453,6 +453,7 @@ public final class Vfs implements AutoCloseable {
   /** fsync(2) of a directory: all changes of names that this mount has answered are durable. */
   public void fsyncDirectory(long inode) throws Outcome {
     behind.awaitAll();
+    behind.onSynced(inode);
     behind.checkNotLostAtFsync(inode);
   }
 

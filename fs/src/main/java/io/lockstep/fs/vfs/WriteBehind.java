@@ -43,7 +43,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>It answers only what the master will certainly execute: the cache knows all that the change
  * depends on, the change succeeds, and no other change of the same inodes is under way. Otherwise a
- * {@code try} method does nothing, and its caller asks the master as usual.
+ * {@code try} method does nothing, and its caller asks the master as usual. The same holds for a
+ * change with which a program may commit.
  *
  * <p>Immutable.
  */
@@ -81,7 +82,7 @@ final class WriteBehind {
         asked.getType() == FileType.DIRECTORY
             || (asked.getType() == FileType.SYMLINK
                 && !EntryNames.contains(asked.getSymlinkTarget(), '\0'));
-    return simple && begin() && prepare(asked) ? make(asked, null) : null;
+    return simple && begin(0) && prepare(asked) ? make(asked, null) : null;
   }
 
   /**
@@ -89,15 +90,12 @@ final class WriteBehind {
    */
   @Nullable Attributes tryCreate(CreateInode asked) throws Outcome {
     LeaseProposal proposal =
-        begin() && prepare(asked) ? contents.propose(0, LeaseMode.EXCLUSIVE) : null;
+        begin(0) && prepare(asked) ? contents.propose(0, LeaseMode.EXCLUSIVE) : null;
     return proposal == null ? null : make(asked, proposal);
   }
 
-  private boolean begin() {
-    if (queue != null) {
-      queue.onChange();
-    }
-    return queue != null;
+  private boolean begin(long inode) {
+    return queue != null && queue.tryBegin(inode);
   }
 
   private boolean prepare(CreateInode asked) throws Outcome {
@@ -177,8 +175,8 @@ final class WriteBehind {
 
   /** Removes the only name of a file, or an empty directory. */
   boolean tryRemove(RemoveEntry asked) throws Outcome {
-    Attributes seen = begin() ? removable(asked) : null;
-    if (seen == null) {
+    Attributes seen = removable(asked);
+    if (!begin(seen == null ? 0 : seen.getInode()) || seen == null) {
       return false;
     }
     List<Long> directories =
@@ -232,7 +230,8 @@ final class WriteBehind {
    */
   @Nullable Attributes trySetAttributes(SetAttributes asked) throws Outcome {
     long inode = asked.getInode();
-    long directory = begin() && names.attributes(inode) != null ? names.cache().covering(inode) : 0;
+    long directory =
+        begin(inode) && names.attributes(inode) != null ? names.cache().covering(inode) : 0;
     if (directory == 0) {
       return null;
     }
@@ -420,6 +419,13 @@ final class WriteBehind {
       if (!master.threads().waits().await(all, END_NS)) {
         LOG.warn("gave up writing back the last changes: the time is over");
       }
+    }
+  }
+
+  /** A program has synced this inode, and may commit with one of its next changes. */
+  void onSynced(long inode) {
+    if (queue != null) {
+      queue.onSynced(inode);
     }
   }
 

@@ -110,7 +110,8 @@ abstract class BehindCase {
     for (int i = 0; i < 10; i++) {
       vfs.symlink(ROOT, made, name("link" + i), name("target"));
     }
-    vfs.fsyncDirectory(made);
+    // Waits for the queue. After an fsync, the next changes would not be written behind.
+    vfs.statFilesystem();
     return made;
   }
 

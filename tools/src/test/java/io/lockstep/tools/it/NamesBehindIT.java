@@ -75,6 +75,7 @@ class NamesBehindIT extends ClusterCase {
       // Later, a change of the root would wait for the lease of a killed mount.
       Files.createDirectory(other.resolve("kill" + kill));
     }
+    commitWithSqliteAndKill();
     List<Integer> synced = new ArrayList<>();
     for (int kill = 0; kill < KILLS; kill++) {
       synced.add(killUnderTar(kill, random));
@@ -86,7 +87,22 @@ class NamesBehindIT extends ClusterCase {
           "kill " + kill + ": " + synced.get(kill) + " names synced, " + there + " there");
       assertThat(into.resolve("renamed")).hasContent("whole");
     }
+    assertThat(
+            TestCluster.shell("sqlite3 \"$1\" 'select count(*) from t'", other.resolve("sqlite/db"))
+                .strip())
+        .isEqualTo("20");
     provesEqual();
+  }
+
+  /** SQLite commits by removing its journal, and does not sync that. */
+  private static void commitWithSqliteAndKill() throws Exception {
+    Path database =
+        Files.createDirectory(cluster.mount("mount-sqlite", VOLUME).resolve("sqlite"))
+            .resolve("db");
+    TestCluster.shell(
+        "sqlite3 \"$1\" 'create table t(x);" + "insert into t values(1);".repeat(20) + "'",
+        database);
+    cluster.kill("mount-sqlite");
   }
 
   /** Returns how many names tar had made before an fsync. */
