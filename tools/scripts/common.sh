@@ -105,10 +105,27 @@ build_progress() {
        /Downloaded from/ { if (++files % 100 == 0) { print "  " files " files fetched"; fflush() } }' >&2
 }
 
+# Prints what tells this build from others: a time, by which builds are ordered, and a digest of the sources. The time is that of the
+# commit; with changed sources, or without git, that of the newest source.
+build_stamp() (
+  cd "$top"
+  sources=(pom.xml ./*/pom.xml ./*/src/main)
+  if [[ -e .git ]] && changes=$(git status --porcelain -- "${sources[@]}" 2>/dev/null) && [[ -z $changes ]]; then
+    seconds=$(git log -1 --no-show-signature --format=%ct)
+  else
+    seconds=$(find "${sources[@]}" -type f -printf '%Ts\n' | sort -n | tail -1)
+  fi
+  digest=$(find "${sources[@]}" -type f -print0 | LC_ALL=C sort -z | xargs -0 sha256sum | sha256sum)
+  echo "$(date -ud "@$seconds" +%Y%m%d.%H%M%S).${digest:0:8}"
+)
+
 # Puts what was built into a directory of its own, so that running processes keep the jars that they started with.
 make_dist() {
   local target=$top/tools/target id dist jar
-  is_in_dist "$target/dist" && return
+  if is_in_dist "$target/dist"; then
+    build_stamp >"$target/stamp" && mv "$target/stamp" "$target/dist/lib/stamp"
+    return
+  fi
   id=dist-$(date +%s)-$$
   dist=$target/$id
   mkdir -p "$dist/lib" "$dist/native"
@@ -120,6 +137,7 @@ make_dist() {
     esac
   done
   unpack_native "$dist"
+  build_stamp >"$dist/lib/stamp"
   : >"$dist/complete"
   ln -sfn "$id" "$target/dist.new" && mv -T "$target/dist.new" "$target/dist"
   # The last one may still be in use; older ones go.

@@ -3,6 +3,7 @@ package io.lockstep.metadata.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.ManualAgent;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.store.Generations;
@@ -129,6 +130,18 @@ class ReplicatedStateTest {
     }
     LogEntry entry = LogEntry.newBuilder().setVersion(1).addOperations(unknown).build();
     assertThat(failureAt(ByteString.copyFrom(entry.toByteArray()))).endsWith("upgrade this master");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void unknownLevelStopsTheMaster(boolean skippedTheRaise) {
+    int unknown = FeatureLevel.HIGHEST + 1;
+    LogEntry.Builder entry = LogEntry.newBuilder().setVersion(unknown);
+    if (!skippedTheRaise) {
+      entry.setVersion(1).addOperationsBuilder().getRaiseLevelBuilder().setLevel(unknown);
+    }
+    assertThat(failureAt(ByteString.copyFrom(entry.build().toByteArray())))
+        .endsWith("upgrade this master");
   }
 
   @Test

@@ -1,6 +1,7 @@
 package io.lockstep.tools.cli;
 
 import io.lockstep.core.Build;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.MasterViews.MasterView;
@@ -27,6 +28,7 @@ import picocli.CommandLine.Mixin;
     description = "The cluster as a whole, and the part of this machine in it.",
     subcommands = {
       ClusterCommand.Status.class,
+      UpgradeCommand.class,
       MachineCommands.Init.class,
       MachineCommands.Invitation.class,
       MachineCommands.Start.class,
@@ -82,6 +84,7 @@ final class ClusterCommand extends CommandGroup {
   record StatusView(
       String cluster,
       String version,
+      int level,
       String leader,
       long appliedIndex,
       long lockdTerm,
@@ -128,6 +131,7 @@ final class ClusterCommand extends CommandGroup {
                         .err()
                         .println(
                             Words.oneLine(each.what() + ": " + each.why() + "; " + each.next())));
+        UpgradeCommand.maybeRemind(status, cluster, output.err());
         List<Finding> ill = ill(view);
         // A process or a disk that is not well explains what its replicas lack.
         return ill.isEmpty() ? explainReplicas(status, complete) : output.explain(ill);
@@ -159,14 +163,16 @@ final class ClusterCommand extends CommandGroup {
     private static void print(PrintWriter out, ClusterStatusReply status) {
       out.printf(
           Locale.ROOT,
-          "cluster %016x, version %s, leader %s, applied %d, lockd term %d%s, %d leases%n%n",
+          "cluster %016x, version %s, leader %s, applied %d, lockd term %d%s, %d leases,"
+              + " feature level %d%n%n",
           status.getCluster(),
           status.getVersion(),
           status.getLeader(),
           status.getAppliedIndex(),
           status.getLockdTerm(),
           status.getInGrace() ? " (in grace)" : "",
-          status.getLeases());
+          status.getLeases(),
+          FeatureLevel.of(status.getLevel()));
       foreign(out, status);
     }
 
@@ -216,6 +222,7 @@ final class ClusterCommand extends CommandGroup {
       return new StatusView(
           String.format(Locale.ROOT, "%016x", status.getCluster()),
           status.getVersion(),
+          FeatureLevel.of(status.getLevel()),
           status.getLeader(),
           status.getAppliedIndex(),
           status.getLockdTerm(),
@@ -235,7 +242,8 @@ final class ClusterCommand extends CommandGroup {
               "ID",
               "ADDRESS",
               "MACHINE",
-              "ZONE");
+              "ZONE",
+              "VERSION");
       for (int i = 0; i < views.size(); i++) {
         DaemonView view = views.get(i);
         table.row(
@@ -249,7 +257,8 @@ final class ClusterCommand extends CommandGroup {
                 Words.shortId(rows.get(i).getDaemon()),
                 view.address(),
                 LockViews.dash(view.machine()),
-                LockViews.dash(view.zone())));
+                LockViews.dash(view.zone()),
+                view.version()));
       }
       return table;
     }
@@ -270,7 +279,9 @@ final class ClusterCommand extends CommandGroup {
     private Table mounts(List<MountView> views) {
       Table table =
           wide.table(
-              List.of("MOUNT", "STATE", "VOLUME", "HOST", "PID", "OPEN", "HEARD"), "SESSION");
+              List.of("MOUNT", "STATE", "VOLUME", "HOST", "PID", "OPEN", "HEARD"),
+              "SESSION",
+              "VERSION");
       for (MountView view : views) {
         table.row(
             wide.cells(
@@ -282,7 +293,8 @@ final class ClusterCommand extends CommandGroup {
                     view.pid(),
                     view.openFiles(),
                     view.heard()),
-                view.session() == 0 ? "-" : view.session()));
+                view.session() == 0 ? "-" : view.session(),
+                LockViews.dash(view.version())));
       }
       return table;
     }

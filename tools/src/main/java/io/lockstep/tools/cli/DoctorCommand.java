@@ -156,6 +156,7 @@ final class DoctorCommand implements Callable<Integer> {
     List<ReadyFile> mounts = MountRecord.ofCluster(ClusterDirectory.state(), status.getCluster());
     LocalDiagnosis.keepers(mounts).forEach(this::add);
     VersionGaps.of(status, view.masters()).forEach(this::add);
+    UpgradeCommand.maybeRemind(status, cluster, output.err());
     Request list = Request.newBuilder().setListLeases(ListLeases.getDefaultInstance()).build();
     ListLeasesReply lockd = connection.ask(list, ClusterOptions.ASK_NS).getListLeases();
     Stream<Long> locked = lockd.getLocksList().stream().map(FileLockRow::getInode);

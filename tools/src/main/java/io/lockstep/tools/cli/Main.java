@@ -4,6 +4,7 @@ import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.HomePath;
+import io.lockstep.tools.process.Version;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
@@ -27,7 +28,6 @@ import picocli.CommandLine.TypeConversionException;
 @Command(
     name = "lockstep",
     description = "A replicated filesystem: every write goes to all replicas of its file.",
-    version = "lockstep 0.1.0",
     mixinStandardHelpOptions = true,
     synopsisSubcommandLabel = "COMMAND",
     footer = {
@@ -97,6 +97,7 @@ public final class Main implements Callable<Integer> {
     boolean all = !COMMANDS.containsKey(named) || named.equals("completion");
     boolean upgrade = named.equals("mount") && MountUpgradeCommand.isNamedBy(List.of(words));
     CommandLine lockstep = new CommandLine(new Main());
+    lockstep.getCommandSpec().version("lockstep " + Version.TEXT);
     COMMANDS.forEach(
         (name, command) -> {
           if (all || name.equals(named) || name.equals(HELP)) {

@@ -40,19 +40,25 @@ final class MasterAdmin {
   static final class Listing implements Callable<Integer> {
     @Mixin private ClusterOptions cluster;
     @Mixin private OutputOptions output;
+    @Mixin private WideOption wide;
 
     @Override
     public Integer call() throws UserError, Outcome {
-      return list(cluster, output);
+      return list(cluster, output, wide);
     }
   }
 
-  private static int list(ClusterOptions cluster, OutputOptions output) throws UserError, Outcome {
+  private static int list(ClusterOptions cluster, OutputOptions output, WideOption wide)
+      throws UserError, Outcome {
     try (AdminConnection connection = cluster.connect()) {
       List<MasterView> masters = MasterViews.of(connection);
-      Table table = new Table("MASTER", "ADDRESS", "ROLE", "STATE");
+      Table table = wide.table(List.of("MASTER", "ADDRESS", "ROLE", "STATE"), "VERSION");
       masters.forEach(
-          each -> table.row(each.master(), each.address(), each.role(), each.stateInWords()));
+          each ->
+              table.row(
+                  wide.cells(
+                      List.of(each.master(), each.address(), each.role(), each.stateInWords()),
+                      LockViews.dash(each.version()))));
       output.print(masters, table);
       return output.explain(MasterViews.ill(masters));
     }
@@ -89,7 +95,7 @@ final class MasterAdmin {
       } else {
         new Masters(local).add(Steps.printedTo(output.err()));
       }
-      return list(cluster, output);
+      return list(cluster, output, new WideOption());
     }
 
     private static UserError notJoined() {

@@ -1,5 +1,6 @@
 package io.lockstep.tools.cli;
 
+import io.lockstep.core.Build;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.Probe;
@@ -32,6 +33,7 @@ final class MountViews {
    *
    * @param session 0 = the master has ended it
    * @param renewedMsAgo when the master last heard the mount; null without a session
+   * @param version empty without a session
    * @param next what to do if the mount is not well; else null
    */
   record MountView(
@@ -43,6 +45,7 @@ final class MountViews {
       ProcessState state,
       Long renewedMsAgo,
       long openFiles,
+      String version,
       String next) {
     boolean isWell() {
       return state == ProcessState.RUNNING;
@@ -124,6 +127,7 @@ final class MountViews {
         state,
         session.getRenewedMsAgo(),
         session.getOpenInodes(),
+        Build.parse(session.getVersion()).version(),
         state == ProcessState.RUNNING ? null : next);
   }
 
@@ -137,6 +141,7 @@ final class MountViews {
         state,
         null,
         0,
+        "",
         state == ProcessState.RUNNING ? null : next);
   }
 }

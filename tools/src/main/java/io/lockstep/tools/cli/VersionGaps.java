@@ -10,16 +10,23 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
+import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 
 /** Finds the processes of a cluster that run an older version than another one. Immutable. */
 final class VersionGaps {
   private static final Pattern NUMBER = Pattern.compile("\\d{1,9}");
+  private static final Pattern DIGEST = Pattern.compile("\\.[0-9a-f]{8}$");
   private static final String RESTART =
       "install that version on its machine, then stop this process and start it again";
 
   /** A process that says which version it runs. Immutable. */
   private record Running(String name, String version, String upgrade) {
+    /** Equal for builds of the same sources, whatever their times. */
+    String sources() {
+      return DIGEST.matcher(version).results().map(MatchResult::group).findAny().orElse(version);
+    }
+
     int[] numbers() {
       return NUMBER
           .matcher(version)
@@ -59,7 +66,7 @@ final class VersionGaps {
     Comparator<Running> order = Comparator.comparing(Running::numbers, Arrays::compare);
     Running newest = all.stream().max(order).orElse(null);
     return all.stream()
-        .filter(each -> order.compare(each, newest) < 0)
+        .filter(each -> !each.sources().equals(newest.sources()))
         .map(
             each ->
                 new Finding(

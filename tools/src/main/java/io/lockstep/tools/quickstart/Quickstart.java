@@ -1,10 +1,15 @@
 package io.lockstep.tools.quickstart;
 
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Shell;
+import io.lockstep.core.Times;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.cluster.Upgrade;
 import io.lockstep.tools.config.SecretFile;
 import io.lockstep.tools.process.MountFlags;
 import io.lockstep.tools.process.MountPoint;
@@ -28,6 +33,9 @@ import java.util.function.Consumer;
  */
 public final class Quickstart {
   private static final long READY_NS = TimeUnit.SECONDS.toNanos(60);
+
+  /** The session of an older mount that was killed prevents a raise until it ends. */
+  private static final long DEAD_SESSION_NS = Times.DEFAULT.leaseLifeNs() * 3 / 2;
 
   private final LocalCluster cluster;
   private final ClusterDirectory directory;
@@ -102,6 +110,21 @@ public final class Quickstart {
     directory.becomeLatest();
     try (AdminConnection connection = AdminConnection.open(address)) {
       LostDisks.rebuild(connection, progress);
+      raiseLevel(connection, mounted ? 0 : DEAD_SESSION_NS);
+    }
+  }
+
+  /** While an older process runs, the cluster works at its level, and a later start raises it. */
+  private void raiseLevel(AdminConnection connection, long waitNs) throws Outcome {
+    try {
+      if (Upgrade.run(connection, waitNs) < FeatureLevel.HIGHEST) {
+        progress.accept("raised the feature level to " + FeatureLevel.HIGHEST);
+      }
+    } catch (Outcome e) {
+      if (e.code() != ErrorCode.CONFLICT) {
+        throw e;
+      }
+      progress.accept("keeping the feature level: " + Shell.oneLine(e.getMessage()));
     }
   }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
@@ -212,6 +213,22 @@ class DiagnosisTest {
   }
 
   @Test
+  void buildsDifferByTheirSourcesAndAreOrderedByTheirTimes() {
+    ClusterStatusReply.Builder status = ClusterStatusReply.newBuilder();
+    for (String stamp :
+        List.of(
+            "20270101.090000.99999999", "20270101.100000.0a0a0a0a", "20270102.080000.0a0a0a0a")) {
+      status
+          .addSessionsBuilder()
+          .setMountPoint("/m")
+          .setVersion(Build.current("0.2.0+" + stamp).text());
+    }
+    assertThat(VersionGaps.of(status.build(), List.of()))
+        .extracting(Finding::what)
+        .containsExactly("the mount on /m runs version 0.2.0+20270101.090000.99999999");
+  }
+
+  @Test
   void lastLinesSayWhyAProcessEnded() {
     Finding dead = Finding.of("storage-1", ProcessState.DEAD, "start");
     List<String> stopped = List.of("INFO Lifetime stopped");
@@ -248,6 +265,7 @@ class DiagnosisTest {
         new ClusterCommand.StatusView(
             "",
             "",
+            1,
             "no.such.host:1",
             0,
             0,

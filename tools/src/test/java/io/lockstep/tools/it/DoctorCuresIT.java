@@ -6,20 +6,15 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.lockstep.fs.fuse.Posix;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.config.SecretFile;
-import io.lockstep.tools.process.Version;
 import io.lockstep.tools.quickstart.LocalCluster;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.ReadyFile;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.FileSystem;
-import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -41,7 +36,6 @@ class DoctorCuresIT extends ClusterCase {
   private static final String STORAGE = "storage-2";
   private static final String START = "lockstep quickstart --dir";
   private static final String RESUME = "kill -CONT";
-  private static final String OLDER = "0.0.9";
   private static final int LAST = Order.DEFAULT + 1;
 
   private static Operator operator;
@@ -250,36 +244,34 @@ class DoctorCuresIT extends ClusterCase {
     operator.cures(STORAGE + " is dead", "another cluster secret", START);
   }
 
+  private static String version(Map<String, String> environment) throws Exception {
+    return TestCluster.run(environment, List.of("--version"))
+        .out()
+        .strip()
+        .replace("lockstep ", "");
+  }
+
   /** Makes a product that differs from this one only in the version that it says. */
   private static Map<String, String> olderVersion() throws Exception {
     Path older = top.resolve("older");
     TestCluster.shell(
-        "mkdir -p \"$2/lib\"; ln -s \"$1\"/lib/* \"$2/lib\"; cp --remove-destination \"$1/lib/lockstep.jar\" \"$2/lib\"",
+        "mkdir -p \"$2/lib\"; ln -s \"$1\"/lib/*.jar \"$2/lib\"; echo older >\"$2/lib/stamp\"",
         TestCluster.environment().get("LOCKSTEP_DIST"),
         older);
-    try (FileSystem jar = FileSystems.newFileSystem(older.resolve("lib/lockstep.jar"));
-        Stream<Path> classes = Files.list(jar.getPath("io/lockstep/tools/process"))) {
-      for (Path each : classes.toList()) {
-        String bytes = Files.readString(each, StandardCharsets.ISO_8859_1);
-        // A constant of a class file begins with its length.
-        String changed =
-            bytes.replace(
-                (char) Version.TEXT.length() + Version.TEXT, (char) OLDER.length() + OLDER);
-        Files.writeString(each, changed, StandardCharsets.ISO_8859_1);
-      }
-    }
     return Map.of("LOCKSTEP_DIST", older.toString());
   }
 
   @Test
   void versionsDoNotFit() throws Exception {
     Map<String, String> older = olderVersion();
+    String before = version(older);
+    String now = version(Map.of());
     restartStorage(older);
-    operator.finds(STORAGE + " runs version " + OLDER, Version.TEXT, "start it again");
+    operator.finds(STORAGE + " runs version " + before, now, "start it again");
     restartStorage(Map.of());
     cluster.stop(TestCluster.MASTER);
     with(older).startMaster(cluster.directory().masterPort().kept());
-    operator.finds(" runs version " + OLDER, "storage-1 runs " + Version.TEXT, "start it again");
+    operator.finds(" runs version " + before, "storage-1 runs " + now, "start it again");
     cluster.stop(TestCluster.MASTER);
     operator.types(START + " " + top);
     operator.types(
@@ -287,7 +279,7 @@ class DoctorCuresIT extends ClusterCase {
             + older.get("LOCKSTEP_DIST")
             + " lockstep mount demo -o handover "
             + there);
-    operator.cures(there + " runs version " + OLDER, Version.TEXT, "lockstep mount upgrade");
+    operator.cures(there + " runs version " + before, now, "lockstep mount upgrade");
     operator.types("lockstep umount " + there);
   }
 

@@ -119,6 +119,14 @@ class HandshakeTest {
   }
 
   @Test
+  void helloOfTheFirstReleaseIsToldToUpgrade() throws Exception {
+    byte[] roleAsText = {3 << 3 | 2, 5, 'a', 'd', 'm', 'i', 'n'};
+    Hello first = client("s", 0).hello().toBuilder().clearRole().mergeFrom(roleAsText).build();
+    assertThat(server("s", 5).onHello(first, Holder.OF_SECRET).getMessage())
+        .endsWith("use a newer lockstep");
+  }
+
+  @Test
   void anotherClusterIsRefusedByEitherSide() throws Exception {
     ServerHandshake server = server("s", 5);
     ClientHandshake client = client("s", 6);
