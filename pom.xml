@@ -21,6 +21,7 @@
     <module>fs</module>
     <module>tools</module>
     <module>simulation</module>
+    <module>repro</module>
   </modules>
 
   <properties>

@@ -12,7 +12,7 @@
 
   <artifactId>lockstep-tools</artifactId>
   <name>Lockstep tools</name>
-  <description>The command line `lockstep`, quickstart, reproduction and load tools, web console.</description>
+  <description>The command line `lockstep`, quickstart and load tools.</description>
 
   <dependencies>
     <dependency>

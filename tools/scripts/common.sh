@@ -93,7 +93,7 @@ maven_build() {
   mkdir -p "$top/target"
   for mode in -o ""; do
     [[ -n $mode ]] || say "fetching libraries (the first build takes a few minutes)"
-    if (cd "$top" && mvn -B $mode -Pfast -pl tools -am package -DskipTests) > >(tee "$log" | build_progress) 2>&1; then return 0; fi
+    if (cd "$top" && mvn -B $mode -Pfast -pl repro -am package -DskipTests) > >(tee "$log" | build_progress) 2>&1; then return 0; fi
     grep -qE 'offline mode|has not been downloaded|was not found in .* during a previous attempt' "$log" || break
   done
   grep -E '^\[ERROR\]' "$log" | head -20 >&2
@@ -119,9 +119,16 @@ build_stamp() (
   echo "$(date -ud "@$seconds" +%Y%m%d.%H%M%S).${digest:0:8}"
 )
 
+# The jars that Maven packaged last, in `packaged`. A build for the tests of one module may have left out the reproductions.
+find_packaged() {
+  packaged=("$top"/tools/target/lib/*.jar "$top"/tools/target/lockstep.jar)
+  [[ ! -e $top/repro/target/lockstep-repro.jar ]] || packaged+=("$top/repro/target/lockstep-repro.jar")
+}
+
 # Puts what was built into a directory of its own, so that running processes keep the jars that they started with.
 make_dist() {
-  local target=$top/tools/target id dist jar
+  local target=$top/tools/target id dist jar packaged
+  find_packaged
   if is_in_dist "$target/dist"; then
     build_stamp >"$target/stamp" && mv "$target/stamp" "$target/dist/lib/stamp"
     return
@@ -129,7 +136,7 @@ make_dist() {
   id=dist-$(date +%s)-$$
   dist=$target/$id
   mkdir -p "$dist/lib" "$dist/native"
-  for jar in "$target"/lib/*.jar "$target"/lockstep.jar; do
+  for jar in "${packaged[@]}"; do
     case ${jar##*/} in
       # Ours are written anew by each build; those of others never change.
       lockstep*) cp "$jar" "$dist/lib/" ;;
@@ -146,7 +153,8 @@ make_dist() {
 
 # Whether the product in $1 is the jars that Maven packaged last, no more and no fewer. Equal classes make equal jars.
 is_in_dist() {
-  local jar packaged=("$top"/tools/target/lib/*.jar "$top"/tools/target/lockstep.jar) there=("$1"/lib/*.jar)
+  local jar packaged there=("$1"/lib/*.jar)
+  find_packaged
   [[ -e $1/complete ]] && ((${#packaged[@]} == ${#there[@]})) || return 1
   for jar in "${packaged[@]}"; do cmp -s "$jar" "$1/lib/${jar##*/}" || return 1; done
 }
@@ -194,7 +202,7 @@ unpack_native() {
 }
 
 is_built() {
-  [[ -e $top/tools/target/dist/complete ]] || return 1
+  [[ -e $top/tools/target/dist/complete && -e $top/tools/target/dist/lib/lockstep-repro.jar ]] || return 1
   [[ -e $top/pom.xml ]] || return 0
   local newer
   newer=$(cd "$top" && find pom.xml ./*/pom.xml ./*/src/main -newer tools/target/dist/complete -print -quit 2>/dev/null)
@@ -217,7 +225,7 @@ build_simulation() {
     say "building the simulator"
     find_java || die "no Java 17 or newer found"
     local stamp; stamp=$(mktemp "$top/target/stamp.XXXXXX")
-    (cd "$top" && mvn -q -B -Pfast -pl simulation -am package -DskipTests) || die "the simulator cannot be built"
+    (cd "$top" && mvn -q -B -Pfast -pl simulation -am package -DskipTests) >&2 || die "the simulator cannot be built"
     # Sources that changed meanwhile are newer than what was made.
     mv "$stamp" "$top/simulation/target/built"
   fi

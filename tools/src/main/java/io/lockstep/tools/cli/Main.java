@@ -67,14 +67,8 @@ public final class Main implements Callable<Integer> {
     COMMANDS.put("bench", BenchCommand.class);
     COMMANDS.put("stress", StressCommand.class);
     COMMANDS.put("explore", SourceTreeCommand.Explore.class);
-    COMMANDS.put("repro", ReproCommand.class);
+    COMMANDS.put("repro", SourceTreeCommand.Repro.class);
     COMMANDS.put("simulate", SourceTreeCommand.Simulate.class);
-    COMMANDS.put("repro-master", ReproCommand.Master.class);
-    COMMANDS.put("repro-mount", ReproCommand.Mount.class);
-    COMMANDS.put("repro-mounts", StormReproduction.Mounts.class);
-    COMMANDS.put("repro-snapshot-master", SnapshotReproduction.Master.class);
-    COMMANDS.put("repro-storage", ReplicaReproductions.Storage.class);
-    COMMANDS.put("repro-writer", ReplicaReproductions.Writer.class);
     COMMANDS.put("completion", Main.Completion.class);
   }
 
@@ -89,16 +83,23 @@ public final class Main implements Callable<Integer> {
    * all commands if they name none. Reading the options of all takes longer than most commands run.
    */
   static CommandLine commandLine(String... words) {
+    return commandLine(Map.of(), words);
+  }
+
+  /** The same with the commands of another jar, which replace those of the same name. */
+  public static CommandLine commandLine(Map<String, Class<?>> more, String... words) {
+    Map<String, Class<?>> commands = new LinkedHashMap<>(COMMANDS);
+    commands.putAll(more);
     String named =
         Stream.of(words)
             .filter(word -> !word.equals(HELP) && !word.startsWith("-"))
             .findFirst()
             .orElse("");
-    boolean all = !COMMANDS.containsKey(named) || named.equals("completion");
+    boolean all = !commands.containsKey(named) || named.equals("completion");
     boolean upgrade = named.equals("mount") && MountUpgradeCommand.isNamedBy(List.of(words));
     CommandLine lockstep = new CommandLine(new Main());
     lockstep.getCommandSpec().version("lockstep " + Version.TEXT);
-    COMMANDS.forEach(
+    commands.forEach(
         (name, command) -> {
           if (all || name.equals(named) || name.equals(HELP)) {
             lockstep.addSubcommand(

@@ -10,8 +10,8 @@ import picocli.CommandLine.Spec;
 import picocli.CommandLine.Unmatched;
 
 /**
- * An entry in {@code lockstep help} for what is in the module {@code simulation}, and so not part
- * of the product: the launcher of the source tree runs it. Confined to the main thread.
+ * An entry in {@code lockstep help} for what is in the modules {@code simulation} and {@code
+ * repro}, and so not part of the product: the launcher runs it. Confined to the main thread.
  */
 @Command(mixinStandardHelpOptions = true)
 abstract class SourceTreeCommand implements Callable<Integer> {
@@ -38,6 +38,16 @@ abstract class SourceTreeCommand implements Callable<Integer> {
       },
       footer = {"", "Example: lockstep explore eager-lock --variant afr-before"})
   static final class Explore extends SourceTreeCommand {}
+
+  /** {@code lockstep repro}. */
+  @Command(
+      name = "repro",
+      description = {
+        "Shows a bug of another system, and that it is not here.",
+        "Its bugs and options: lockstep help repro"
+      },
+      footer = {"", "Example: lockstep repro eager-lock --variant afr-before --seconds 10"})
+  static final class Repro extends SourceTreeCommand {}
 
   /** {@code lockstep simulate}. */
   @Command(

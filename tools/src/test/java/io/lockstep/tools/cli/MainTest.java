@@ -71,16 +71,6 @@ class MainTest {
         "master --data d --secret-file s --metrics here | metrics is \"here\", expected [HOST:]PORT",
         "mount upgrade | upgrade what? give either DIR or --all",
         "bench none | none is not a directory",
-        "repro | which bug? one of: eager-lock, create-verify, crash-loop, snapshot-apply,"
-            + " mount-storm (see: lockstep help repro)",
-        "repro crash-loop --rounds 0 | --rounds is 0, expected 1 to 1000000",
-        "repro create-verify --variant ours | --variant is \"ours\", expected longhorn-before or",
-        "repro eager-lock --variant ours | --variant is \"ours\", expected afr-before, afr-after",
-        "repro eager-lock --threads 1 | --threads is 1, expected 2 to 256",
-        "repro snapshot-apply --variant ours | --variant is \"ours\", expected cubefs-before,",
-        "repro mount-storm --variant ours | --variant is \"ours\", expected zfs-before or lockstep",
-        "repro mount-storm --minutes 0 | --minutes is 0.0, expected more than 0, and 1440 at most",
-        "repro eager-lock --delay nap=1..2 | --delay is \"nap=1..2\", expected point=ms..ms",
         "stress none | none is not a directory",
       })
   void misuseIsOneLineAndExitCode2(String line, String complaint) {
