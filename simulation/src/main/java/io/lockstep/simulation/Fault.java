@@ -31,7 +31,7 @@ public enum Fault {
   SYNC_FAILURE,
   /** A disk is slow for a while. */
   SLOW_DISK,
-  /** A disk is full for a while. */
+  /** One disk, or each, runs out of bytes or inodes for a while, in the middle of a step. */
   FULL_DISK,
   /** A bit of an object changes on the disk. */
   BIT_FLIP,

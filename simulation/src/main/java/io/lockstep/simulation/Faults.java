@@ -453,11 +453,19 @@ final class Faults {
     later(SECOND_NS + uptoNs(10), () -> node.disk().syncNs(300_000));
   }
 
+  /** Equal disks fill up at about the same time. */
   private void fullDisk() {
-    StorageNode node = pick(cluster.storages());
-    time.note(node.host().name(), "its disk is full");
-    node.disk().capacity(0);
-    later(SECOND_NS + uptoNs(10), () -> node.disk().capacity(1L << 40));
+    boolean inodes = random.nextBoolean();
+    for (StorageNode node :
+        random.nextInt(3) == 0 ? cluster.storages() : List.of(pick(cluster.storages()))) {
+      time.note(node.host().name(), "its disk runs out of " + (inodes ? "inodes" : "bytes"));
+      if (inodes) {
+        node.disk().fillInodesAfter(random.nextInt(8));
+      } else {
+        node.disk().fillBytesAfter(random.nextInt(8));
+      }
+      later(SECOND_NS + uptoNs(10), node.disk()::makeRoom);
+    }
   }
 
   /** Ends all faults and starts every process that is down. */

@@ -433,6 +433,7 @@ final class Control {
       reply.setRegister(true);
     } else if (Replies.isOk(outcome)) {
       daemons.onHeartbeat(said, ports.nowNs());
+      sessions.onSetsWithoutInodes(status.setsWithoutInodes());
       board.onHeard(id, said.getIncarnation(), said.getReplicasList());
     }
     reply.addAllEpochs(board.epochsOf(id));

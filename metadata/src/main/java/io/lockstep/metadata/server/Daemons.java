@@ -6,6 +6,7 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.DaemonHeartbeat;
 import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.DaemonRow;
+import io.lockstep.wire.message.DiskInodes;
 import io.lockstep.wire.message.RegisterDaemon;
 import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.Retirement;
@@ -36,6 +37,7 @@ final class Daemons {
     private long capacityBytes;
     private long freeBytes;
     private long usedBytes;
+    private DiskInodes inodes = DiskInodes.getDefaultInstance();
     private List<ReplicaRow> replicas = List.of();
     private boolean called;
     private int failedCalls;
@@ -75,6 +77,15 @@ final class Daemons {
     /** The free space that clients may fill. */
     long freeBytes() {
       return freeBytes;
+    }
+
+    /** How many more files clients may make; {@code Long.MAX_VALUE} if no limit is known. */
+    long freeInodes() {
+      return inodes.getTotal() == 0 ? Long.MAX_VALUE : inodes.getFree();
+    }
+
+    private long bytesForNewFiles() {
+      return freeInodes() == 0 ? 0 : freeBytes;
     }
 
     String name() {
@@ -169,7 +180,7 @@ final class Daemons {
         daemon.name(),
         daemon.incarnation(),
         isAlive(daemon.id(), nowNs),
-        daemon.freeBytes(),
+        daemon.bytesForNewFiles(),
         daemon.record.getMachine(),
         daemon.zone,
         daemon.record.hasRetirement()
@@ -190,6 +201,7 @@ final class Daemons {
       daemon.capacityBytes = said.getCapacityBytes();
       daemon.freeBytes = said.getFreeBytes();
       daemon.usedBytes = said.getUsedBytes();
+      daemon.inodes = said.getInodes();
     }
   }
 
@@ -206,6 +218,7 @@ final class Daemons {
     daemon.capacityBytes = said.getCapacityBytes();
     daemon.freeBytes = said.getFreeBytes();
     daemon.usedBytes = said.getUsedBytes();
+    daemon.inodes = said.getInodes();
     daemon.zone = said.getZone();
     if (!said.getDiskError().isEmpty()) {
       daemon.diskError = said.getDiskError();
@@ -297,7 +310,7 @@ final class Daemons {
   long leastFreeBytes() {
     return daemons.values().stream()
         .filter(each -> each.capacityBytes > 0)
-        .mapToLong(Daemon::freeBytes)
+        .mapToLong(Daemon::bytesForNewFiles)
         .min()
         .orElse(Long.MAX_VALUE);
   }
@@ -357,6 +370,7 @@ final class Daemons {
                     .setName(each.record.getName())
                     .setCapacityBytes(each.capacityBytes)
                     .setFreeBytes(each.freeBytes)
+                    .setInodes(each.inodes)
                     .setUnreachable(each.unreachable)
                     .setClockAheadMs(each.clockAheadMs)
                     .setDiskError(each.diskError)

@@ -129,7 +129,9 @@ final class Mutations {
                     .clearFoundNamesLease()
                     .clearFileLease()
                     .clearFileLeaseMode());
-    if (request.hasCreateInode() || request.hasDelegate() || request.hasApplyChanges()) {
+    if (request.hasCreateInode()) {
+      operation.setSet(sessions.setForCreate(id.session));
+    } else if (request.hasDelegate() || request.hasApplyChanges()) {
       operation.setSet(sessions.set(id.session));
     }
     ports.submit(operation, reply -> onDone(id, request, reply));

@@ -9,6 +9,7 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
@@ -50,6 +51,9 @@ final class Sessions {
 
   @GuardedBy("lock")
   private long lastCheckNs;
+
+  @GuardedBy("lock")
+  private Set<Long> setsWithoutInodes = Set.of();
 
   Sessions(long lifeNs, long stallNs) {
     this.lifeNs = lifeNs;
@@ -181,6 +185,26 @@ final class Sessions {
     try {
       Session session = sessions.get(id);
       return session == null ? 0 : session.set;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The same, but 0 if the set has no inode left. The log then refuses a new file with ENOSPC. */
+  long setForCreate(long id) {
+    lock.lock();
+    try {
+      long set = set(id);
+      return setsWithoutInodes.contains(set) ? 0 : set;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  void onSetsWithoutInodes(Set<Long> sets) {
+    lock.lock();
+    try {
+      setsWithoutInodes = sets;
     } finally {
       lock.unlock();
     }

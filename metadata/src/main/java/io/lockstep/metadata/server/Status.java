@@ -17,11 +17,20 @@ import io.lockstep.wire.message.StatFilesystemReply;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeReply;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.LongStream;
 
 /** Answers status commands and statfs(2). Confined to the master agent. */
 final class Status {
+  /** For disks that have no limit of inodes. */
   private static final int BYTES_PER_FREE_INODE = 4096;
+
   private static final long ROOM_BYTES_MIN = 1L << 30;
+
+  /** More files than mounts make between a heartbeat and the return of their delegations. */
+  private static final long ROOM_INODES_MIN = 32_768;
+
   private static final Reply CLOSED = Replies.failure(ErrorCode.CLOSING, "the master is closed");
 
   private final MasterContext ports;
@@ -139,12 +148,15 @@ final class Status {
     long total = 0;
     long used = 0;
     long available = 0;
+    long inodes = 0;
     for (long set : volume.getSetsList()) {
       SetConfig config = board.config(set);
       Room room = config == null ? Room.NONE : room(config);
       total += room.totalBytes();
       used += room.usedBytes();
       available += room.availableBytes();
+      long free = config == null ? 0 : freeInodes(config);
+      inodes += free == Long.MAX_VALUE ? room.availableBytes() / BYTES_PER_FREE_INODE : free;
     }
     Usage usage = ports.read(state -> namespace.usage(state, volumeId));
     return Reply.newBuilder()
@@ -154,14 +166,42 @@ final class Status {
                 .setFreeBytes(total - used)
                 .setAvailableBytes(available)
                 .setInodes(usage == null ? 0 : usage.files())
-                .setInodesFree(available / BYTES_PER_FREE_INODE))
+                .setInodesFree(inodes))
         .build();
   }
 
   /** Whether the set takes writes, and its fullest member has room for what mounts may buffer. */
   boolean hasRoom(long set) {
     SetConfig config = board.config(set);
-    return config != null && config.isWritable() && room(config).availableBytes() >= ROOM_BYTES_MIN;
+    return config != null
+        && config.isWritable()
+        && room(config).availableBytes() >= ROOM_BYTES_MIN
+        && freeInodes(config) >= ROOM_INODES_MIN;
+  }
+
+  /** The sets in which so many members have no inode left that a new file could not be written. */
+  Set<Long> setsWithoutInodes() {
+    return board.configs().stream()
+        .filter(this::lacksInodes)
+        .map(SetConfig::set)
+        .collect(Collectors.toSet());
+  }
+
+  private boolean lacksInodes(SetConfig config) {
+    int members = config.members().size();
+    long full = freeInodes(config.members()).filter(free -> free == 0).count();
+    return 2 * full > members || (full > 0 && members - full < config.minReplicas());
+  }
+
+  private long freeInodes(SetConfig config) {
+    return lacksInodes(config) ? 0 : freeInodes(config.readers()).min().orElse(0);
+  }
+
+  private LongStream freeInodes(List<Member> members) {
+    return members.stream()
+        .map(member -> daemons.get(member.daemon()))
+        .filter(daemon -> daemon != null)
+        .mapToLong(Daemons.Daemon::freeInodes);
   }
 
   private record Room(long totalBytes, long usedBytes, long availableBytes) {

@@ -286,9 +286,12 @@ public final class Transaction {
     }
   }
 
+  /** Whether most members are full, or so many that the set would take no writes without them. */
   private boolean isFull(int writers) {
     long full = codes.values().stream().filter(code -> code == ErrorCode.NO_SPACE).count();
-    return 2 * full > writers;
+    List<Member> readers = config.readers();
+    long withRoom = readers.stream().filter(m -> codes.get(m.id()) != ErrorCode.NO_SPACE).count();
+    return 2 * full > writers || (withRoom < readers.size() && withRoom < config.minReplicas());
   }
 
   private void pauseAndFetch() {

@@ -18,6 +18,7 @@ import java.util.Random;
  */
 public final class SimDisk {
   private static final int SECTOR_BYTES = 512;
+  private static final long INODES = 1 << 20;
 
   private final VirtualTime time;
   private final SimHost host;
@@ -27,6 +28,12 @@ public final class SimDisk {
   private long syncNs = 300_000;
   private long capacityBytes = 1L << 40;
   private long usedBytes;
+  private long totalInodes = INODES;
+
+  /** Allocations until another program fills the disk; negative = it does not. */
+  private long allocationsToFull = -1;
+
+  private Runnable fill = () -> {};
   private int syncFailures;
   private int rowFailures;
   private long operationsToCut = -1;
@@ -83,6 +90,30 @@ public final class SimDisk {
     capacityBytes = bytes;
   }
 
+  /** From now on, so many more files and directories fit. */
+  public void leaveInodes(long count) {
+    totalInodes = files.inodes() + count;
+  }
+
+  /** All bytes are gone after so many more allocations, though the daemon has just seen room. */
+  public void fillBytesAfter(long allocations) {
+    allocationsToFull = allocations;
+    fill = () -> capacity(0);
+  }
+
+  /** The same for inodes. */
+  public void fillInodesAfter(long allocations) {
+    allocationsToFull = allocations;
+    fill = () -> leaveInodes(0);
+  }
+
+  /** Gives the disk all its bytes and inodes back. */
+  public void makeRoom() {
+    allocationsToFull = -1;
+    capacityBytes = 1L << 40;
+    totalInodes = INODES;
+  }
+
   /** Cuts the power after so many more disk operations, in the middle of a step of the daemon. */
   public void cutAfter(long operations) {
     operationsToCut = operations;
@@ -93,7 +124,7 @@ public final class SimDisk {
     syncFailures = 0;
     rowFailures = 0;
     operationsToCut = -1;
-    capacityBytes = 1L << 40;
+    makeRoom();
     syncNs = 300_000;
   }
 
@@ -153,7 +184,31 @@ public final class SimDisk {
     }
   }
 
+  private void onAllocation() {
+    if (allocationsToFull >= 0 && allocationsToFull-- == 0) {
+      fill.run();
+    }
+  }
+
+  void takeInode() throws IOException {
+    onAllocation();
+    if (freeInodes() == 0) {
+      throw new IOException("No space left on device");
+    }
+  }
+
+  long totalInodes() {
+    return totalInodes;
+  }
+
+  long freeInodes() {
+    return Math.max(0, totalInodes - files.inodes());
+  }
+
   void take(long bytes) throws IOException {
+    if (bytes > 0) {
+      onAllocation();
+    }
     if (bytes > 0 && usedBytes + bytes > capacityBytes) {
       throw new IOException("No space left on device");
     }

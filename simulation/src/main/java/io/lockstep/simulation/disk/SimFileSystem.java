@@ -85,11 +85,13 @@ final class SimFileSystem extends FileSystem {
     if (node(path) != null) {
       throw new FileAlreadyExistsException(path.toString());
     }
+    disk.takeInode();
     change(Map.of(path.toAbsolutePath().toString(), Directory.DIRECTORY), Set.of());
   }
 
   SimFile makeFile(SimPath path) throws IOException {
     requireParent(path);
+    disk.takeInode();
     SimFile file = new SimFile(disk);
     change(Map.of(path.toAbsolutePath().toString(), file), Set.of());
     return file;
@@ -104,6 +106,11 @@ final class SimFileSystem extends FileSystem {
       throw new FileAlreadyExistsException(link.toString());
     }
     change(Map.of(link.toAbsolutePath().toString(), node(existing)), Set.of());
+  }
+
+  /** The inodes in use. A hard link counts as one more. */
+  int inodes() {
+    return names.size();
   }
 
   /** How many names the file has. */

@@ -59,6 +59,10 @@ final class SimStore extends FileStore {
 
   @Override
   public Object getAttribute(String attribute) {
-    throw new UnsupportedOperationException();
+    return switch (attribute) {
+      case "totalInodes" -> disk.totalInodes();
+      case "freeInodes" -> disk.freeInodes();
+      default -> throw new UnsupportedOperationException(attribute);
+    };
   }
 }

@@ -23,8 +23,6 @@ import java.util.function.Consumer;
  * is submitted.
  */
 abstract class ChangeOperation extends RequestOperation {
-  /** Limit of client-written ranges that a daemon remembers. Reaching it means heal is stuck. */
-  private static final int TAKEN_RANGES_MAX = 1_000_000;
 
   private final ObjectContext context;
   private StoredObject object;
@@ -110,19 +108,28 @@ abstract class ChangeOperation extends RequestOperation {
     if (object.isDamaged()) {
       throw new Outcome(ErrorCode.CORRUPT, "object " + object.key() + " is damaged");
     }
+    checkInode(agent);
     long needed = bytesNeeded(object);
     if (needed > 0 && !agent.space().tryTake(needed, agent.nowNs())) {
       throw new Outcome(ErrorCode.NO_SPACE, "the disk of this member is full");
     }
-    if (view.mode() == MemberMode.WO && agent.table().takenRanges() > TAKEN_RANGES_MAX) {
+    if (view.mode() == MemberMode.WO && agent.table().hasTooMuchTaken()) {
       throw new Outcome(
           ErrorCode.IO_ERROR, "too much was written while this member heals: it begins anew");
+    }
+  }
+
+  private void checkInode(DiskAgent agent) throws Outcome {
+    if (touchesData() && !object.exists()) {
+      agent.space().inodes().checkRoom(1);
     }
   }
 
   @Override
   final void onCommitted(DiskAgent agent) throws Outcome {
     object.onExecuted();
+    // Earlier changes of this batch may have used up the inodes.
+    checkInode(agent);
     take(taken -> {});
     apply(object);
     if (durability() == Durability.RECEIVED) {

@@ -211,6 +211,10 @@ final class DiskAgent {
   private void drain() {
     try {
       runBatch(take());
+      table.trimSums();
+    } catch (IOException e) {
+      // The database has stopped, and the next heartbeat ends the daemon.
+      LOG.error("checksums cannot be stored: {}", e.getMessage());
     } finally {
       boolean more;
       lock.lock();

@@ -34,6 +34,7 @@ final class Registration {
   private final DaemonContext context;
   private final MasterLink master;
   private final ConfigKeeper configs;
+  private final DiskLog diskLog;
   private final String address;
   private final Supplier<List<ReplicaRow>> rows;
   private final Runnable onRegistered;
@@ -66,6 +67,7 @@ final class Registration {
     this.context = context;
     this.master = master;
     this.configs = configs;
+    this.diskLog = new DiskLog(context);
     this.address = address;
     this.rows = rows;
     this.onRegistered = onRegistered;
@@ -131,6 +133,7 @@ final class Registration {
                     .addAllReplicas(rows.get())
                     .setCapacityBytes(context.space().capacityBytes())
                     .setFreeBytes(context.space().availableBytes(context.nowNs()))
+                    .setInodes(context.space().inodes().available())
                     .setUsedBytes(context.space().usedBytes()))
             .build(),
         this::onRegisterReply);
@@ -217,6 +220,7 @@ final class Registration {
     if (stopped) {
       return;
     }
+    diskLog.onHeartbeat();
     String failure = storeFailure();
     if (failure != null) {
       // Nothing can be made durable any more. A new run can, and heals from the others.
@@ -235,6 +239,7 @@ final class Registration {
                     .setIncarnation(context.data().incarnation())
                     .setCapacityBytes(context.space().capacityBytes())
                     .setFreeBytes(context.space().availableBytes(context.nowNs()))
+                    .setInodes(context.space().inodes().available())
                     .setUsedBytes(context.space().usedBytes())
                     .setDiskError(context.counters().objects.takeDiskError())
                     .setZone(context.options().zone())

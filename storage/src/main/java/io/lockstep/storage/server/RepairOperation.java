@@ -190,6 +190,9 @@ abstract class RepairOperation extends DiskOperation {
         if (!owner.settling() && object().repairTask() < 0) {
           throw new Outcome(ErrorCode.CONFLICT, "the object is being settled");
         }
+        if (!object().exists() && !object().marks().tombstone() && source.sizeBytes() > 0) {
+          agent.space().inodes().checkRoomForRepair();
+        }
         Decision decision =
             agent
                 .markRules()
@@ -452,6 +455,11 @@ abstract class RepairOperation extends DiskOperation {
   /** Deletes an object that is deleted at the source. */
   static DiskOperation delete(Owner owner, long inode, Token token, Listener listener) {
     return new RepairOperation(owner, inode, listener) {
+      @Override
+      boolean servesStopped(DiskAgent agent) {
+        return true;
+      }
+
       @Override
       boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
         if (object().hasAdmitted()) {

@@ -10,6 +10,7 @@ import io.lockstep.storage.registry.ReplicaState;
 import io.lockstep.storage.registry.Verify;
 import io.lockstep.storage.store.Family;
 import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.ReplicaDirectory;
 import io.lockstep.wire.message.DeleteReplica;
 import io.lockstep.wire.message.EnsureReplica;
 import io.lockstep.wire.message.SetConfigMessage;
@@ -199,10 +200,13 @@ final class ReplicaKeeper {
         () -> {
           IOException failure = null;
           try {
+            context.space().inodes().checkRoom(ReplicaDirectory.EMPTY_INODES);
             rules.onCreate(context.directories().directory(set));
             context.directories().ensure(set, request.getVolume(), wallTimeNs);
           } catch (IOException e) {
             failure = e;
+          } catch (Outcome e) {
+            failure = new IOException(e.getMessage(), e);
           }
           IOException problem = failure;
           context.toControl(() -> onCreated(request, problem));

@@ -3,6 +3,7 @@ package io.lockstep.storage.server;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Totals;
 import io.lockstep.storage.store.DiskSpace;
+import io.lockstep.wire.message.DiskInodes;
 import io.lockstep.wire.message.ReplicaRow;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,7 +16,17 @@ import java.util.Map;
  * @param freeBytes what clients may fill
  */
 public record StorageReport(
-    boolean heard, long capacityBytes, long freeBytes, List<OfReplica> replicas) {
+    boolean heard,
+    long capacityBytes,
+    long freeBytes,
+    List<OfReplica> replicas,
+    DiskInodes inodes) {
+  /** For a disk without a limit of inodes. */
+  public StorageReport(
+      boolean heard, long capacityBytes, long freeBytes, List<OfReplica> replicas) {
+    this(heard, capacityBytes, freeBytes, replicas, DiskInodes.getDefaultInstance());
+  }
+
   /**
    * A replica that is live, or could not be created. Immutable.
    *
@@ -37,6 +48,10 @@ public record StorageReport(
     }
     DiskSpace space = context.space();
     return new StorageReport(
-        heard, space.capacityBytes(), space.availableBytes(context.nowNs()), List.copyOf(replicas));
+        heard,
+        space.capacityBytes(),
+        space.availableBytes(context.nowNs()),
+        List.copyOf(replicas),
+        space.inodes().available());
   }
 }

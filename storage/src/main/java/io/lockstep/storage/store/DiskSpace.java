@@ -27,6 +27,7 @@ public final class DiskSpace {
   private static final long FRESH_NS = 200_000_000L;
 
   private final Probe probe;
+  private final InodeSpace inodes;
   private final long capacityBytes;
   private final long reserveBytes;
   private final ReentrantLock lock = new ReentrantLock();
@@ -57,14 +58,20 @@ public final class DiskSpace {
             return store.getUnallocatedSpace();
           }
         };
+    this.inodes = InodeSpace.of(directory, store);
     this.capacityBytes = store.getTotalSpace();
     this.reserveBytes = reserveBytes;
   }
 
   public DiskSpace(Probe probe, long capacityBytes, long reserveBytes) {
     this.probe = probe;
+    this.inodes = InodeSpace.UNLIMITED;
     this.capacityBytes = capacityBytes;
     this.reserveBytes = reserveBytes;
+  }
+
+  public InodeSpace inodes() {
+    return inodes;
   }
 
   public long capacityBytes() {

@@ -359,8 +359,14 @@ final class ObjectBacking {
     return new Outcome(ErrorCode.IO_ERROR, "object " + key + " stopped: " + failure);
   }
 
-  /** A full disk may have taken a part of the change. Any other failure stops the object. */
+  /**
+   * A full disk may have taken a part of the change, and a file that could not be made has taken
+   * none. Any other failure stops the object.
+   */
   Outcome onChangeFailed(IOException e, @Nullable ObjectBytes open) {
+    if (!exists) {
+      return failed(e);
+    }
     if (open == null || StoreFailure.code(e) != ErrorCode.NO_SPACE) {
       return stop(e);
     }

@@ -29,6 +29,12 @@ import java.util.function.ObjLongConsumer;
 public final class ObjectTable {
   private static final int OBJECTS_MAX = 8192;
 
+  /** Limit of client-written ranges that a daemon remembers. Reaching it means heal is stuck. */
+  private static final int TAKEN_RANGES_MAX = 1_000_000;
+
+  /** Limit of objects that such ranges keep in one table. */
+  private static final int TAKEN_OBJECTS_MAX = 4 * OBJECTS_MAX;
+
   /** Limit of removed objects that are remembered: more than late requests can name. */
   private static final int FORGOTTEN_MAX = 8192;
 
@@ -36,7 +42,7 @@ public final class ObjectTable {
   private static final int EVICT_LOOKS_MAX = 64;
 
   /** Limit of checksum groups in memory, about 1.2 KiB each. */
-  private static final int SUM_GROUPS_MAX = 16_384;
+  static final int SUM_GROUPS_MAX = 16_384;
 
   /** The counters of all tables of a daemon. Guarded by its atomics. */
   public static final class Counters {
@@ -45,6 +51,13 @@ public final class ObjectTable {
     public final LongAdder openFiles = new LongAdder();
     public final LongAdder takenRanges = new LongAdder();
     private final AtomicReference<String> diskError = new AtomicReference<>("");
+
+    private final AtomicReference<String> failure = new AtomicReference<>("");
+
+    /** The last failure of any kind since the call before; empty if there was none. */
+    public String takeFailure() {
+      return failure.getAndSet("");
+    }
 
     /** The last error of the disk since the call before; empty if there was none. */
     public String takeDiskError() {
@@ -150,6 +163,12 @@ public final class ObjectTable {
     return counters.takenRanges.sum();
   }
 
+  /** Whether the ranges that clients wrote during a heal, or their objects, fill the memory. */
+  public boolean hasTooMuchTaken() {
+    long ranges = takenRanges();
+    return ranges > TAKEN_RANGES_MAX || Math.min(ranges, objects.size()) > TAKEN_OBJECTS_MAX;
+  }
+
   private void evict() {
     int over = objects.size() - OBJECTS_MAX;
     if (over <= 0) {
@@ -161,7 +180,7 @@ public final class ObjectTable {
       StoredObject object = oldest.next();
       if (isIdle(object)) {
         object.backing().closeFile();
-        object.sums().trim();
+        object.sums().distrust();
         oldest.remove();
         over--;
       } else {
@@ -210,6 +229,7 @@ public final class ObjectTable {
 
   /** A full disk, a missing or forbidden file and a lack of descriptors are no bad disk. */
   void onFailed(IOException e) {
+    counters.failure.set(IoReason.withFile(e));
     boolean missing = e instanceof NoSuchFileException || e instanceof LostLayer;
     boolean refused =
         e instanceof AccessDeniedException || IoReason.of(e).contains("many open files");
@@ -224,10 +244,32 @@ public final class ObjectTable {
 
   void onGroups(int more) {
     sumGroups += more;
-    if (sumGroups > SUM_GROUPS_MAX) {
-      // Drops all at once, but seldom. Groups are read again when needed.
-      objects.values().forEach(object -> object.sums().trim());
+  }
+
+  /**
+   * Drops the checksums of the least recently used objects if too many are in memory. Changed ones
+   * are stored first, which is safe under a mark: the next run does not trust them. No batch may be
+   * open, because it could hold older versions.
+   */
+  public void trimSums() throws IOException {
+    if (sumGroups <= SUM_GROUPS_MAX) {
+      return;
     }
+    Iterator<StoredObject> oldest = objects.values().iterator();
+    try (DbBatch batch = db.batch()) {
+      while (sumGroups > SUM_GROUPS_MAX * 3 / 4 && oldest.hasNext()) {
+        StoredObject object = oldest.next();
+        if (!object.marks().isSettled()) {
+          object.flushSums(batch);
+        }
+        object.sums().trim();
+      }
+      db.commit(batch);
+    }
+  }
+
+  int sumGroups() {
+    return sumGroups;
   }
 
   void onCorrupt(ObjectKey key, long block) {

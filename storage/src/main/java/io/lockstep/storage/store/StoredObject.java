@@ -325,7 +325,7 @@ public final class StoredObject {
         at += count;
       }
     } catch (IOException e) {
-      throw backing.stop(e);
+      throw backing.onChangeFailed(e, /* open= */ null);
     } finally {
       table.buffers().give(chunk);
     }
@@ -496,6 +496,10 @@ public final class StoredObject {
    */
   public void deleteFile() throws Outcome {
     backing.deleteFile();
+    if (marks.tombstone()) {
+      // No bytes are left to distrust, and a stopped object could never be forgotten.
+      backing.resume();
+    }
     repair.forgetTaken();
   }
 

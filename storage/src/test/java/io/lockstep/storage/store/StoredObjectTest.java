@@ -423,4 +423,31 @@ class StoredObjectTest {
         });
     return to;
   }
+
+  @Test
+  void checksumsOfAHugeFileLeaveTheMemoryAndComeBack() throws Exception {
+    table.object(new ObjectKey(7, 1));
+    mark(1);
+    BlockSums sums = object().sums();
+    int groups = 2 * ObjectTable.SUM_GROUPS_MAX;
+    for (int group = 0; group < groups; group++) {
+      sums.put((long) group * BlockSums.GROUP_BLOCKS, group);
+      table.trimSums();
+    }
+    assertThat(table.sumGroups()).isLessThanOrEqualTo(ObjectTable.SUM_GROUPS_MAX);
+    for (int group = 0; group < groups; group += 100) {
+      assertThat(sums.sum((long) group * BlockSums.GROUP_BLOCKS)).isEqualTo(group);
+    }
+  }
+
+  @Test
+  void fileThatCannotBeMadeDoesNotStopItsObject() throws Exception {
+    Path group = directories.object(KEY).getParent();
+    Files.delete(group);
+    assertThatThrownBy(() -> write(1, 0, new byte[] {1})).isInstanceOf(Outcome.class);
+    assertThatThrownBy(() -> object().zero(0, 1)).isInstanceOf(Outcome.class);
+    Files.createDirectory(group);
+    write(1, 0, new byte[] {2});
+    assertThat(read(0, 10)).containsExactly(2);
+  }
 }

@@ -66,6 +66,14 @@ public final class ScrubRun {
     return run(targets(name, address, 0));
   }
 
+  /** How far a running scrub is, in words. */
+  public static String progress(ScrubRow row) {
+    String files = row.getObjectsDone() + " of " + row.getObjectsTotal() + " files";
+    return row.getBytesTotal() == 0
+        ? files
+        : files + ", " + (row.getBytesDone() >> 20) + " of " + (row.getBytesTotal() >> 20) + " MiB";
+  }
+
   private record Target(String name, String address, ScrubRow before) {}
 
   private List<Target> targets(String name, String address, long set) throws Outcome {
@@ -112,9 +120,7 @@ public final class ScrubRun {
             read ? row.getProblem() : "not in step, so it was not read");
       }
       if (polls % POLLS_PER_MESSAGE == 0) {
-        progress.accept(
-            String.format(
-                "%s: %d of %d files", target.name(), row.getObjectsDone(), row.getObjectsTotal()));
+        progress.accept(target.name() + ": " + progress(row));
       }
       LockSupport.parkNanos(POLL_NS);
     }

@@ -52,6 +52,25 @@ final class DaemonWarnings {
       long lowBytes = Math.min(LOW_BYTES_MAX, row.getCapacityBytes() / 100 * LOW_PERCENT);
       if (!row.getDiskError().isEmpty() && row.getDiskErrorMsAgo() < RECENT_MS) {
         found.add(failing(name, row));
+      } else if (lacksInodes(row)) {
+        found.add(
+            new Finding(
+                disk(name),
+                "has no free inodes",
+                "each file needs one of its "
+                    + row.getInodes().getTotal()
+                    + " inodes, and only a reserve is left, so its replicas take no new files",
+                NextStep.FULL));
+      } else if (row.getInodes().getFree() < row.getInodes().getTotal() / 100 * LOW_PERCENT) {
+        found.add(
+            new Finding(
+                "the inodes of " + name,
+                "are few",
+                row.getInodes().getFree()
+                    + " of "
+                    + row.getInodes().getTotal()
+                    + " are left on its disk",
+                NextStep.FULL));
       } else if (row.getFreeBytes() >= ROOM_BYTES_MIN && row.getFreeBytes() < lowBytes) {
         found.add(
             new Finding(
@@ -65,6 +84,10 @@ final class DaemonWarnings {
       }
     }
     return found;
+  }
+
+  static boolean lacksInodes(DaemonRow row) {
+    return row.getInodes().getTotal() > 0 && row.getInodes().getFree() == 0;
   }
 
   private static Finding clock(String name, long aheadMs) {

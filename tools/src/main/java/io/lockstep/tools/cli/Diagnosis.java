@@ -44,7 +44,7 @@ final class Diagnosis {
    * What is wrong with processes, disks, volumes and replicas, causes before their effects. Of what
    * is found about one thing, only the first is kept: it explains the others.
    *
-   * @param processes those that are not well, and full disks
+   * @param processes those that are not well, full disks, and steps that keep failing
    * @param cluster the options that name the cluster in a command
    */
   static Collection<Finding> cluster(
@@ -162,14 +162,18 @@ final class Diagnosis {
       return new Finding(
           first.name(),
           "is verifying" + volumes,
-          "its replica was rebuilt, and is read back from its disk",
+          "its replica was rebuilt, and is read back from its disk" + note,
           "wait: it is in step already" + watch);
     }
+    String done =
+        first.healDone() == 0
+            ? ""
+            : ", and has done " + first.healDone() + " of " + first.healTotal() + " files";
     return new Finding(
         first.name(),
         (first.state().equals("waiting") ? "waits to be healed" : "is " + first.state()) + volumes,
         "it has missed writes, because it was away, too slow, or is new" + note,
-        "wait: it heals by itself" + watch);
+        "wait: it heals by itself" + done + watch);
   }
 
   /** The replicas with blocks that no other replica could replace. */

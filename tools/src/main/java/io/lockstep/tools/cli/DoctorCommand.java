@@ -149,7 +149,9 @@ final class DoctorCommand implements Callable<Integer> {
   private void examineCluster(AdminConnection connection, ClusterStatusReply status)
       throws UserError, Outcome, IOException {
     ClusterCommand.StatusView view = ClusterCommand.Status.view(connection, status);
-    Diagnosis.cluster(status, ClusterCommand.Status.ill(view), cluster.words()).forEach(this::add);
+    List<Finding> ill = new ArrayList<>(ClusterCommand.Status.ill(view));
+    ill.addAll(StallFindings.of(status, files(connection, StallFindings.inodes(status))));
+    Diagnosis.cluster(status, ill, cluster.words()).forEach(this::add);
     Stream<Long> damaged = Diagnosis.damaged(status).map(row -> row.getScrub().getLostInode());
     found.addAll(Diagnosis.damage(status, files(connection, damaged), cluster.words()));
     Diagnosis.moves(Rebuild.moves(connection)).forEach(this::add);

@@ -2,11 +2,13 @@ package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.check.ScrubRun;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.ReplicaRow;
+import io.lockstep.wire.message.ScrubRow;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRow;
 import java.util.ArrayList;
@@ -43,6 +45,7 @@ final class HealCommand extends CommandGroup {
    * @param state clean, healing, waiting (to be healed), verifying (after a rebuild), damaged,
    *     lost, full, closed, out of step, or away
    * @param healLeftMs at the pace of the files so far; 0 = unknown
+   * @param stalled whether a step keeps failing; the note says why
    */
   record MemberView(
       String volume,
@@ -58,7 +61,8 @@ final class HealCommand extends CommandGroup {
       long healTotal,
       long healBytes,
       long healLeftMs,
-      String note) {}
+      String note,
+      boolean stalled) {}
 
   /**
    * The members of all replica sets.
@@ -84,7 +88,12 @@ final class HealCommand extends CommandGroup {
     }
     boolean clean =
         members.stream()
-            .allMatch(m -> m.mode().equals("RW") && m.state().equals(CLEAN) && m.pending() == 0);
+            .allMatch(
+                m ->
+                    m.mode().equals("RW")
+                        && m.state().equals(CLEAN)
+                        && m.pending() == 0
+                        && !m.stalled());
     return new HealView(clean, HealRateCommand.bytesPerSecond(status), members);
   }
 
@@ -95,6 +104,7 @@ final class HealCommand extends CommandGroup {
     String mode = Words.mode(member);
     long left = replica.getHealing() ? objectsLeft(status, set, replica) : 0;
     long done = replica.getHealDone();
+    String stall = StallFindings.note(status, replica);
     return new MemberView(
         volume.getName(),
         set.getSet(),
@@ -109,7 +119,18 @@ final class HealCommand extends CommandGroup {
         done + left,
         replica.getHealBytes(),
         done == 0 ? 0 : replica.getHealMs() * left / done,
-        replica.getNote().isEmpty() ? replica.getScrub().getProblem() : replica.getNote());
+        stall.isEmpty() ? note(replica) : stall,
+        !stall.isEmpty());
+  }
+
+  private static String note(ReplicaRow replica) {
+    if (!replica.getNote().isEmpty()) {
+      return replica.getNote();
+    }
+    ScrubRow scrub = replica.getScrub();
+    return scrub.getRunning() && scrub.getProblem().isEmpty()
+        ? "scrub: " + ScrubRun.progress(scrub)
+        : scrub.getProblem();
   }
 
   private static DaemonRow daemon(ClusterStatusReply status, MemberMessage member) {
@@ -154,7 +175,9 @@ final class HealCommand extends CommandGroup {
     if (!set.getOpen()) {
       return CLOSED;
     }
-    if (daemon.getCapacityBytes() > 0 && daemon.getFreeBytes() < DaemonWarnings.ROOM_BYTES_MIN) {
+    boolean lacksBytes =
+        daemon.getCapacityBytes() > 0 && daemon.getFreeBytes() < DaemonWarnings.ROOM_BYTES_MIN;
+    if (lacksBytes || DaemonWarnings.lacksInodes(daemon)) {
       return FULL;
     }
     return switch (mode) {
@@ -197,6 +220,11 @@ final class HealCommand extends CommandGroup {
       }
       if (member.state().equals(FULL)) {
         return "the disk of " + member.name() + " is full; " + NextStep.FULL;
+      }
+      if (member.stalled()) {
+        return String.format(
+            "volume '%s' does not recover: %s; next: lockstep doctor",
+            member.volume(), Words.oneLine(member.note()));
       }
       if (member.state().equals(DAMAGED)) {
         return String.format(

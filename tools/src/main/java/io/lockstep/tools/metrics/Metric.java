@@ -16,6 +16,8 @@ enum Metric {
   OLDEST_OPERATION_SECONDS(Type.GAUGE, "The age of the oldest operation under way."),
   DISK_CAPACITY_BYTES(Type.GAUGE, "The size of the disk."),
   DISK_FREE_BYTES(Type.GAUGE, "The space that mounts may still fill."),
+  DISK_FREE_INODES(
+      Type.GAUGE, "The files that mounts may still make. Absent if the disk has no limit."),
   REPLICA_PENDING_OBJECTS(Type.GAUGE, "Files of which another replica has missed a change."),
   REPLICA_LOST_BLOCKS(Type.GAUGE, "Damaged blocks that the last scrub could not repair."),
   HEAL_REMAINING_OBJECTS(Type.GAUGE, "Files that the running heal has found and not yet healed."),

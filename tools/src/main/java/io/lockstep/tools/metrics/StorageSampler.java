@@ -37,6 +37,9 @@ public record StorageSampler(StorageDaemon daemon, StorageAgents agents) impleme
     Sample sample = new Sample(health(report));
     sample.put(Metric.DISK_CAPACITY_BYTES, Labels.EMPTY, report.capacityBytes());
     sample.put(Metric.DISK_FREE_BYTES, Labels.EMPTY, report.freeBytes());
+    if (report.inodes().getTotal() > 0) {
+      sample.put(Metric.DISK_FREE_INODES, Labels.EMPTY, report.inodes().getFree());
+    }
     Map<String, Long> counters = daemon.counters();
     EVENTS.forEach(
         event -> sample.put(Metric.EVENTS, Labels.of("event", event), counters.get(event)));

@@ -22,6 +22,7 @@ import io.lockstep.wire.message.OperationRow;
 import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.SessionRow;
 import io.lockstep.wire.message.SetConfigMessage;
+import io.lockstep.wire.message.StallRow;
 import io.lockstep.wire.message.VolumeRow;
 import java.nio.file.Path;
 import java.util.Collection;
@@ -341,5 +342,40 @@ class DiagnosisTest {
                 "/m", rows, ListLeasesReply.getDefaultInstance(), DiagnosisTest::file))
         .extracting(Finding::why)
         .containsExactly("the storage daemons or lockd have not answered");
+  }
+
+  @Test
+  void stepThatKeepsFailingIsNotSaidToHealByItself() throws UserError {
+    StallRow stall =
+        StallRow.newBuilder()
+            .setSet(SET)
+            .setInode(INODE)
+            .setFailures(9)
+            .setCause("Permission denied")
+            .build();
+    DaemonRow.Builder daemon = daemon(ONE, "storage-1", true).toBuilder();
+    daemon.getReplicasBuilder(0).setHealing(true).setHealStall(stall);
+    ClusterStatusReply status =
+        status(true, MemberMode.WO, daemon.build()).toBuilder()
+            .addSettleStalls(stall.toBuilder().clearInode())
+            .build();
+
+    assertThat(Diagnosis.cluster(status, StallFindings.of(status, inode -> "/f" + inode), ""))
+        .allSatisfy(each -> assertThat(each.why()).contains("9 times", "Permission denied"))
+        .extracting(Finding::what)
+        .containsExactly(
+            "storage-1 cannot heal /f12",
+            "the replicas of volume demo cannot be made equal after an interrupted write");
+    assertThat(HealCommand.next(HealCommand.view(status, null), "")).contains("Permission denied");
+  }
+
+  @Test
+  void diskWithoutInodesIsTheCause() {
+    DaemonRow.Builder daemon = daemon(ONE, "storage-1", true).toBuilder();
+    daemon.getInodesBuilder().setTotal(1000);
+
+    assertThat(Diagnosis.cluster(status(true, MemberMode.WO, daemon.build()), List.of(), ""))
+        .extracting(Finding::what)
+        .containsExactly("the disk of storage-1 has no free inodes");
   }
 }

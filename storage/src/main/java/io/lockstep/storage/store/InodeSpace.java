@@ -1,0 +1,111 @@
+package io.lockstep.storage.store;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.wire.message.DiskInodes;
+import java.io.IOException;
+import java.nio.file.FileStore;
+import java.nio.file.FileSystems;
+import java.nio.file.Path;
+import java.util.function.Supplier;
+import jnr.ffi.LibraryLoader;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Tells how many more files a disk can hold. Keeps a reserve of inodes, because RocksDB and each
+ * start of the daemon make files. Repairs may use half of it, so that a write that only some
+ * members had room for can be settled. Immutable.
+ */
+public final class InodeSpace {
+  /** The system call; the JDK has none. */
+  public interface LibC {
+    int statvfs(String path, long[] fields);
+  }
+
+  private static final long RESERVE_MIN = 64;
+  private static final long RESERVE_MAX = 4096;
+
+  /** {@code struct statvfs} of 64-bit Linux, in words. */
+  private static final int STATVFS_WORDS = 14;
+
+  private static final int F_FILES = 5;
+  private static final int F_FAVAIL = 7;
+
+  private static final Logger LOG = LoggerFactory.getLogger(InodeSpace.class);
+
+  /** What the disk says. A total of 0 means no limit, as on Btrfs. */
+  private record Count(long total, long free) {
+    static final Count UNLIMITED = new Count(0, 0);
+
+    long reserve() {
+      return Math.max(RESERVE_MIN, Math.min(RESERVE_MAX, total / 100));
+    }
+  }
+
+  static final InodeSpace UNLIMITED = new InodeSpace(() -> Count.UNLIMITED);
+
+  private final Supplier<Count> probe;
+
+  private InodeSpace(Supplier<Count> probe) {
+    this.probe = probe;
+  }
+
+  static InodeSpace of(Path directory, FileStore store) {
+    if (directory.getFileSystem() != FileSystems.getDefault()) {
+      return new InodeSpace(() -> simulated(store));
+    }
+    try {
+      LibC libc = LibraryLoader.create(LibC.class).failImmediately().searchDefault().load();
+      return new InodeSpace(() -> statvfs(libc, directory));
+    } catch (UnsatisfiedLinkError e) {
+      LOG.warn("free inodes are not watched: no system calls: {}", e.getMessage());
+      return UNLIMITED;
+    }
+  }
+
+  /** If the disk does not answer, the creation of the file fails with its own reason. */
+  private static Count statvfs(LibC libc, Path directory) {
+    long[] fields = new long[STATVFS_WORDS];
+    boolean counts = libc.statvfs(directory.toString(), fields) == 0 && fields[F_FILES] > 0;
+    return counts ? new Count(fields[F_FILES], fields[F_FAVAIL]) : Count.UNLIMITED;
+  }
+
+  private static Count simulated(FileStore store) {
+    try {
+      return new Count(
+          (long) store.getAttribute("totalInodes"), (long) store.getAttribute("freeInodes"));
+    } catch (IOException | UnsupportedOperationException e) {
+      return Count.UNLIMITED;
+    }
+  }
+
+  /** All inodes, and those that clients may still use. */
+  public DiskInodes available() {
+    Count now = probe.get();
+    return DiskInodes.newBuilder()
+        .setTotal(now.total)
+        .setFree(Math.max(0, now.free - now.reserve()))
+        .build();
+  }
+
+  /** NO_SPACE if so many new files would touch the reserve. */
+  public void checkRoom(int files) throws Outcome {
+    Count now = probe.get();
+    check(now, now.reserve() + files);
+  }
+
+  /** NO_SPACE if a repair may not make another file. */
+  public void checkRoomForRepair() throws Outcome {
+    Count now = probe.get();
+    check(now, now.reserve() / 2);
+  }
+
+  private static void check(Count now, long neededFree) throws Outcome {
+    if (now.total > 0 && now.free < neededFree) {
+      throw new Outcome(
+          ErrorCode.NO_SPACE,
+          "the disk of this member has too few free inodes: " + now.free + " of " + now.total);
+    }
+  }
+}
