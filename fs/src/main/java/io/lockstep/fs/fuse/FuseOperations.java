@@ -7,6 +7,7 @@ import io.lockstep.core.Range;
 import io.lockstep.fs.kernel.KernelCaches;
 import io.lockstep.fs.kernel.KernelCaches.Answer;
 import io.lockstep.fs.kernel.KernelCaches.Name;
+import io.lockstep.fs.kernel.KernelCaches.Route;
 import io.lockstep.fs.kernel.KernelCaches.Write;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
@@ -88,7 +89,7 @@ final class FuseOperations {
           // Only ftruncate has a handle.
           long handle = fileInfo == 0 ? Files.NO_HANDLE : FuseRequest.handle(fileInfo);
           Caller caller = t.memory().callerWithGroups();
-          attributes(t, caches.setAttributes(caller, node, handle, change));
+          attributes(t, caches.setAttributes(t.pid(), caller, node, handle, change));
         });
   }
 
@@ -274,37 +275,28 @@ final class FuseOperations {
         request,
         node,
         t -> {
-          int flags = FuseRequest.flags(fileInfo);
-          boolean mapped = t.memory().writesMappedPage();
-          if (mapped) {
-            t.keepWholeTime();
-          }
-          if (t.memory().writeKillsPrivileges()) {
-            vfs.dropPrivileges(inode(node));
-          }
-          long handle = FuseRequest.handle(fileInfo);
+          Write write =
+              t.memory().write(FuseRequest.handle(fileInfo), new Range(offset, offset + size));
           ByteBuffer bytes = t.memory().view(buffer, (int) size);
-          boolean paged = !LinuxFlags.bypassesPages(flags) && !mapped;
-          caches.write(
-              new Write(
-                  node,
-                  handle,
-                  new Range(offset, offset + size),
-                  paged,
-                  LinuxFlags.isAppend(flags)),
-              () -> write(handle, offset, bytes, flags),
-              () -> t.replied(fuse.fuse_reply_write(request, size)));
-          vfs.operations().onWritten(size);
+          boolean sync = LinuxFlags.isSync(FuseRequest.flags(fileInfo));
+          caches.write(write, () -> store(t, write, bytes, sync), () -> written(t, size));
         });
   }
 
-  private void write(long handle, long offset, ByteBuffer bytes, int flags) throws Outcome {
-    boolean append = LinuxFlags.isAppend(flags);
-    boolean sync = LinuxFlags.isSync(flags);
-    if (!append || !journal.wasAppended(bytes, sync)) {
-      vfs.files().write(handle, append ? Files.APPEND : offset, bytes, sync);
+  private long store(FuseThread t, Write write, ByteBuffer bytes, boolean sync) throws Outcome {
+    if (write.route() == Route.MAPPING) {
+      t.keepWholeTime();
+    }
+    if (t.memory().writeKillsPrivileges()) {
+      vfs.dropPrivileges(inode(write.node()));
+    }
+    long offset = write.bytes().offset();
+    if (!write.append() || !journal.wasAppended(bytes, sync)) {
+      offset =
+          vfs.files().write(write.handle(), write.append() ? Files.APPEND : offset, bytes, sync);
     }
     journal.onWritten();
+    return offset;
   }
 
   void flush(long request, long node, long fileInfo) {
@@ -444,6 +436,13 @@ final class FuseOperations {
     int sizeBytes = 2 * Long.BYTES;
     t.memory().data(sizeBytes).putLong(handle).putInt(flags).putInt(0);
     return t.replied(fuse.fuse_reply_buf(t.request(), t.memory().dataAddress(), sizeBytes));
+  }
+
+  private void written(FuseThread t, long size) {
+    // Before the answer, or the program's next append would wait for this thread.
+    t.endTurn();
+    t.replied(fuse.fuse_reply_write(t.request(), size));
+    vfs.operations().onWritten(size);
   }
 
   private void ok(FuseThread t) {

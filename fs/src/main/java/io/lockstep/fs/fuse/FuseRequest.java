@@ -3,7 +3,10 @@ package io.lockstep.fs.fuse;
 import com.google.protobuf.ByteString;
 import com.kenai.jffi.MemoryIO;
 import io.lockstep.core.Check;
+import io.lockstep.core.Range;
 import io.lockstep.fs.kernel.KernelCaches.Answer;
+import io.lockstep.fs.kernel.KernelCaches.Route;
+import io.lockstep.fs.kernel.KernelCaches.Write;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import java.nio.ByteBuffer;
@@ -30,6 +33,7 @@ final class FuseRequest implements AutoCloseable {
   private static final int GID = 28;
   private static final int PID = 32;
   private static final int HEADER_BYTES = 40;
+  private static final int OPCODE_WRITE = 16;
 
   // Offsets of fields that libfuse 2 does not hand on, by kind of request.
   private static final int INIT_MINOR = 44;
@@ -40,7 +44,9 @@ final class FuseRequest implements AutoCloseable {
   private static final int OPEN_KILLS = 1;
   private static final int WRITE_FLAGS = 60;
   private static final int WRITE_MAPPED = 1;
+  private static final int WRITE_HAS_OWNER = 1 << 1;
   private static final int WRITE_KILLS = 1 << 2;
+  private static final int WRITE_OPEN_FLAGS = 72;
 
   // struct fuse_entry_param
   private static final int ENTRY_NODE = 0;
@@ -113,6 +119,11 @@ final class FuseRequest implements AutoCloseable {
     return MEMORY.getInt(request + OPCODE);
   }
 
+  /** The kernel's number of this request. */
+  long number() {
+    return MEMORY.getLong(request + UNIQUE);
+  }
+
   long node() {
     return MEMORY.getLong(request + NODE);
   }
@@ -156,9 +167,26 @@ final class FuseRequest implements AutoCloseable {
     return (MEMORY.getInt(request + WRITE_FLAGS) & WRITE_KILLS) != 0;
   }
 
-  /** FUSE_WRITE: whether the kernel writes back a page of a shared mapping. */
-  boolean writesMappedPage() {
-    return (MEMORY.getInt(request + WRITE_FLAGS) & WRITE_MAPPED) != 0;
+  /** FUSE_WRITE: what the kernel asks for. */
+  Write write(long handle, Range bytes) {
+    return new Write(pid(), node(), handle, bytes, writeRoute(), isAppend());
+  }
+
+  /**
+   * How the bytes came. The flags of the descriptor do not say, because fcntl(2) changes them. Only
+   * direct writes name a lock owner.
+   */
+  private Route writeRoute() {
+    int flags = MEMORY.getInt(request + WRITE_FLAGS);
+    if ((flags & WRITE_MAPPED) != 0) {
+      return Route.MAPPING;
+    }
+    return (flags & WRITE_HAS_OWNER) != 0 ? Route.DIRECT : Route.PAGES;
+  }
+
+  boolean isAppend() {
+    return opcode() == OPCODE_WRITE
+        && LinuxFlags.isAppend(MEMORY.getInt(request + WRITE_OPEN_FLAGS));
   }
 
   boolean isRoot() {
@@ -231,7 +259,7 @@ final class FuseRequest implements AutoCloseable {
     long header = structs + REPLY;
     MEMORY.putInt(header, REPLY_BYTES + dataBytes);
     MEMORY.putInt(header + 4, -errno);
-    MEMORY.putLong(header + 8, MEMORY.getLong(request + UNIQUE));
+    MEMORY.putLong(header + 8, number());
     long parts = structs + PARTS;
     MEMORY.putLong(parts, header);
     MEMORY.putLong(parts + 8, REPLY_BYTES);

@@ -56,6 +56,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   private final KernelCaches caches;
   private final FuseOperations operations;
   private final OperationTable table;
+  private final AppendOrder appends = new AppendOrder();
   private final CountDownLatch initialized = new CountDownLatch(1);
   private final CountDownLatch ended = new CountDownLatch(1);
   private final AtomicInteger idle = new AtomicInteger();
@@ -106,7 +107,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
       throw new MountFailed("libfuse could not mount " + options.mountPoint());
     }
     newSession();
-    startThreads(options.threads());
+    startServing(options.threads());
   }
 
   /** Begins to serve a connection that an earlier process has mounted. */
@@ -121,11 +122,11 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
       connection.init().copyTo(init.view(init.address(), sizeBytes));
       InitReply.serve(fuse, session, channel, init);
     }
-    startThreads(options.threads() + connection.requests());
+    startServing(options.threads() + connection.requests());
   }
 
-  /** The descriptor of /dev/fuse. */
-  int device() {
+  @Override
+  public int device() {
     return fuse.fuse_chan_fd(channel);
   }
 
@@ -141,12 +142,10 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
     rawRequests = new RawRequests(fuse, channel, operations.frame(), caches);
   }
 
-  private void startThreads(int count) {
+  private void startServing(int count) {
     serving = life.tryEnter("the threads that serve the kernel").orElseThrow();
     kernelCache.start();
-    for (int i = 0; i < count; i++) {
-      startThread();
-    }
+    addThreads(count);
   }
 
   /**
@@ -184,16 +183,20 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
     return memory;
   }
 
-  private void startThread() {
+  private void addThreads(int count) {
     lock.lock();
     try {
-      if (noMoreThreads || threadsAlive >= options.threadsMax()) {
-        return;
+      List<FuseThread> added = new ArrayList<>();
+      while (added.size() < count && !noMoreThreads && threadsAlive < options.threadsMax()) {
+        threadsStarted++;
+        threadsAlive++;
+        idle.incrementAndGet();
+        added.add(
+            new FuseThread(this, vfs.operations(), appends, journal.takeSlot(), threadsStarted));
       }
-      threadsStarted++;
-      threadsAlive++;
-      idle.incrementAndGet();
-      new FuseThread(this, vfs.operations(), journal.takeSlot(), threadsStarted).start();
+      // All are known before one runs: they may have inherited the pieces of one append.
+      added.forEach(appends::add);
+      added.forEach(Thread::start);
     } finally {
       lock.unlock();
     }
@@ -209,7 +212,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
             ? into.length()
             : fuse.fuse_chan_recv(channelSlot.address(), into.address(), into.sizeBytes());
     if (size > 0 && idle.decrementAndGet() == 0) {
-      startThread();
+      addThreads(1);
     }
     return size;
   }

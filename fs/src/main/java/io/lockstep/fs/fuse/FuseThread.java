@@ -5,20 +5,27 @@ import io.lockstep.core.Check;
 import io.lockstep.fs.vfs.OperationLog;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.StatFilesystemReply;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import jnr.ffi.Pointer;
 import jnr.ffi.Runtime;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Takes requests from the kernel one by one and serves each to the end. libfuse calls back on the
  * same thread, so an operation finds the memory of its request through the current thread. Confined
- * to its own thread.
+ * to its own thread, but for {@link #mayHoldUnannounced}.
  */
-final class FuseThread extends Thread {
+final class FuseThread extends Thread implements AppendOrder.Receiver {
   private static final int EINTR = 4;
   private static final int EAGAIN = 11;
 
   /** Where the threads of a mount get their requests. Safe for threads. */
   interface Source {
+    /** The descriptor of /dev/fuse. */
+    int device();
+
     /** Waits for a request. Returns its size, 0 at the end of the mount, or a negative errno. */
     int receive(Pointer channelSlot, FuseRequest into, Journal.Slot in);
 
@@ -35,6 +42,7 @@ final class FuseThread extends Thread {
 
   private final Source source;
   private final OperationLog operations;
+  private final AppendOrder appends;
   private final Journal.Slot requestSlot;
   private final FuseRequest memory;
   private final Pointer channelSlot;
@@ -42,12 +50,25 @@ final class FuseThread extends Thread {
   private OperationLog.Slot slot;
   private long request;
   private boolean replied;
+  private AppendOrder.@Nullable Append append;
 
-  FuseThread(Source source, OperationLog operations, Journal.Slot requestSlot, int number) {
+  /** True from the start, because the slot may hold a request of an earlier process. */
+  private volatile boolean receiving = true;
+
+  /** This thread's directory in /proc; null until it runs. */
+  private volatile @Nullable Path proc;
+
+  FuseThread(
+      Source source,
+      OperationLog operations,
+      AppendOrder appends,
+      Journal.Slot requestSlot,
+      int number) {
     super("fuse-" + number);
     setDaemon(true);
     this.source = source;
     this.operations = operations;
+    this.appends = appends;
     this.requestSlot = requestSlot;
     this.memory = new FuseRequest(requestSlot.address(), FuseRequest.BYTES_MAX);
     Runtime runtime = Runtime.getSystemRuntime();
@@ -66,21 +87,73 @@ final class FuseThread extends Thread {
   @Override
   public void run() {
     slot = operations.enlist();
+    proc = ownDirectory();
     boolean spare = false;
     try {
       boolean more = true;
       while (more && !spare) {
+        receiving = true;
         int size = source.receive(channelSlot, memory, requestSlot);
         if (size > 0) {
+          awaitTurn();
           spare = !source.process(memory, requestSlot);
+          endTurn();
         }
         more = size > 0 || size == -EINTR || size == -EAGAIN;
       }
     } finally {
+      receiving = false;
+      endTurn();
+      appends.remove(this);
       operations.retire(slot);
       memory.close();
       requestSlot.close();
       source.onThreadEnd(this, spare);
+    }
+  }
+
+  private static Path ownDirectory() {
+    try {
+      return Path.of("/proc/thread-self").toRealPath();
+    } catch (IOException e) {
+      return Path.of("/proc/0");
+    }
+  }
+
+  private void awaitTurn() {
+    if (memory.isAppend()) {
+      append = appends.announceAppend(memory.node(), memory.number());
+    } else {
+      appends.announce(memory.number());
+    }
+    receiving = false;
+    if (append != null) {
+      appends.turn(append).join();
+    }
+  }
+
+  /** If this thread serves an append, lets the next one to that file begin. */
+  void endTurn() {
+    if (append != null) {
+      appends.end(append);
+      append = null;
+    }
+  }
+
+  @Override
+  public boolean mayHoldUnannounced() {
+    return receiving && (proc == null || !sleepsOnDevice());
+  }
+
+  /** Whether this thread waits in the kernel for a request. True if /proc does not say. */
+  private boolean sleepsOnDevice() {
+    try {
+      // The number of the system call is followed by its first argument.
+      return Files.readString(proc.resolve("stat")).contains(") S ")
+          && Files.readString(proc.resolve("syscall"))
+              .matches("(?s)\\d+ 0x%x .*".formatted(source.device()));
+    } catch (IOException e) {
+      return true;
     }
   }
 

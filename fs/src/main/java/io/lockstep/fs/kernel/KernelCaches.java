@@ -5,6 +5,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.fs.vfs.AttributeChange;
+import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.KernelLoans;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.OperationLog.Kind;
@@ -41,18 +42,29 @@ public final class KernelCaches {
   /** A name in a directory. */
   public record Name(long parent, ByteString name) {}
 
+  /** How the bytes of a write came through the kernel. */
+  public enum Route {
+    /**
+     * Through its pages. It has cleared the gap before them, and lets no other write into the file.
+     */
+    PAGES,
+    /** From the memory of the program. */
+    DIRECT,
+    /** From a page of a shared mapping. */
+    MAPPING
+  }
+
   /**
    * A write as the kernel sees it.
    *
-   * @param bytes those that the kernel will count into the size
-   * @param paged whether the bytes have gone through the kernel's pages. It has then cleared the
-   *     gap before them, and lets no other write into the file
+   * @param bytes those that the kernel will count into the size; an append may go elsewhere
    */
-  public record Write(long node, long handle, Range bytes, boolean paged, boolean append) {}
+  public record Write(
+      int thread, long node, long handle, Range bytes, Route route, boolean append) {}
 
-  /** Hands the bytes of a write to the vfs. */
+  /** Hands the bytes of a write to the vfs, and returns the offset at which they went. */
   public interface Store {
-    void run() throws Outcome;
+    long run() throws Outcome;
   }
 
   private final Vfs vfs;
@@ -62,6 +74,7 @@ public final class KernelCaches {
   private final SizeNotices sizes;
   private final MovedDirectories moved;
   private final Timeouts timeouts;
+  private final FailedWrites failed = new FailedWrites(FailedWrites::stackOf);
 
   /**
    * @param looseSeconds how long the kernel may keep everything, without a lease; usually 0
@@ -98,6 +111,7 @@ public final class KernelCaches {
   /** To be called at the start of every request. */
   public void onRequest(int thread, Kind kind, long node) {
     moved.onRequest(thread, kind, node);
+    failed.onRequest(thread, kind, node);
   }
 
   // ---- names and attributes
@@ -137,8 +151,14 @@ public final class KernelCaches {
     return answer(node, shown, 0, timeouts.ofStat(node, shown));
   }
 
-  public Answer setAttributes(Caller caller, long node, long handle, AttributeChange change)
-      throws Outcome {
+  public Answer setAttributes(
+      int thread, Caller caller, long node, long handle, AttributeChange change) throws Outcome {
+    Long size = change.newSize();
+    if (size != null && handle != Files.NO_HANDLE && failed.takeRollback(thread, node, handle)) {
+      sizes.onTold(node, size);
+      // The kernel ignores this error. A program that was mistaken for the kernel gets it.
+      throw new Outcome(ErrorCode.IO_ERROR, "a failed write is not rolled back");
+    }
     Attributes after = vfs.setAttributes(caller, inode(node), handle, change);
     sizes.onSet(node, after.getSize());
     return answer(node, after, 0, looseSeconds);
@@ -231,7 +251,13 @@ public final class KernelCaches {
 
   /** Stores the bytes of a write, and then answers it. */
   public void write(Write write, Store store, Runnable answer) throws Outcome {
-    sizes.write(write, store, answer);
+    try {
+      failed.checkPiece(write);
+      sizes.write(write, store, answer);
+    } catch (Throwable e) {
+      failed.onFailed(write, e instanceof Outcome outcome ? outcome.code() : ErrorCode.IO_ERROR);
+      throw e;
+    }
     if (write.append) {
       // The kernel may have pages of the old end, read through other descriptors. An older
       // kernel (6.1) keeps them when a write bypasses them, and no kernel knows the real

@@ -2,6 +2,7 @@ package io.lockstep.fs.kernel;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.fs.kernel.KernelCaches.Route;
 import io.lockstep.fs.kernel.KernelCaches.Store;
 import io.lockstep.fs.kernel.KernelCaches.Write;
 import io.lockstep.fs.vfs.OpenFile;
@@ -104,7 +105,7 @@ final class SizeNotices {
     sizes.writeBegins(node, bytes.end());
     long end = KernelSizes.FAILED;
     try {
-      if (write.paged() && sizes.takeDoubt(node)) {
+      if (write.route() == Route.PAGES && sizes.takeDoubt(node)) {
         writeAndRepair(node, vfs.files().get(write.handle()), bytes, store);
       } else {
         store.run();

@@ -60,6 +60,11 @@ public final class AttributeChange {
     return this;
   }
 
+  /** Null if the size stays. */
+  public @Nullable Long newSize() {
+    return size;
+  }
+
   /** Whether it changes size or times, which the holder of a file's lease keeps. */
   boolean belongsToHolder() {
     return size != null || atime != null || mtime != null || atimeNow || mtimeNow;
