@@ -258,6 +258,18 @@ static void hard_cases(struct descriptor *a, struct descriptor *b) {
     fail_write(a, PLAIN, false);
     resize(a, 0);
   }
+  // No zeros appear behind the end of a file that the other mount has made shorter.
+  open_anew(a, 0);
+  for (int i = 0; i < 10; i++) {
+    resize(a, 2 * MIB);
+    resize(b, below(20 * PAGE));
+    compare(a, (struct call){PLAIN, false, 0, MIB, 1});
+  }
+  // An append tells the kernel where the file ends.
+  open_anew(a, O_APPEND);
+  compare(b, page);
+  for (int i = 0; i < 2; i++) compare(a, page);
+  compare(a, (struct call){SENDFILE, false, 0, MIB, 1});
 }
 
 static void prepare(struct place *place, const char *path, int number) {

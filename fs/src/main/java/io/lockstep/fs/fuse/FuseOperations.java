@@ -263,7 +263,9 @@ final class FuseOperations {
         node,
         t -> {
           ByteBuffer target = t.memory().data((int) size);
-          int count = caches.read(node, FuseRequest.handle(fileInfo), offset, target);
+          int count =
+              caches.read(
+                  node, FuseRequest.handle(fileInfo), offset, target, t.memory().readsAhead(size));
           t.replied(fuse.fuse_reply_buf(request, t.memory().dataAddress(), count));
           vfs.operations().onRead(count);
         });
@@ -291,9 +293,13 @@ final class FuseOperations {
       vfs.dropPrivileges(inode(write.node()));
     }
     long offset = write.bytes().offset();
-    if (!write.append() || !journal.wasAppended(bytes, sync)) {
+    if (!write.append()) {
+      vfs.files().write(write.handle(), offset, bytes, sync);
+    } else if (!journal.wasAppended(bytes, sync)) {
       offset =
-          vfs.files().write(write.handle(), write.append() ? Files.APPEND : offset, bytes, sync);
+          write.route() == Route.PAGES
+              ? vfs.files().appendPaged(write.handle(), write.bytes(), bytes, sync)
+              : vfs.files().write(write.handle(), Files.APPEND, bytes, sync);
     }
     journal.onWritten();
     return offset;

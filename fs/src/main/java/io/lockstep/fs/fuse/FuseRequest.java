@@ -2,6 +2,7 @@ package io.lockstep.fs.fuse;
 
 import com.google.protobuf.ByteString;
 import com.kenai.jffi.MemoryIO;
+import com.kenai.jffi.PageManager;
 import io.lockstep.core.Check;
 import io.lockstep.core.Range;
 import io.lockstep.fs.kernel.KernelCaches.Answer;
@@ -26,6 +27,7 @@ import java.nio.ByteOrder;
  */
 final class FuseRequest implements AutoCloseable {
   private static final MemoryIO MEMORY = MemoryIO.getInstance();
+  private static final long PAGE_BYTES = PageManager.getInstance().pageSize();
   private static final int OPCODE = 4;
   private static final int UNIQUE = 8;
   private static final int NODE = 16;
@@ -42,9 +44,9 @@ final class FuseRequest implements AutoCloseable {
   private static final int SETATTR_KILLS = 1 << 11;
   private static final int OPEN_FLAGS = 44;
   private static final int OPEN_KILLS = 1;
+  private static final int READ_FLAGS = 60;
   private static final int WRITE_FLAGS = 60;
   private static final int WRITE_MAPPED = 1;
-  private static final int WRITE_HAS_OWNER = 1 << 1;
   private static final int WRITE_KILLS = 1 << 2;
   private static final int WRITE_OPEN_FLAGS = 72;
 
@@ -172,16 +174,17 @@ final class FuseRequest implements AutoCloseable {
     return new Write(pid(), node(), handle, bytes, writeRoute(), isAppend());
   }
 
-  /**
-   * How the bytes came. The flags of the descriptor do not say, because fcntl(2) changes them. Only
-   * direct writes name a lock owner.
-   */
   private Route writeRoute() {
     int flags = MEMORY.getInt(request + WRITE_FLAGS);
     if ((flags & WRITE_MAPPED) != 0) {
       return Route.MAPPING;
     }
-    return (flags & WRITE_HAS_OWNER) != 0 ? Route.DIRECT : Route.PAGES;
+    return LinuxFlags.usesPages(flags) ? Route.PAGES : Route.DIRECT;
+  }
+
+  /** FUSE_READ: whether it fills several pages of the kernel. */
+  boolean readsAhead(long sizeBytes) {
+    return sizeBytes > PAGE_BYTES && LinuxFlags.usesPages(MEMORY.getInt(request + READ_FLAGS));
   }
 
   boolean isAppend() {

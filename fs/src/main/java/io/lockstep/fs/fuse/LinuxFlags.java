@@ -40,6 +40,9 @@ public final class LinuxFlags {
   private static final int RENAME_EXCHANGE = 2;
   private static final int RENAME_WHITEOUT = 4;
 
+  /** FUSE_READ_LOCKOWNER and FUSE_WRITE_LOCKOWNER. */
+  private static final int HAS_LOCK_OWNER = 1 << 1;
+
   private static final int FOPEN_DIRECT_IO = 1;
   private static final int FOPEN_PARALLEL_DIRECT_WRITES = 1 << 6;
 
@@ -77,6 +80,15 @@ public final class LinuxFlags {
    */
   public static boolean bypassesPages(int flags) {
     return isDirect(flags) || isAppend(flags);
+  }
+
+  /**
+   * Whether a read or write with these flags of its own goes through the kernel's pages. Only
+   * direct ones name a lock owner. The flags of the descriptor do not say, because fcntl(2) changes
+   * them.
+   */
+  public static boolean usesPages(int requestFlags) {
+    return (requestFlags & HAS_LOCK_OWNER) == 0;
   }
 
   /**

@@ -65,8 +65,7 @@ record KernelRequest(ByteBuffer bytes) {
 
   /** Whether this is a read or write through the kernel's pages. */
   boolean usesPages() {
-    return (opcode() == READ || opcode() == WRITE)
-        && !LinuxFlags.bypassesPages(bytes.getInt(BODY + 32));
+    return (opcode() == READ || opcode() == WRITE) && LinuxFlags.usesPages(bytes.getInt(BODY + 20));
   }
 
   /** The request as an entry of the log. */

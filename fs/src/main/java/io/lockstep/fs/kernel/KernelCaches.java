@@ -241,11 +241,18 @@ public final class KernelCaches {
 
   /**
    * Returns the number of bytes: fewer than fit into {@code target} only at the end of the file.
+   *
+   * @param ahead whether the kernel reads ahead, so that no program sees a failure
    */
-  public int read(long node, long handle, long offset, ByteBuffer target) throws Outcome {
-    int asked = target.remaining();
+  public int read(long node, long handle, long offset, ByteBuffer target, boolean ahead)
+      throws Outcome {
+    Range asked = new Range(offset, offset + target.remaining());
     int count = vfs.files().read(handle, offset, target);
-    sizes.onRead(node, new Range(offset, offset + count), count < asked);
+    boolean endOfFile = offset + count < asked.end();
+    if (endOfFile && ahead) {
+      sizes.checkShortReadAhead(node, asked, offset + count);
+    }
+    sizes.onRead(node, vfs.files().get(handle), new Range(offset, offset + count), endOfFile);
     return count;
   }
 

@@ -1,5 +1,6 @@
 package io.lockstep.fs.kernel;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.fs.kernel.KernelCaches.Route;
@@ -14,7 +15,7 @@ import io.lockstep.wire.message.FileType;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Keeps a size that the kernel knows from doing harm after another mount has made the file longer.
+ * Keeps a size that the kernel knows from doing harm after another mount has changed the file.
  * {@link KernelSizes} says what can go wrong and decides; this class makes the calls into the
  * kernel, each before the answer to a request. Immutable.
  */
@@ -83,8 +84,24 @@ final class SizeNotices {
     sizes.settled(node, size);
   }
 
-  /** An answer brings the kernel these bytes. */
-  void onRead(long node, Range bytes, boolean endOfFile) {
+  /** A read-ahead has met the end of the file. Fails if the kernel must ask again. */
+  void checkShortReadAhead(long node, Range asked, long end) throws Outcome {
+    if (sizes.refusesReadAhead(node, asked, end)) {
+      throw new Outcome(ErrorCode.IO_ERROR, "the file is shorter than the kernel knows");
+    }
+  }
+
+  /**
+   * An answer brings the kernel these bytes. splice(2) and asynchronous reads end at the size that
+   * the kernel knows, and never ask for it. So the kernel is told if the file has grown, unless
+   * that needs the drops of {@link #beforeShowing}: they would wait for this read.
+   */
+  void onRead(long node, OpenFile file, Range bytes, boolean endOfFile) {
+    long size = file.content().knownSize();
+    if (sizes.hasGrownElsewhere(node, size) && !vfs.files().isOpenToWrite(file.inode())) {
+      raise(node, size);
+      sizes.told(node, size);
+    }
     sizes.read(node, bytes, endOfFile);
   }
 
@@ -105,11 +122,7 @@ final class SizeNotices {
     sizes.writeBegins(node, bytes.end());
     long end = KernelSizes.FAILED;
     try {
-      if (write.route() == Route.PAGES && sizes.takeDoubt(node)) {
-        writeAndRepair(node, vfs.files().get(write.handle()), bytes, store);
-      } else {
-        store.run();
-      }
+      storeAndRepair(write, store);
       answer.run();
       end = bytes.end();
     } finally {
@@ -117,15 +130,23 @@ final class SizeNotices {
     }
   }
 
-  private void writeAndRepair(long node, OpenFile file, Range bytes, Store store) throws Outcome {
+  private void storeAndRepair(Write write, Store store) throws Outcome {
+    OpenFile file = vfs.files().get(write.handle());
+    boolean paged = write.route() == Route.PAGES;
+    boolean repair = paged && sizes.takeDoubt(write.node());
     long size;
     try {
-      store.run();
+      // An append that went elsewhere shows that the kernel's size is old. If fcntl(2) has set
+      // O_APPEND, the bytes are also at the wrong place in its pages.
+      long shift = store.run() - write.bytes().offset();
+      repair |= paged ? shift != 0 : shift > 0;
     } finally {
-      size = file.content().dropPages(bytes);
+      size = repair ? file.content().dropPages(write.bytes()) : 0;
     }
-    raise(node, size);
-    sizes.settled(node, size);
+    if (repair) {
+      raise(write.node(), size);
+      sizes.settled(write.node(), size);
+    }
   }
 
   private void raise(long node, long size) {

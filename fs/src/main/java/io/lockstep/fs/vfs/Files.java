@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import io.lockstep.replication.client.FileContent;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.wire.message.Attributes;
@@ -189,6 +190,19 @@ public final class Files {
       return start;
     } finally {
       names.takeBack(file.inode());
+    }
+  }
+
+  /**
+   * Appends bytes that the kernel has put into these pages, and returns where the first one went.
+   */
+  public long appendPaged(long handle, Range pages, ByteBuffer source, boolean sync)
+      throws Outcome {
+    Runnable end = handles.get(handle).content().beginPagedAppend(pages);
+    try {
+      return write(handle, APPEND, source, sync);
+    } finally {
+      end.run();
     }
   }
 

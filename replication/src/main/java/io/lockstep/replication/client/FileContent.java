@@ -63,6 +63,19 @@ public interface FileContent {
     return written.end();
   }
 
+  /**
+   * Announces an append that the kernel has put into these pages, as it does after fcntl(2) has set
+   * O_APPEND. The caller runs the result when {@link #write} has returned.
+   */
+  default Runnable beginPagedAppend(Range pages) {
+    return () -> {};
+  }
+
+  /** The size under the latest lease of this mount; 0 if it is not known. Never blocks. */
+  default long knownSize() {
+    return 0;
+  }
+
   /** Shortens or extends the file. Returns its new attributes. */
   Attributes truncate(long size, Caller caller) throws Outcome;
 

@@ -105,7 +105,7 @@ final class InodeContent implements FileContent {
       // Many programs ignore the error of close, so a write that cannot be sent must not return.
       throw new Outcome(ErrorCode.NOT_ENOUGH_REPLICAS, "");
     }
-    // Appends bypass the kernel's pages.
+    // Appends bypass the kernel's pages, or have announced theirs.
     WritesUnderWay.Write underWay =
         offset < 0 ? null : file.pages().writes().begin(offset, source.remaining());
     try {
@@ -206,6 +206,23 @@ final class InodeContent implements FileContent {
     } finally {
       file.pages().waiters().remove(dropped);
     }
+    return file.buffer().size();
+  }
+
+  @Override
+  public Runnable beginPagedAppend(Range pages) {
+    WritesUnderWay.Write underWay =
+        file.pages().writes().begin(pages.offset(), pages.end() - pages.offset());
+    file.pages().waiters().addWrite(underWay, pages);
+    return () -> {
+      file.pages().countUse();
+      file.pages().waiters().remove(underWay);
+      file.pages().writes().end(underWay);
+    };
+  }
+
+  @Override
+  public long knownSize() {
     return file.buffer().size();
   }
 

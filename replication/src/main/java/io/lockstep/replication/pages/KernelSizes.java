@@ -3,7 +3,9 @@ package io.lockstep.replication.pages;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Clock;
 import io.lockstep.core.Range;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
@@ -22,6 +24,9 @@ import java.util.function.Predicate;
  * with zeros in their pages. So the pages are in doubt from the moment at which the kernel hears of
  * bytes that another mount has added. The next write drops them before it is answered.
  *
+ * <p>The size is too large after another mount has made the file shorter: see {@link
+ * #refusesReadAhead}.
+ *
  * <p>Guarded by its own lock.
  */
 public final class KernelSizes {
@@ -32,6 +37,7 @@ public final class KernelSizes {
   private static final long RECENT_NS = TimeUnit.SECONDS.toNanos(1);
 
   private static final int FILES_MAX = 4096;
+  private static final int REFUSED_MAX = 64;
   private static final long UNKNOWN = -1;
 
   private static final class File {
@@ -42,6 +48,9 @@ public final class KernelSizes {
 
     /** Up to here, the kernel has heard of the size, and clears nothing that it did not write. */
     private long heard;
+
+    /** The read-aheads that were refused since the kernel was last told a size. */
+    private final List<Range> refused = new ArrayList<>();
 
     private boolean doubt;
     private boolean written;
@@ -70,6 +79,10 @@ public final class KernelSizes {
 
   @GuardedBy("lock")
   private final Map<Long, File> files = new HashMap<>();
+
+  /** Rises if few files could be forgotten, so that not each new file searches all. */
+  @GuardedBy("lock")
+  private int forgetAt = FILES_MAX;
 
   public KernelSizes(Clock clock) {
     this.clock = clock;
@@ -141,11 +154,37 @@ public final class KernelSizes {
     }
   }
 
+  /**
+   * Whether a read-ahead that has met the end of the file must fail. A kernel that knows a larger
+   * size takes the new one from the first short answer, even if that is to a read far behind the
+   * end. It ignores the other answers under way, and shows zeros between the two ends. But after a
+   * failed read-ahead it asks for one page at a time. No such second read is refused.
+   *
+   * @param end the offset behind the bytes that were read
+   */
+  public boolean refusesReadAhead(long node, Range asked, long end) {
+    lock.lock();
+    try {
+      File file = file(node);
+      boolean refuses =
+          (asked.offset() == end || Math.max(file.heard, file.told) > end)
+              && file.refused.size() < REFUSED_MAX
+              && file.refused.stream().noneMatch(asked::overlaps);
+      if (refuses) {
+        file.refused.add(asked);
+      }
+      return refuses;
+    } finally {
+      lock.unlock();
+    }
+  }
+
   private void tell(File file, long size) {
     if (file.told != UNKNOWN && file.told != size) {
       file.changed(clock.nowNs());
     }
     file.told = size;
+    file.refused.clear();
     file.least = Math.min(file.least, size);
   }
 
@@ -227,8 +266,9 @@ public final class KernelSizes {
   private File file(long node) {
     File file = files.get(node);
     if (file == null) {
-      if (files.size() >= FILES_MAX) {
+      if (files.size() >= forgetAt) {
         forgetSome();
+        forgetAt = Math.max(FILES_MAX, 2 * files.size());
       }
       file = new File();
       files.put(node, file);
