@@ -1,5 +1,6 @@
 package io.lockstep.simulation.disk;
 
+import io.lockstep.core.Limits;
 import io.lockstep.core.Range;
 import io.lockstep.storage.store.LayerRules;
 import java.nio.file.Path;
@@ -19,6 +20,17 @@ public class SimLayerRules extends LayerRules {
   @Override
   protected int copiedBlocksMax() {
     return copiedBlocksMax;
+  }
+
+  /** Both ways of copying occur. */
+  @Override
+  protected boolean sharesRows(long sizeBytes) {
+    return sizeBytes % 3 != 0;
+  }
+
+  @Override
+  protected long freedAtOnceBytesMax() {
+    return 2 * Limits.BLOCK_BYTES;
   }
 
   @Override

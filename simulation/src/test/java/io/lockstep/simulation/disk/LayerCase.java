@@ -18,7 +18,6 @@ import io.lockstep.storage.store.BufferPool;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.Family;
 import io.lockstep.storage.store.LayerRules;
-import io.lockstep.storage.store.LayerSweep;
 import io.lockstep.storage.store.Layers;
 import io.lockstep.storage.store.Loan;
 import io.lockstep.storage.store.ObjectKey;
@@ -28,6 +27,7 @@ import io.lockstep.storage.store.ReplicaDb;
 import io.lockstep.storage.store.ReplicaDirectory;
 import io.lockstep.storage.store.RowStore;
 import io.lockstep.storage.store.StoredObject;
+import io.lockstep.storage.store.Sweep;
 import io.lockstep.wire.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -203,8 +203,11 @@ final class LayerCase {
     int to = Math.max(one, other);
     byte[] next = subject.model.next(subject.model.now().length);
     Arrays.fill(next, Math.min(from, next.length), Math.min(to, next.length), (byte) 0);
-    dirty(subject).zero(from, to);
-    dirty(subject).punch(from, to);
+    if (random.nextBoolean()) {
+      dirty(subject).zero(from, to);
+    } else {
+      dirty(subject).punch(from, to);
+    }
   }
 
   /** A sync under way ends only after the deletion. */
@@ -234,9 +237,11 @@ final class LayerCase {
         TOKEN, mark, new TreeMap<>(), 0, false, copy, object.exists(), object.sizeBytes());
   }
 
-  private void mark(StoredObject object, ObjectMarks marks) throws IOException {
+  private void mark(StoredObject object, ObjectMarks marks) throws IOException, Outcome {
     try (DbBatch batch = db.batch()) {
-      if (marks.isSettled()) {
+      if (marks.tombstone()) {
+        object.clearSums(batch);
+      } else if (marks.isSettled()) {
         object.flushSums(batch);
       }
       batch.putMarks(object.key(), marks, !marks.isSettled() || marks.tombstone());
@@ -287,6 +292,11 @@ final class LayerCase {
 
   private void lend(Subject subject) throws IOException, Outcome {
     lent = subject.model.now();
+    if (random.nextBoolean()) {
+      lentRange = new Range(0, lent.length);
+      loan = Loan.tryOpenWhole(layers, sync(subject));
+      return;
+    }
     int from = random.nextInt(3) == 0 ? offset() / BLOCK * BLOCK : 0;
     int to = random.nextInt(3) == 0 ? offset() / BLOCK * BLOCK : lent.length;
     lentRange = new Range(from, Math.min(to, lent.length));
@@ -315,7 +325,7 @@ final class LayerCase {
 
   private void sweep() throws IOException {
     for (Family family : List.copyOf(released)) {
-      LayerSweep sweep = new LayerSweep(layers, family);
+      Sweep sweep = layers.sweep(family);
       if (sweep.step() && !sweep.hasSpared()) {
         released.remove(family);
       }
@@ -419,8 +429,10 @@ final class LayerCase {
     }
     assertThat(kept).doesNotHaveDuplicates().allMatch(at -> at < last.model.now().length);
     delete(last);
-    sweep();
-    assertThat(everything()).noneMatch(each -> each.matches("row [LBF].*|.*/layers/.*"));
+    for (int i = 0; i < 100 && !released.isEmpty(); i++) {
+      sweep();
+    }
+    assertThat(everything()).noneMatch(each -> each.matches("row [LBFSUXVG].*|.*/layers/.*"));
   }
 
   /** All files and rows, each with a hash of its content. */

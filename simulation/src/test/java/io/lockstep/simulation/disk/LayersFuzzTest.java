@@ -85,6 +85,30 @@ class LayersFuzzTest {
     return List.of(
         new SimLayerRules(0) {
           @Override
+          protected boolean storesSumsBeforeLending() {
+            return false;
+          }
+        },
+        new SimLayerRules(0) {
+          @Override
+          protected boolean freezesRows() {
+            return false;
+          }
+        },
+        new SimLayerRules(0) {
+          @Override
+          protected boolean sparesRowsOfHeirs() {
+            return false;
+          }
+        },
+        new SimLayerRules(0) {
+          @Override
+          protected boolean freezesOnlySynced() {
+            return false;
+          }
+        },
+        new SimLayerRules(0) {
+          @Override
           protected boolean syncsMap() {
             return false;
           }

@@ -1,6 +1,7 @@
 package io.lockstep.storage.server;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.storage.heal.HealEffect;
@@ -15,13 +16,17 @@ import org.jspecify.annotations.Nullable;
 /**
  * Lets one object share a range with another object of the same daemon. The disk agent of the
  * lender opens a {@link Loan}, and that of the borrower takes it. Each first syncs its object,
- * once. If either declines, the caller copies the bytes instead. Immutable.
+ * once. If either declines, the caller copies the bytes instead. Both act after the commit of their
+ * batch, which may have changed their checksums. Immutable.
  */
 final class BlockSharing {
   /** Called on any thread when the sharing has ended. */
   interface Listener {
-    /** {@code rest} are the parts that must still be copied; null if nothing was shared. */
-    void onEnded(ErrorCode code, @Nullable List<Range> rest);
+    /**
+     * {@code rest} are the parts that must still be copied; null if nothing was shared. With {@code
+     * whole}, all other ranges were shared, too.
+     */
+    void onEnded(ErrorCode code, @Nullable List<Range> rest, boolean whole);
   }
 
   private final DaemonContext context;
@@ -43,39 +48,60 @@ final class BlockSharing {
     this.listener = listener;
   }
 
-  void start() {
-    context.disk(lender.inode()).submit(new Lend());
+  /** With {@code mayShareWhole}, a large object is shared whole. */
+  void start(boolean mayShareWhole) {
+    boolean whole = mayShareWhole && context.data().level() >= FeatureLevel.SECOND;
+    context.disk(lender.inode()).submit(new Lend(whole));
   }
 
   /** Confined to the disk agent of the lender. */
   private final class Lend extends DiskOperation {
+    private final boolean whole;
     private boolean synced;
+
+    Lend(boolean whole) {
+      this.whole = whole;
+    }
 
     @Override
     boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
       owner.replica().checkEpoch(owner.epoch());
-      if (!context.replicas().containsKey(lender.set())) {
-        throw new Outcome(ErrorCode.NO_REPLICA, "the replica of object " + lender + " is deleted");
-      }
+      checkReplica();
       StoredObject object = agent.table().object(lender);
       if (!synced && Loan.isWorthIt(context.layers(), object.sizeBytes())) {
         synced = true;
         agent.sync(object, (code, message) -> agent.resume(this));
         return false;
       }
-      Loan loan =
-          agent.isSyncing(object) ? null : Loan.tryOpen(context.layers(), object, share.range());
+      return true;
+    }
+
+    @Override
+    void onCommitted(DiskAgent agent) throws IOException, Outcome {
+      checkReplica();
+      StoredObject object = agent.table().object(lender);
+      Loan loan = agent.isSyncing(object) ? null : tryOpen(object);
       if (loan == null) {
-        listener.onEnded(ErrorCode.OK, null);
+        listener.onEnded(ErrorCode.OK, null, false);
       } else {
         context.disk(share.inode()).resume(new Borrow(loan));
       }
-      return false;
+    }
+
+    private @Nullable Loan tryOpen(StoredObject object) throws IOException, Outcome {
+      Loan loan = whole ? Loan.tryOpenWhole(context.layers(), object) : null;
+      return loan != null ? loan : Loan.tryOpen(context.layers(), object, share.range());
+    }
+
+    private void checkReplica() throws Outcome {
+      if (!context.replicas().containsKey(lender.set())) {
+        throw new Outcome(ErrorCode.NO_REPLICA, "the replica of object " + lender + " is deleted");
+      }
     }
 
     @Override
     void onFailed(ErrorCode code, String message) {
-      listener.onEnded(code, null);
+      listener.onEnded(code, null, false);
     }
   }
 
@@ -100,14 +126,20 @@ final class BlockSharing {
       if (!agent.space().tryTake(loan.rowBytes(), agent.nowNs())) {
         throw new Outcome(ErrorCode.NO_SPACE, "the disk of this member is full");
       }
+      return true;
+    }
+
+    @Override
+    void onCommitted(DiskAgent agent) throws IOException, Outcome {
+      owner.replica().checkEpoch(owner.epoch());
+      checkOwner();
       boolean given = !agent.isSyncing(object()) && loan.tryGiveTo(object());
       end(loan, ErrorCode.OK, given ? loan.rest() : null);
-      return false;
     }
   }
 
   private void end(Loan loan, ErrorCode code, @Nullable List<Range> rest) {
     loan.close();
-    listener.onEnded(code, rest);
+    listener.onEnded(code, rest, rest != null && loan.isWhole());
   }
 }

@@ -27,6 +27,7 @@ abstract class ChangeOperation extends RequestOperation {
   private final ObjectContext context;
   private StoredObject object;
   private Replica.View view;
+  private boolean synced;
 
   ChangeOperation(Call call, ObjectContext context) {
     super(call);
@@ -44,6 +45,11 @@ abstract class ChangeOperation extends RequestOperation {
 
   /** Changes the bytes, and records the changed ranges with {@link #take}. */
   abstract void apply(StoredObject target) throws Outcome;
+
+  /** Whether the object's earlier changes should be durable before this one begins. */
+  boolean wantsSyncFirst(StoredObject target) throws IOException {
+    return false;
+  }
 
   /** How durable the change must be before it is answered. */
   Durability durability() {
@@ -64,6 +70,11 @@ abstract class ChangeOperation extends RequestOperation {
     }
     object = object(agent, context.getInode());
     if (ObjectReset.holds(agent, replica(), object, this)) {
+      return false;
+    }
+    if (!synced && wantsSyncFirst(object)) {
+      synced = true;
+      agent.sync(object, (code, message) -> agent.resume(this));
       return false;
     }
     Decision decision =

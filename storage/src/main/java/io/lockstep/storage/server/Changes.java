@@ -11,6 +11,7 @@ import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.PreOp;
 import io.lockstep.wire.message.TruncateObject;
 import io.lockstep.wire.message.WriteObject;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -113,6 +114,11 @@ final class Changes {
       }
 
       @Override
+      boolean wantsSyncFirst(StoredObject target) throws IOException {
+        return target.wantsSyncBeforeCut(request.getSize());
+      }
+
+      @Override
       void apply(StoredObject target) throws Outcome {
         take(taken -> taken.truncate(request.getSize()));
         target.truncate(request.getSize());
@@ -121,9 +127,9 @@ final class Changes {
   }
 
   /**
-   * fallocate. Reserves no blocks: a later write can still find the disk full. In punched and
-   * zeroed ranges, it writes zeros where the bytes are not zero. Blocks of a punched range are then
-   * returned to the disk.
+   * fallocate. Reserves no blocks: a later write can still find the disk full. In a zeroed range,
+   * it writes zeros where the bytes are not zero. The blocks of a punched range are returned to the
+   * disk.
    */
   static DiskOperation allocate(Call call, AllocateObject request) {
     return new ChangeOperation(call, request.getContext()) {
@@ -154,10 +160,11 @@ final class Changes {
         long end = request.getOffset() + request.getLength();
         if (zeroes) {
           take(taken -> taken.zero(request.getOffset(), end));
-          target.zero(request.getOffset(), end);
         }
         if (request.getPunchHole()) {
           target.punch(request.getOffset(), end);
+        } else if (zeroes) {
+          target.zero(request.getOffset(), end);
         }
         if (extend) {
           take(taken -> taken.extend(end));

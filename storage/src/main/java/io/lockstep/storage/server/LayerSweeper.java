@@ -2,7 +2,7 @@ package io.lockstep.storage.server;
 
 import io.lockstep.core.IoReason;
 import io.lockstep.storage.store.Family;
-import io.lockstep.storage.store.LayerSweep;
+import io.lockstep.storage.store.Sweep;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.HashMap;
@@ -14,8 +14,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs a {@link LayerSweep} for each family that may have blocks to free. Sweeps take turns step by
- * step on an I/O thread, so a large file delays no other, and no disk agent waits. Confined to the
+ * Runs a {@link Sweep} for each family that may have blocks to free. Sweeps take turns step by step
+ * on an I/O thread, so a large file delays no other, and no disk agent waits. Confined to the
  * control agent.
  */
 final class LayerSweeper {
@@ -36,7 +36,7 @@ final class LayerSweeper {
   private final Map<Family, Boolean> again = new HashMap<>();
 
   /** The first one has its turn. At most one for each family. */
-  private final ArrayDeque<LayerSweep> turns = new ArrayDeque<>();
+  private final ArrayDeque<Sweep> turns = new ArrayDeque<>();
 
   /** The families that are swept again after a pause. */
   private final Set<Family> postponed = new HashSet<>();
@@ -53,28 +53,28 @@ final class LayerSweeper {
 
   private void begin(Family family) {
     again.put(family, false);
-    turns.add(new LayerSweep(context.layers(), family));
+    turns.add(context.layers().sweep(family));
     if (turns.size() == 1) {
       maybeStep();
     }
   }
 
   private void maybeStep() {
-    LayerSweep sweep = turns.peek();
+    Sweep sweep = turns.peek();
     if (sweep != null) {
       context.onIo(() -> step(sweep));
     }
   }
 
   /** Runs on an I/O thread. */
-  private void step(LayerSweep sweep) {
+  private void step(Sweep sweep) {
     long startNs = context.nowNs();
     boolean ended = stepOrGiveUp(sweep);
     long pauseNs = Math.max(PAUSE_NS_MIN, PAUSE_FACTOR * (context.nowNs() - startNs));
     context.control().schedule(pauseNs, () -> onStepped(ended));
   }
 
-  private boolean stepOrGiveUp(LayerSweep sweep) {
+  private boolean stepOrGiveUp(Sweep sweep) {
     try {
       context.data().check();
       return sweep.step();
@@ -97,7 +97,7 @@ final class LayerSweeper {
   }
 
   private void onStepped(boolean ended) {
-    LayerSweep sweep = turns.remove();
+    Sweep sweep = turns.remove();
     if (ended && sweep.hasSpared()) {
       // Nothing tells this family when the other replica deletes its link.
       postpone(sweep.family());

@@ -127,11 +127,11 @@ final class RepairSteps {
   }
 
   /** Shares blocks with the source, which is another object of this member. */
-  void share(HealEffect.Share share, BlockSharing.Listener then) {
+  void share(HealEffect.Share share, boolean mayShareWhole, BlockSharing.Listener then) {
     BlockSharing.Listener onControl =
-        (code, rest) -> context.toControl(() -> then.onEnded(code, rest));
+        (code, rest, whole) -> context.toControl(() -> then.onEnded(code, rest, whole));
     ObjectKey lender = new ObjectKey(sourceSet, source.inode(share.inode()));
-    new BlockSharing(context, owner(share.task()), share, lender, onControl).start();
+    new BlockSharing(context, owner(share.task()), share, lender, onControl).start(mayShareWhole);
   }
 
   /** Declares a half repaired object whole, as it is. */

@@ -10,6 +10,7 @@ import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.Convert;
+import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SettleObject;
 import java.io.IOException;
 import java.util.List;
@@ -27,6 +28,7 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
   private final long task;
   private final Settler settler;
   private final RepairSteps steps;
+  private boolean sharedWhole;
 
   /**
    * @param fromSet the replica set of the object that is copied
@@ -148,7 +150,13 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
   private void run(List<HealEffect> effects) {
     for (HealEffect effect : effects) {
       if (effect instanceof HealEffect.Share share) {
-        steps.share(share, (code, rest) -> run(settler.onShared(code, rest)));
+        steps.share(
+            share,
+            request.getMayShareWhole(),
+            (code, rest, whole) -> {
+              sharedWhole |= whole;
+              run(settler.onShared(code, rest));
+            });
       } else {
         steps.run(effect);
       }
@@ -175,7 +183,9 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
             new RequestOperation(call) {
               @Override
               boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
-                reply(state(object(agent, request.getInode())));
+                Reply.Builder reply = state(object(agent, request.getInode())).toBuilder();
+                reply.getObjectStateBuilder().setSharedWhole(sharedWhole);
+                reply(reply.build());
                 return false;
               }
             });

@@ -99,6 +99,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     this.staleMarks = new StaleMarks(context);
     this.quarantine = new QuarantineKeeper(context);
     this.scrubber = new Scrubber(context, listings);
+    context.layers().trash().runOn(context::onIo);
     LayerSweeper sweeper = new LayerSweeper(context);
     context.layers().whenReleased(family -> context.toControl(() -> sweeper.onReleased(family)));
     context

@@ -74,7 +74,7 @@ final class BlockMap {
     }
   }
 
-  private void checkHeader() throws LostLayer {
+  void checkHeader() throws LostLayer {
     if (header.equals(DAMAGED)) {
       throw new LostLayer("the header of the block map of " + key + " has a wrong checksum");
     }
@@ -123,7 +123,10 @@ final class BlockMap {
       byte[] row = row(group(at));
       if (row == null) {
         // Skipping costs more than a look, so a read does not try it.
-        end = to - end <= GROUP ? end : Math.min(to, (long) nextRow(group(end)) * GROUP);
+        end =
+            to - end <= GROUP
+                ? end
+                : Math.min(to, (long) nextRow(group(end), group(to) + 1) * GROUP);
         append(runs, header.base(), at, Math.min(end, header.baseBlocks()));
         append(runs, HOLE, Math.max(at, header.baseBlocks()), end);
       } else {
@@ -179,11 +182,10 @@ final class BlockMap {
     return db.mapRow(DbKeys.ofMap(key, group));
   }
 
-  /** The first group from this one on that may have a row. */
-  private int nextRow(int group) throws IOException {
-    List<byte[]> stored =
-        db.keys(DbKeys.ofMap(key, group), DbKeys.behindObject(DbKeys.MAP, key), 1);
-    int next = stored.isEmpty() ? NO_GROUP : DbKeys.mapGroup(stored.get(0));
+  /** The first group from this one on that may have a row. Does not look from {@code end} on. */
+  private int nextRow(int group, int end) throws IOException {
+    List<byte[]> stored = db.keys(DbKeys.ofMap(key, group), DbKeys.ofMap(key, end), 1);
+    int next = stored.isEmpty() ? NO_GROUP : DbKeys.group(stored.get(0));
     for (Changes changes : unstored) {
       Integer changed = changes.groups.ceilingKey(group);
       next = changed == null ? next : Math.min(next, changed);
@@ -277,6 +279,23 @@ final class BlockMap {
       rows.put(DbKeys.ofObject(DbKeys.LAYERED, key), Checksummed.seal(row));
       rows.put(DbKeys.ofRelative(family(), key.inode()), new byte[0]);
     }
+  }
+
+  /**
+   * Has the batch store the header of a map that takes all groups of a lender. Nothing is unstored.
+   */
+  void takeBase(Header lender, DbBatch batch) {
+    header =
+        new Header(
+            header.family(),
+            head(),
+            header.frozen(),
+            lender.base(),
+            lender.baseBlocks(),
+            lender.sizeBytes());
+    Changes changes = new Changes();
+    changes.header = header;
+    write(changes, batch.rows());
   }
 
   /** Removes all rows of the map. That is durable with the next sync of the database. */

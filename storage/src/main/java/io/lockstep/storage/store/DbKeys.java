@@ -19,6 +19,12 @@ import java.util.List;
  * 'B' u64 set  u64 inode  u32 group                group of a block map (MapFormat)
  * 'F' u64 set  u64 family  u64 inode               the object is in the family: the index of 'L'
  * 'N' u64 zero                                     u64: the last series of layer numbers
+ * 'N' u64 one                                      u64: the last series of row versions
+ * 'T' u64 set  u64 inode                           the 'T' key of its origin (SharedRows)
+ * 'U' origin  u64 set  u64 inode                   the object is an heir: the index of 'T'
+ * 'X' u64 set  u64 inode  u8 kind  u32 group       which versions of 'S' or 'B' it has (RowPage)
+ * 'V' u64 version  u32 group                       a version of a row 'S' or 'B'
+ * 'G' origin  u64 number  u8 kind  u32 group       versions that an object has dropped (RowPage)
  * 'W'                                              never stored: deleted to have the log synced
  * </pre>
  *
@@ -36,10 +42,15 @@ final class DbKeys {
   static final byte MAP = 'B';
   static final byte FAMILY = 'F';
   static final byte SERIES = 'N';
+  static final byte ORIGIN = 'T';
+  static final byte HEIR = 'U';
+  static final byte PAGE = 'X';
+  static final byte VERSION = 'V';
+  static final byte DROPPED = 'G';
   static final byte NOTHING = 'W';
 
-  /** The kinds of rows that objects have. */
-  static final List<Byte> OF_OBJECTS = List.of(MARKS, MARKED, SUMS, LAYERED, MAP, FAMILY);
+  /** The kinds of rows that objects have and never share. */
+  static final List<Byte> OF_OBJECTS = List.of(MARKS, MARKED, LAYERED, FAMILY);
 
   private static final int HEAD_LAYER = 0;
 
@@ -89,8 +100,44 @@ final class DbKeys {
     return ByteBuffer.allocate(21).put(ofObject(MAP, key)).putInt(group).array();
   }
 
-  static int mapGroup(byte[] key) {
-    return ByteBuffer.wrap(key).getInt(17);
+  /** The key of a row of checksums or of a map. */
+  static byte[] ofGroup(byte kind, ObjectKey key, int group) {
+    return kind == SUMS ? ofSums(key, group) : ofMap(key, group);
+  }
+
+  static boolean isOfGroup(byte[] key) {
+    return key.length > 17 && (key[0] == SUMS || key[0] == MAP);
+  }
+
+  /** The group with which a key ends. */
+  static int group(byte[] key) {
+    return ByteBuffer.wrap(key).getInt(key.length - Integer.BYTES);
+  }
+
+  /** The same for the end of a range, which may be behind the object. */
+  static int endGroup(byte[] key) {
+    return isOfGroup(key) ? group(key) : Integer.MAX_VALUE;
+  }
+
+  static byte[] ofVersion(long version, int group) {
+    return ByteBuffer.allocate(13).put(VERSION).putLong(version).putInt(group).array();
+  }
+
+  static byte[] ofDropped(ObjectKey origin, long number) {
+    return ByteBuffer.allocate(25).put(ofObject(DROPPED, origin)).putLong(number).array();
+  }
+
+  static byte[] ofHeir(ObjectKey origin, ObjectKey heir) {
+    ByteBuffer key = ByteBuffer.allocate(33).put(ofObject(HEIR, origin));
+    return key.putLong(heir.set()).putLong(heir.inode()).array();
+  }
+
+  static ObjectKey heir(byte[] key) {
+    return new ObjectKey(ByteBuffer.wrap(key).getLong(17), ByteBuffer.wrap(key).getLong(25));
+  }
+
+  static ObjectKey object(byte[] key) {
+    return new ObjectKey(set(key), inode(key));
   }
 
   static byte[] ofRelative(Family family, long inode) {

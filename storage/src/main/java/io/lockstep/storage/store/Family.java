@@ -5,6 +5,9 @@ package io.lockstep.storage.store;
  * copies. Immutable.
  */
 public record Family(long set, long id) {
+  /** Takes the place of a family for the sweep of all shared rows. No family has the id 0. */
+  public static final Family ROWS = new Family(0, 0);
+
   @Override
   public String toString() {
     return Long.toHexString(set) + "/" + Long.toHexString(id);

@@ -95,14 +95,19 @@ public final class Holes {
 
   /** The total size of the blocks that hold data. */
   static long dataBytes(Path path, long size) throws IOException {
+    return dataBytes(path, 0, size);
+  }
+
+  /** The same from {@code offset} on. */
+  static long dataBytes(Path path, long offset, long size) throws IOException {
     LibC libc = size == 0 ? null : calls(path);
     if (libc == null) {
-      return Convert.wholeBlocks(size);
+      return Convert.wholeBlocks(size) - offset;
     }
     int fd = open(libc, path);
     try {
       long bytes = 0;
-      long counted = 0;
+      long counted = offset;
       for (int ranges = 0; ranges < RANGES_MAX; ranges++) {
         long from = next(libc, fd, size, counted, false);
         if (from == NONE) {

@@ -22,6 +22,36 @@ public class LayerRules {
     return 64;
   }
 
+  /** Whether a copy of an object of this size shares its rows, too. One range is quickly copied. */
+  protected boolean sharesRows(long sizeBytes) {
+    return sizeBytes > 64 << 20;
+  }
+
+  /** More data than this is freed in the background, so that no disk agent waits for it. */
+  protected long freedAtOnceBytesMax() {
+    return 256 << 20;
+  }
+
+  /** Whether a lender stores its newest checksums before it lends their rows. */
+  protected boolean storesSumsBeforeLending() {
+    return true;
+  }
+
+  /** Whether a lender stops overwriting the rows that it has lent. */
+  protected boolean freezesRows() {
+    return true;
+  }
+
+  /** Whether a sweep keeps the rows that a borrower still names. */
+  protected boolean sparesRowsOfHeirs() {
+    return true;
+  }
+
+  /** Whether a truncation freezes a head only if all its changes are durable. */
+  protected boolean freezesOnlySynced() {
+    return true;
+  }
+
   /** Returns ranges of a file that no map names to the disk. Nobody reads them again. */
   protected void free(Path file, List<Range> ranges) throws IOException {
     Holes.punchData(file, ranges);

@@ -30,7 +30,7 @@ import java.util.TreeSet;
  *
  * <p>Confined to one thread at a time. A daemon runs one step of one sweep at a time.
  */
-public final class LayerSweep {
+public final class LayerSweep implements Sweep {
   /** Blocks in one step: 64 MiB. */
   private static final int STEP_BLOCKS = 16_384;
 
@@ -53,11 +53,13 @@ public final class LayerSweep {
     this.family = family;
   }
 
+  @Override
   public Family family() {
     return family;
   }
 
   /** Whether unused blocks have stayed because another replica has their layer, too. */
+  @Override
   public boolean hasSpared() {
     return spared;
   }
@@ -65,6 +67,7 @@ public final class LayerSweep {
   /**
    * Sweeps the next range, unless a loan is in the way. Blocks. Returns true after the last one.
    */
+  @Override
   public boolean step() throws IOException {
     layers.loans().watch(family);
     List<BlockMap> maps = readMaps();
@@ -82,7 +85,8 @@ public final class LayerSweep {
     mapsSynced = false;
     used.addAll(named.keySet());
     long end = offset(STEP_BLOCKS);
-    boolean last = maps.stream().allMatch(map -> map.header().sizeBytes() <= end);
+    boolean last =
+        maps.stream().allMatch(map -> map.header().sizeBytes() <= end) && !hasLongTail(end, linked);
     for (long layer : frozen) {
       Path file = layers.path(family, layer);
       List<Range> gaps = gaps(named.getOrDefault(layer, new BitSet()), last ? Long.MAX_VALUE : end);
@@ -104,6 +108,17 @@ public final class LayerSweep {
     }
     from += STEP_BLOCKS;
     return last;
+  }
+
+  /** Whether a layer that stays has much data behind all objects. Reads wait while it is freed. */
+  private boolean hasLongTail(long end, Set<Long> linked) throws IOException {
+    for (long layer : frozen) {
+      Path file = layers.path(family, layer);
+      if (used.contains(layer) && !linked.contains(layer) && layers.isSlowToFree(file, end)) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /** Comes before anything is freed. Otherwise a power cut could bring back an older map. */

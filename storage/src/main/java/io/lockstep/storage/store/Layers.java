@@ -38,10 +38,14 @@ public final class Layers {
   private final ReplicaDb db;
   private final ReplicaDirectory directories;
   private final LayerRules rules;
-  private final Loans loans = new Loans();
+  private final Loans<Family> loans = new Loans<>();
+  private final Trash trash;
 
   /** The upper half of this run's layer numbers. No number is used twice. */
   private final long series;
+
+  /** Whether an earlier run has left rows to sweep. */
+  private final boolean rowsDropped;
 
   private final AtomicLong numbered = new AtomicLong();
   private volatile boolean seriesStored;
@@ -53,11 +57,34 @@ public final class Layers {
     this.directories = directories;
     this.rules = rules;
     this.series = db.layerSeries() + 1;
+    this.trash = new Trash(directories);
+    this.rowsDropped = new RowSweep(db.sharedRows(), rules).hasWork();
+    db.sharedRows().whenDropped(() -> onReleased(Family.ROWS));
   }
 
   /** Sets who learns of each family that may have blocks to free. It is called on any thread. */
   public void whenReleased(Consumer<Family> listener) {
     whenReleased = listener;
+    if (rowsDropped) {
+      onReleased(Family.ROWS);
+    }
+  }
+
+  public Sweep sweep(Family family) {
+    return family.equals(Family.ROWS)
+        ? new RowSweep(db.sharedRows(), rules)
+        : new LayerSweep(this, family);
+  }
+
+  public Trash trash() {
+    return trash;
+  }
+
+  /** Whether a file has too much data from {@code offset} on to be cut there in one call. */
+  boolean isSlowToFree(Path file, long offset) throws IOException {
+    long size = Files.exists(file) ? Files.size(file) : 0;
+    long bytesMax = rules.freedAtOnceBytesMax();
+    return size - offset > bytesMax && Holes.dataBytes(file, offset, size) > bytesMax;
   }
 
   /**
@@ -249,7 +276,7 @@ public final class Layers {
     return rules;
   }
 
-  Loans loans() {
+  Loans<Family> loans() {
     return loans;
   }
 }

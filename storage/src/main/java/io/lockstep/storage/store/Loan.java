@@ -19,6 +19,9 @@ import org.jspecify.annotations.Nullable;
  * byte is read. The blocks stay on the disk until the loan is closed, whatever happens to the
  * lender.
  *
+ * <p>A loan of a whole object carries neither map nor checksums, but shares their rows ({@link
+ * SharedRows}).
+ *
  * <p>A borrower in the same replica joins the lender's family. A borrower in another replica founds
  * a family there, with hard links to the layers. So either replica stays whole without the other.
  *
@@ -28,6 +31,8 @@ public final class Loan implements AutoCloseable {
   /** A checksum, and at worst a run of the map. */
   private static final int ROW_BYTES_PER_BLOCK = 16;
 
+  private record Whole(Header header, SharedRows.Lent rows) {}
+
   private final Layers layers;
   private final Family family;
   private final long sizeBytes;
@@ -36,6 +41,9 @@ public final class Loan implements AutoCloseable {
   private final BitSet known = new BitSet();
   private final List<Run> shared = new ArrayList<>();
   private final List<Range> rest = new ArrayList<>();
+
+  /** Null if only a range is lent. */
+  private @Nullable Whole whole;
 
   /** The borrower's family, if that is in another replica. */
   private @Nullable Family linked;
@@ -62,19 +70,15 @@ public final class Loan implements AutoCloseable {
     long size = lender.sizeBytes();
     long from = range.offset() / Limits.BLOCK_BYTES;
     long to = BlockSums.blocks(Math.min(size, range.end()));
-    boolean sound = isAtRest(lender) && !lender.marks().healing() && !lender.isDamaged();
-    if (!sound || from >= to || !isWorthIt(layers, size)) {
+    if (!isSound(lender) || from >= to || !isWorthIt(layers, size)) {
       return null;
     }
-    BlockMap map = lender.backing().map();
-    if (map == null) {
-      map = newMap(layers, lender, layers.newNumber());
-    }
+    BlockMap map = lender.backing().mapOrNew(layers.newNumber());
     Loan loan = new Loan(layers, map.family(), size, from, to);
     try {
       if (lender.backing().map() == null
           || loan.blocksInHead(map) > layers.rules().copiedBlocksMax()) {
-        loan.freeze(lender, map);
+        lender.backing().freeze(map);
       }
       loan.fill(lender, map);
       return loan;
@@ -82,6 +86,45 @@ public final class Loan implements AutoCloseable {
       loan.close();
       throw e;
     }
+  }
+
+  /**
+   * Lends all of a large object, in a time that hardly depends on its size. Needs feature level 2.
+   * No sync of the lender may be under way, and no open batch may have its checksums.
+   *
+   * @return null if the object is small, not durable, or not to be trusted
+   */
+  public static @Nullable Loan tryOpenWhole(Layers layers, StoredObject lender)
+      throws IOException, Outcome {
+    lender.refresh();
+    long size = lender.sizeBytes();
+    if (!isSound(lender) || !isWorthIt(layers, size) || !layers.rules().sharesRows(size)) {
+      return null;
+    }
+    BlockMap map = lender.backing().mapOrNew(layers.newNumber());
+    map.checkHeader();
+    Loan loan = new Loan(layers, map.family(), size, 0, 0);
+    try (DbBatch batch = layers.db().batch()) {
+      if (layers.rules().storesSumsBeforeLending()) {
+        lender.flushSums(batch);
+      }
+      layers.db().commit(batch);
+      lender.backing().freeze(map);
+      loan.whole =
+          new Whole(map.header(), layers.db().sharedRows().lend(lender.key(), layers.rules()));
+      return loan;
+    } catch (IOException | Outcome e) {
+      loan.close();
+      throw e;
+    }
+  }
+
+  public boolean isWhole() {
+    return whole != null;
+  }
+
+  private static boolean isSound(StoredObject lender) {
+    return isAtRest(lender) && !lender.marks().healing() && !lender.isDamaged();
   }
 
   /** Whether an object of this size is better shared than copied. */
@@ -96,30 +139,11 @@ public final class Loan implements AutoCloseable {
         && !object.hasAdmitted();
   }
 
-  private static BlockMap newMap(Layers layers, StoredObject plain, long family)
-      throws IOException {
-    Header header = Header.ofPlain(family, layers.newNumber(), plain.sizeBytes());
-    return BlockMap.create(layers.db(), plain.key(), header);
-  }
-
   private long blocksInHead(BlockMap map) throws IOException {
     return map.runs(from, from + sums.length).stream()
         .filter(run -> run.layer() == map.head())
         .mapToLong(run -> run.to() - run.from())
         .sum();
-  }
-
-  private void freeze(StoredObject lender, BlockMap map) throws IOException, Outcome {
-    long next = layers.prepareFreeze(lender.key(), family);
-    lender.backing().closeFile();
-    lender.backing().setMap(map);
-    map.setHeader(map.header().withHead(next));
-    try {
-      layers.commit(map);
-      layers.finishFreeze(lender.key(), map);
-    } catch (IOException e) {
-      throw lender.backing().stop(e);
-    }
   }
 
   private void fill(StoredObject lender, BlockMap map) throws IOException, Outcome {
@@ -138,7 +162,7 @@ public final class Loan implements AutoCloseable {
 
   /** About how much space the borrower's checksums and map need in the database. */
   public long rowBytes() {
-    return (long) ROW_BYTES_PER_BLOCK * sums.length;
+    return whole != null ? whole.rows().sizeBytes() : (long) ROW_BYTES_PER_BLOCK * sums.length;
   }
 
   /** The parts of the range that are in the lender's head. The caller must copy them. */
@@ -148,7 +172,7 @@ public final class Loan implements AutoCloseable {
 
   /**
    * Puts the blocks into an object that is marked as being repaired; durable on return. No sync of
-   * the borrower may be under way.
+   * the borrower may be under way, and no open batch may have its checksums.
    *
    * @return false if nothing was done, because the borrower has another size, another family, or
    *     changes that are not durable, or because the disk makes no link
@@ -160,11 +184,13 @@ public final class Loan implements AutoCloseable {
     boolean mapFits =
         map == null
             || ((foreign || map.family().equals(family)) && map.header().sizeBytes() == sizeBytes);
-    if (!fits || !mapFits || !isAtRest(borrower)) {
+    boolean rowsFit =
+        whole == null || layers.db().sharedRows().mayBorrow(borrower.key(), whole.rows());
+    if (!fits || !mapFits || !rowsFit || !isAtRest(borrower)) {
       return false;
     }
     if (map == null) {
-      map = newMap(layers, borrower, foreign ? layers.newNumber() : family.id());
+      map = borrower.backing().mapOrNew(foreign ? layers.newNumber() : family.id());
       borrower.backing().setMap(map);
     }
     try {
@@ -175,6 +201,9 @@ public final class Loan implements AutoCloseable {
         map.put(run);
       }
       layers.commit(map);
+      if (whole != null) {
+        giveRows(borrower, map);
+      }
     } catch (IOException e) {
       // The map in memory may name blocks that nothing protects after this loan.
       throw borrower.backing().stop(e);
@@ -182,8 +211,21 @@ public final class Loan implements AutoCloseable {
     for (Run run : shared) {
       copySums(run, borrower.sums());
     }
-    layers.rules().free(borrower.backing().path(), shared.stream().map(Run::bytes).toList());
+    List<Range> given =
+        whole != null ? List.of(new Range(0, sizeBytes)) : shared.stream().map(Run::bytes).toList();
+    layers.rules().free(borrower.backing().path(), given);
     return true;
+  }
+
+  private void giveRows(StoredObject borrower, BlockMap map) throws IOException {
+    try (DbBatch batch = layers.db().batch()) {
+      borrower.sums().distrust();
+      borrower.flushSums(batch);
+      map.takeBase(whole.header(), batch);
+      layers.db().sharedRows().borrow(borrower.key(), whole.rows(), batch.rows());
+      batch.requireSync();
+      layers.db().commit(batch);
+    }
   }
 
   private boolean tryLinkTo(BlockMap map) throws IOException {
@@ -195,6 +237,11 @@ public final class Loan implements AutoCloseable {
     Set<Long> frozen = new TreeSet<>();
     shared.forEach(run -> frozen.add(run.layer()));
     frozen.remove(BlockMap.HOLE);
+    if (whole != null) {
+      // Finding the layers that the map names would read all of it. A sweep deletes the other
+      // links.
+      frozen.addAll(ReplicaDirectory.numbers(layers.directory(family)));
+    }
     return layers.tryLink(family, linked, frozen);
   }
 
@@ -211,6 +258,9 @@ public final class Loan implements AutoCloseable {
 
   @Override
   public void close() {
+    if (whole != null) {
+      layers.db().sharedRows().endLoan(whole.rows());
+    }
     layers.loans().end(family);
     layers.onReleased(family);
     if (linked != null) {

@@ -11,18 +11,20 @@ import org.jspecify.annotations.Nullable;
  * another, which may belong to another disk agent. Meanwhile it can happen that no stored map names
  * these blocks. So what a sweep has read counts only if no loan was open at any time during the
  * reading (I12). A loan never waits for a sweep. Guarded by its own lock.
+ *
+ * @param <F> names a family: for shared rows, its origin
  */
-final class Loans {
+final class Loans<F> {
   private final Object lock = new Object();
 
   @GuardedBy("lock")
-  private final Map<Family, Integer> open = new HashMap<>();
+  private final Map<F, Integer> open = new HashMap<>();
 
   /** The watched family, as long as it has had no loan. */
   @GuardedBy("lock")
-  private @Nullable Family quiet;
+  private @Nullable F quiet;
 
-  void begin(Family family) {
+  void begin(F family) {
     synchronized (lock) {
       open.merge(family, 1, Integer::sum);
       if (family.equals(quiet)) {
@@ -31,7 +33,7 @@ final class Loans {
     }
   }
 
-  void end(Family family) {
+  void end(F family) {
     synchronized (lock) {
       Check.that(open.containsKey(family), "family %s has no loan", family);
       open.compute(family, (key, count) -> count == 1 ? null : count - 1);
@@ -39,14 +41,14 @@ final class Loans {
   }
 
   /** Begins to watch a family, instead of the one before. */
-  void watch(Family family) {
+  void watch(F family) {
     synchronized (lock) {
       quiet = open.containsKey(family) ? null : family;
     }
   }
 
   /** Whether the family has had no open loan since {@link #watch}. */
-  boolean wasQuiet(Family family) {
+  boolean wasQuiet(F family) {
     synchronized (lock) {
       return family.equals(quiet);
     }

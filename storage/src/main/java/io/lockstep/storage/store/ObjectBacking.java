@@ -63,6 +63,9 @@ final class ObjectBacking {
   private long durableChanges;
   private long durableTimes;
 
+  /** The change that created the file. A sync that began earlier was one of its predecessor. */
+  private long created;
+
   /** The size when the last sync began. */
   private long syncedSize;
 
@@ -194,10 +197,12 @@ final class ObjectBacking {
       return null;
     }
     Path directory = path.getParent();
-    if (!exists) {
-      return new ObjectSync(null, null, directory, times, true, changes);
-    }
     try {
+      if (!exists) {
+        // A crash in a truncation to 0 may have left the map without its head.
+        removeMap();
+        return new ObjectSync(null, null, directory, times, true, changes);
+      }
       if (map != null && isUnsynced()) {
         new LayeredFile(file(), map, layers).fit();
       }
@@ -230,7 +235,7 @@ final class ObjectBacking {
     if (sync.times) {
       durableTimes = Math.max(durableTimes, sync.changes);
     }
-    entryUnsynced &= !sync.entry;
+    entryUnsynced &= !sync.entry || sync.changes < created;
   }
 
   // ---- the file and its map
@@ -254,7 +259,7 @@ final class ObjectBacking {
       if (!exists) {
         exists = true;
         entryUnsynced = true;
-        changes++;
+        created = ++changes;
       }
       owner.onOpened();
     } else {
@@ -271,10 +276,71 @@ final class ObjectBacking {
     }
   }
 
+  /** The map; for a plain object a new one, which is neither set nor stored. */
+  BlockMap mapOrNew(long family) throws IOException {
+    return map != null
+        ? map
+        : BlockMap.create(
+            layers.db(), key, MapFormat.Header.ofPlain(family, layers.newNumber(), size));
+  }
+
+  /**
+   * Makes the head a frozen layer. All its changes are durable, and its family has an open loan.
+   *
+   * @param own the result of {@link #mapOrNew}
+   * @throws IOException if nothing has changed
+   */
+  void freeze(BlockMap own) throws IOException, Outcome {
+    long next = layers.prepareFreeze(key, own.family());
+    closeFile();
+    map = own;
+    map.setHeader(map.header().withHead(next));
+    try {
+      layers.commit(map);
+      layers.finishFreeze(key, map);
+    } catch (IOException e) {
+      throw stop(e);
+    }
+  }
+
+  boolean isSlowToCut(long newSize) throws IOException {
+    return size - newSize > layers.rules().freedAtOnceBytesMax()
+        && layers.isSlowToFree(path, newSize);
+  }
+
+  /**
+   * Gives the object an empty head if cutting the present one would take long. That one goes to the
+   * trash, or becomes a layer whose end a sweep frees.
+   */
+  void prepareCut(long newSize) throws IOException, Outcome {
+    if (!isSlowToCut(newSize)) {
+      return;
+    }
+    if (newSize == 0) {
+      deleteFile();
+    } else if (!isUnsynced() || !layers.rules().freezesOnlySynced()) {
+      BlockMap own = mapOrNew(layers.newNumber());
+      layers.loans().begin(own.family());
+      try {
+        freeze(own);
+      } catch (IOException e) {
+        // Cutting the head itself is slow, but needs no space.
+        owner.onFailed(e);
+      } finally {
+        layers.loans().end(own.family());
+        layers.onReleased(own.family());
+      }
+    }
+  }
+
   void deleteFile() throws Outcome {
     closeFile();
     try {
-      Files.deleteIfExists(path);
+      if (isSlowToCut(0)) {
+        layers.trash().take(path, layers.newNumber());
+      } else {
+        Files.deleteIfExists(path);
+      }
       removeMap();
     } catch (IOException e) {
       throw stop(e);

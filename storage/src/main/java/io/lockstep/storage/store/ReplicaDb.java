@@ -33,7 +33,7 @@ public final class ReplicaDb implements AutoCloseable {
   private static final byte RECORD_VERSION = 1;
   private static final int RECORD_BYTES = 1 + 1 + 1 + 3 * 8;
 
-  private final RowStore rows;
+  private final SharedRows rows;
   private volatile @Nullable String failure;
 
   /** Opens the store in RocksDB. */
@@ -42,7 +42,11 @@ public final class ReplicaDb implements AutoCloseable {
   }
 
   public ReplicaDb(RowStore rows) {
-    this.rows = rows;
+    this.rows = new SharedRows(rows);
+  }
+
+  SharedRows sharedRows() {
+    return rows;
   }
 
   public DbBatch batch() {
@@ -180,6 +184,8 @@ public final class ReplicaDb implements AutoCloseable {
   /** Removes the replica's record and all rows of its objects; durable on return. */
   public void removeReplica(long set) throws IOException {
     try (DbBatch batch = batch()) {
+      checkUsable();
+      rows.removeSet(set, batch.rows());
       for (byte kind : DbKeys.OF_OBJECTS) {
         batch.rows().deleteRange(DbKeys.ofSet(kind, set), DbKeys.behindSet(kind, set));
       }

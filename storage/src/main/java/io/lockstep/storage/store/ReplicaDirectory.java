@@ -223,6 +223,11 @@ public final class ReplicaDirectory {
     DurableFiles.deleteTree(gone);
   }
 
+  /** A name for a file that is being deleted. {@link #finishDelete} knows it. */
+  Path gone(long number) {
+    return replicas.resolve(GONE_PREFIX + "file-" + hex(number));
+  }
+
   /** Finishes a deletion that a crash interrupted. False if {@code stray} is something else. */
   public boolean finishDelete(Path stray) throws IOException {
     if (!stray.getFileName().toString().startsWith(GONE_PREFIX)) {

@@ -53,7 +53,7 @@ public final class StoredObject {
     BlockMap map = marks.equals(ObjectMarks.NONE) ? null : table.layers().load(key);
     this.backing = new ObjectBacking(key, table.path(key), table.layers(), map, new Events());
     // A tombstone is durable before its file is deleted, so the file may still exist.
-    if ((residue && backing.exists()) || marks.tombstone()) {
+    if (residue || marks.tombstone()) {
       backing.assumeUnsynced();
     }
   }
@@ -272,6 +272,11 @@ public final class StoredObject {
     return outcome;
   }
 
+  /** Whether a truncation to this size is much faster after a sync. */
+  public boolean wantsSyncBeforeCut(long newSize) throws IOException {
+    return newSize > 0 && isUnsynced() && backing.isSlowToCut(newSize);
+  }
+
   /** Truncates or extends the object. */
   public void truncate(long newSize) throws Outcome {
     ObjectBytes open = null;
@@ -284,9 +289,11 @@ public final class StoredObject {
       if (cutsBlock) {
         checks.verifyBlock(open, newSize / BLOCK, backing.size());
       }
+      boolean shrunk = newSize < backing.size();
+      backing.prepareCut(newSize);
+      open = backing.bytes();
       backing.onChanged();
       open.truncate(newSize);
-      boolean shrunk = newSize < backing.size();
       backing.setSize(newSize);
       if (shrunk) {
         sums.cut(BlockSums.blocks(newSize));
@@ -319,7 +326,7 @@ public final class StoredObject {
           write(at, new ByteBuffer[] {ZEROS.duplicate().limit(count)});
           if (backing.map() != null) {
             // Zeros in place of shared blocks would need new space.
-            punch(at, at + count);
+            backing.punch(at, at + count);
           }
         }
         at += count;
@@ -331,11 +338,25 @@ public final class StoredObject {
     }
   }
 
-  /**
-   * Returns the whole blocks of [from, to) to the disk, after {@link #zero} has zeroed them. Bytes
-   * and checksums do not change.
-   */
+  /** Makes [from, to) zero, and returns its whole blocks to the disk without reading them. */
   public void punch(long from, long to) throws Outcome {
+    long end = Math.min(to, backing.size());
+    try {
+      backing.bytes();
+      backing.onChanged();
+      for (long block = BlockSums.blocks(from); block < end / BLOCK; block++) {
+        if (sums.isKnown(block)) {
+          sums.forget(block);
+        }
+      }
+    } catch (IOException e) {
+      throw backing.stop(e);
+    }
+    if (from < end - end % BLOCK) {
+      backing.punch(from, end - end % BLOCK);
+    }
+    // The blocks at both ends are left, and all of them on a disk without holes.
+    zero(from, to);
     backing.punch(from, to);
   }
 

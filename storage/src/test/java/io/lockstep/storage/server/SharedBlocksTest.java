@@ -15,6 +15,7 @@ import io.lockstep.wire.message.Request;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
@@ -92,6 +93,25 @@ class SharedBlocksTest extends StorageCase {
         ok(cluster.call(1, range));
       }
       Files.write(onlyLayer(cluster, 1), filled(9, SIZE));
+      assertThat(cluster.read(1, KEPT, 0, 1).code()).isEqualTo(ErrorCode.CORRUPT);
+    }
+  }
+
+  @Test
+  void hugeObjectIsSharedWholeWithItsChecksumsByOneRequest() throws Exception {
+    long far = 500L << 30;
+    try (TestCluster cluster = new TestCluster(root, 1).start()) {
+      cluster.writeAll(FILE, LEASE, 1, 0, filled(1, 100));
+      cluster.writeAll(FILE, LEASE, 1, far, filled(1, 100));
+      Request.Builder first = settle(cluster, KEPT, NEXT, 1);
+      first.getSettleObjectBuilder().setFromInode(FILE).setLength(1 << 20).setMayShareWhole(true);
+      assertThat(ok(cluster.call(1, first)).reply().getObjectState().getSharedWhole()).isTrue();
+
+      cluster.writeAll(FILE, LATER, 1, far, filled(2, 100));
+      cluster.clearAll(FILE, LATER, 1);
+      assertThat(ok(cluster.read(1, KEPT, far, 100)).bytes()).isEqualTo(filled(1, 100));
+      assertThat(ok(cluster.read(1, FILE, far, 100)).bytes()).isEqualTo(filled(2, 100));
+      Files.write(onlyLayer(cluster, 1), filled(9, 100), StandardOpenOption.WRITE);
       assertThat(cluster.read(1, KEPT, 0, 1).code()).isEqualTo(ErrorCode.CORRUPT);
     }
   }

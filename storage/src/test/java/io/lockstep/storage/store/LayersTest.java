@@ -19,6 +19,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.TreeMap;
@@ -42,13 +44,23 @@ class LayersTest {
   private ObjectTable table;
   private StoredObject file;
   private long inodes;
+  private long freedAtOnce = LayerRules.PRODUCTION.freedAtOnceBytesMax();
 
   @BeforeEach
   void create() throws Exception {
     db = new ReplicaDb(root.resolve("db"));
     directories = new ReplicaDirectory(root, new UUID(1, 2));
     Files.createDirectories(directories.directory(SET).resolve("objects/00"));
-    layers = new Layers(db, directories, LayerRules.PRODUCTION);
+    layers =
+        new Layers(
+            db,
+            directories,
+            new LayerRules() {
+              @Override
+              protected long freedAtOnceBytesMax() {
+                return freedAtOnce;
+              }
+            });
     table =
         new ObjectTable(db, directories, layers, new BufferPool(), 4, new ObjectTable.Counters());
     file = newObject();
@@ -150,6 +162,50 @@ class LayersTest {
   }
 
   @Test
+  void largeCutIsFreedInStepsAfterItHasReturned() throws Exception {
+    freedAtOnce = BLOCK;
+    write(70L * MIB, 2, MIB);
+    assertThat(file.wantsSyncBeforeCut(MIB)).isTrue();
+    sync(file);
+    file.truncate(MIB);
+    sync(file);
+    LayerSweep sweep = new LayerSweep(layers, file.backing().map().family());
+    assertThat(sweep.step()).isFalse();
+    assertThat(used(frozen().get(0))).isEqualTo(2 * MIB);
+    assertThat(sweep.step()).isTrue();
+    assertThat(used(frozen().get(0))).isEqualTo(MIB);
+    file.truncate(71L * MIB);
+    assertFilled(file, 0, 1, MIB);
+    assertFilled(file, 70L * MIB, 0, MIB);
+  }
+
+  @Test
+  void largeFileIsEmptyAtOnceAndDeletedInSteps() throws Exception {
+    freedAtOnce = BLOCK;
+    ArrayDeque<Runnable> steps = new ArrayDeque<>();
+    layers.trash().runOn(steps::add);
+    write(300L * MIB, 2, MIB);
+    file.truncate(0);
+    assertThat(file.backing().path()).isEmptyFile();
+    List<Path> gone = new ArrayList<>();
+    directories.list(gone);
+    steps.remove().run();
+    assertThat(gone.get(0)).hasSize(45L * MIB);
+    steps.remove().run();
+    assertThat(gone.get(0)).doesNotExist();
+    assertThat(steps).isEmpty();
+  }
+
+  @Test
+  void deletionLeavesAnotherNameOfTheFileWhole() throws Exception {
+    freedAtOnce = BLOCK;
+    write(300L * MIB, 2, MIB);
+    Path backup = Files.createLink(root.resolve("backup"), file.backing().path());
+    file.deleteFile();
+    assertThat(backup).hasSize(301L * MIB);
+  }
+
+  @Test
   void loanOfADeletedReplicaIsDeclined() throws Exception {
     StoredObject first = copyTo(inOtherReplica());
     StoredObject second = inOtherReplica();
@@ -195,7 +251,7 @@ class LayersTest {
 
   @Test
   void loanThatBeginsAndEndsWhileASweepReadsIsNoticed() {
-    Loans loans = new Loans();
+    Loans<Family> loans = new Loans<>();
     Family family = new Family(SET, 1);
     loans.watch(family);
     loans.begin(family);

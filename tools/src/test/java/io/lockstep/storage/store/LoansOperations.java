@@ -6,7 +6,7 @@ import org.jetbrains.lincheck.datastructures.Operation;
 public class LoansOperations {
   private static final Family FAMILY = new Family(1, 1);
 
-  private final Loans loans = new Loans();
+  private final Loans<Family> loans = new Loans<>();
   private boolean open;
 
   /** Begins the loan, or ends it. */

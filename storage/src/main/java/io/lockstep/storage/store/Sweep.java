@@ -1,0 +1,17 @@
+package io.lockstep.storage.store;
+
+import java.io.IOException;
+
+/**
+ * Frees in steps what no object needs any more. A daemon runs one step of one sweep at a time: a
+ * {@link LayerSweep} reads rows that a {@link RowSweep} may delete.
+ */
+public interface Sweep {
+  Family family();
+
+  /** Blocks. Returns true after the last step. */
+  boolean step() throws IOException;
+
+  /** Whether something has stayed that a later sweep may free, though nothing announces it. */
+  boolean hasSpared();
+}
