@@ -1,18 +1,26 @@
 package io.lockstep.metadata.server;
 
 import io.lockstep.core.Member;
+import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.namespace.Cloning;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.AdoptConfig;
 import io.lockstep.wire.message.AdvanceClone;
+import io.lockstep.wire.message.ChangeSet;
 import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.VolumeRecord;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -21,14 +29,21 @@ import org.slf4j.LoggerFactory;
  * that a step asks for ({@link Cloning}). All progress is in the log, so a new leader simply does
  * the next step.
  *
- * <p>The new set has no controller before the clone is done. Its configuration does not change, and
- * each copy needs all members. So a clone fails if one of its daemons restarts or stays away.
+ * <p>The new set has no controller before the clone is done. Each copy needs all members, and is
+ * durable on all before it counts. So a daemon that restarts has missed nothing: the clone waits
+ * until it can share blocks again, and logs its new run as in step.
  *
  * <p>Confined to the master agent.
  */
 final class Clones {
   private static final Logger LOG = LoggerFactory.getLogger(Clones.class);
   private static final int ROWS_PER_ENTRY = 256;
+  private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(500);
+
+  /**
+   * Long enough for a machine to restart. Then the clone tries with what there is, and may fail.
+   */
+  private static final long AWAIT_NS = TimeUnit.MINUTES.toNanos(10);
 
   private final MasterContext ports;
   private final MasterParts parts;
@@ -61,6 +76,8 @@ final class Clones {
     runs.put(volume.getVolume(), run);
     if (clone.getPhase() == CloneRecord.Phase.PREPARING) {
       parts.volumes().ensureReplicas(volume, run::onEnsured);
+    } else if (clone.getPhase() == CloneRecord.Phase.COPYING) {
+      run.awaitMembers(AdvanceClone.newBuilder());
     } else {
       run.log(AdvanceClone.newBuilder());
     }
@@ -69,13 +86,21 @@ final class Clones {
   /** One clone under one leader. Confined to the master agent. */
   private final class Run {
     private final VolumeRecord volume;
-    private final SetConfig config;
-    private final CopyRounds rounds;
+    private SetConfig config;
+    private CopyRounds rounds;
+
+    /** Since when a member is missing; null = none is. */
+    private @Nullable Long missingSinceNs;
 
     Run(VolumeRecord volume, SetConfig config) {
       this.volume = volume;
-      this.config = config;
-      this.rounds = new CopyRounds(ports, parts.board(), parts.settler(), config, this::isCurrent);
+      use(config);
+    }
+
+    /** The failures so far no longer count. */
+    private void use(SetConfig next) {
+      config = next;
+      rounds = new CopyRounds(ports, parts.board(), parts.settler(), config, this::isCurrent);
     }
 
     private boolean isCurrent() {
@@ -114,22 +139,95 @@ final class Clones {
 
     private void onCopied(CopyRounds.Round round) {
       AdvanceClone.Builder next = AdvanceClone.newBuilder().addAllWhole(round.whole());
-      String failure = round.broken().isEmpty() ? "" : failure(round);
-      if (!failure.isEmpty()) {
-        next.setFailed(round.broken().get(0)).setFailure(failure);
+      if (!round.failure().isEmpty()) {
+        log(next.setFailed(round.broken().get(0)).setFailure(round.failure()));
+      } else if (round.broken().isEmpty()) {
+        log(next);
+      } else {
+        awaitMembers(next);
       }
-      log(next);
     }
 
-    /** Why the clone must give up after a broken copy; empty = it tries again. */
-    private String failure(CopyRounds.Round round) {
-      for (Member member : config.members()) {
-        Daemons.Daemon daemon = parts.daemons().get(member.daemon());
-        if (daemon != null && daemon.incarnation() != member.incarnation()) {
-          return daemon.name() + " has restarted, so repeat the command when it is in step";
-        }
+    /** Logs the step when all members are there and know their configuration. */
+    void awaitMembers(AdvanceClone.Builder step) {
+      VolumeRecord now = ports.catalogue(catalogue -> catalogue.volume(volume.getVolume()));
+      VolumeRecord origin = ports.catalogue(catalogue -> catalogue.volume(volume.getOrigin()));
+      if (!isCurrent()
+          || now == null
+          || now.getState() != VolumeRecord.State.CLONING
+          || origin == null) {
+        runs.remove(volume.getVolume(), this);
+        return;
       }
-      return round.failure();
+      SetConfig source = parts.board().config(origin.getSets(0));
+      boolean ready =
+          source != null
+              && source.open()
+              && config.members().stream().allMatch(member -> isReady(member, source));
+      if (ready && missingSinceNs != null) {
+        missingSinceNs = null;
+        use(config);
+      } else if (!ready && missingSinceNs == null) {
+        LOG.info(
+            "volume {}: clone waits for the replicas of {}", volume.getName(), origin.getName());
+        missingSinceNs = ports.nowNs();
+      }
+      if (ready || ports.nowNs() - missingSinceNs >= AWAIT_NS) {
+        nameNewRuns(step);
+      } else {
+        ports.after(POLL_NS, () -> awaitMembers(step));
+      }
+    }
+
+    private boolean isReady(Member member, SetConfig source) {
+      Member lender = source.memberOn(member.daemon());
+      return parts.daemons().isAlive(member.daemon(), ports.nowNs())
+          && (lender == null || lender.equals(inStep(lender)));
+    }
+
+    private Member inStep(Member member) {
+      Daemons.Daemon daemon = parts.daemons().get(member.daemon());
+      return daemon == null ? member : member.with(MemberMode.RW, daemon.incarnation());
+    }
+
+    private void nameNewRuns(AdvanceClone.Builder step) {
+      List<Member> members = config.members().stream().map(this::inStep).toList();
+      if (members.equals(config.members())) {
+        tellMembers(step);
+        return;
+      }
+      SetConfig next =
+          new SetConfig(
+              config.set(),
+              config.epoch() + 1,
+              config.minReplicas(),
+              true,
+              config.reopenedEpoch(),
+              members);
+      ChangeSet.Builder change =
+          ChangeSet.newBuilder()
+              .setExpectedEpoch(config.epoch())
+              .setConfig(Convert.message(next, Map.of()))
+              .setReason("a member has restarted during the clone");
+      ports.log(
+          LogOperation.newBuilder().setChangeSet(change),
+          reply -> {
+            if (Replies.isOk(reply)) {
+              use(next);
+              tellMembers(step);
+            } else {
+              runs.remove(volume.getVolume(), this);
+            }
+          });
+    }
+
+    /** A member that misses this fails its next copy, and is told again. */
+    private void tellMembers(AdvanceClone.Builder step) {
+      AdoptConfig.Builder adopt =
+          AdoptConfig.newBuilder().setConfig(Convert.message(config, parts.daemons().addresses()));
+      Request request = Request.newBuilder().setAdoptConfig(adopt).build();
+      ports.askAll(
+          config.members(), member -> request, ports.times().memberCallNs(), replies -> log(step));
     }
   }
 }

@@ -30,6 +30,10 @@ import org.slf4j.LoggerFactory;
  * seal the copy on all members -> each member copies, range by range -> seal with a newer token
  * </pre>
  *
+ * <p>A member that copies from itself shares a large object whole, in the time of one range. A
+ * member that is being healed must fetch every byte. If it alone holds the copy up, it is reported:
+ * the next try leaves a pending mark about it, and it fetches the copy when it heals again.
+ *
  * <p>Nobody may write either object meanwhile. After a failure the copy may be half on some
  * members, and the caller deletes it.
  *
@@ -65,6 +69,10 @@ final class ObjectCopy {
   /** Members whose own file is damaged. */
   private final Set<Integer> damaged = new HashSet<>();
 
+  /** The members that need further ranges. */
+  private final List<Member> copying = new ArrayList<>();
+
+  private long startNs;
   private boolean progressed;
 
   /**
@@ -92,6 +100,8 @@ final class ObjectCopy {
       then.accept(ErrorCode.SET_CLOSED);
       return;
     }
+    startNs = ports.nowNs();
+    copying.addAll(config.writers());
     // A member that is dead is found within one call here, not only after the time of a range.
     sealCopy(order.token(), () -> copyFrom(0));
   }
@@ -150,10 +160,11 @@ final class ObjectCopy {
             .setInode(order.to())
             .setFromInode(order.from())
             .setToken(Convert.message(order.token()))
+            .setMayShareWhole(true)
             .setOffset(offset)
             .setLength(last ? 0 : RANGE_BYTES);
     ports.askAll(
-        config.writers(),
+        copying,
         member -> {
           Member source = sources.get(member.id());
           range.setSource(source.id()).setSourceAddress(ports.address(source.daemon()));
@@ -177,14 +188,24 @@ final class ObjectCopy {
       then.accept(ErrorCode.CLOSING);
     } else if (hasDamage(replies)) {
       copyFromOthers(offset);
-    } else if (endedByFailure(replies, false)) {
-      return;
-    } else if (last) {
+    } else if (!endedByFailure(replies, false)) {
+      copying.removeIf(
+          member -> last || replies.get(member.id()).getObjectState().getSharedWhole());
+      continueAt(offset + RANGE_BYTES);
+    }
+  }
+
+  private void continueAt(long offset) {
+    if (copying.isEmpty()) {
       // A step that arrives once more after the file was written must not copy again.
       sealCopy(order.seal(), this::onWhole);
+    } else if (copying.stream().allMatch(member -> member.mode() == MemberMode.WO)
+        && ports.nowNs() - startNs >= ports.times().memberCallNs()) {
+      settler.blame(
+          config, copying.get(0), ErrorCode.TIMED_OUT, reply -> then.accept(ErrorCode.TIMED_OUT));
     } else {
       progressed = true;
-      copyFrom(offset + RANGE_BYTES);
+      copyFrom(offset);
     }
   }
 
@@ -223,7 +244,7 @@ final class ObjectCopy {
     List<Member> members = new ArrayList<>(config.readers());
     config.writers().stream().filter(member -> !members.contains(member)).forEach(members::add);
     for (Member member : members) {
-      ErrorCode code = Replies.code(replies.get(member.id()));
+      ErrorCode code = Replies.code(replies.getOrDefault(member.id(), Replies.OK));
       if (code.isOk()) {
         continue;
       }

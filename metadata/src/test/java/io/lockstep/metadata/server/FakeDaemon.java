@@ -50,6 +50,9 @@ final class FakeDaemon implements Peer {
   private boolean deaf;
   private long slowNs;
 
+  /** Whether a copy of its own object needs only one request. */
+  volatile boolean sharesWhole;
+
   /** Answers to a clone's copies wait for this. */
   volatile CompletableFuture<Void> clonesMayEnd = CompletableFuture.completedFuture(null);
 
@@ -269,7 +272,9 @@ final class FakeDaemon implements Peer {
           yield Replies.failure(ErrorCode.CORRUPT, "half repaired");
         }
         object.setExists(true).setSize(from.getSize()).setHalfRepaired(false);
-        yield Reply.newBuilder().setObjectState(object).build();
+        boolean whole =
+            sharesWhole && source == this && request.getSettleObject().getMayShareWhole();
+        yield Reply.newBuilder().setObjectState(object.clone().setSharedWhole(whole)).build();
       }
       case CLONE_OBJECT -> {
         SettleObject copy = request.getCloneObject().getCopy();

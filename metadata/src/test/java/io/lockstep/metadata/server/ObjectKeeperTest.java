@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
 import io.lockstep.metadata.namespace.Cloning;
 import io.lockstep.metadata.namespace.Reverting;
@@ -18,6 +20,7 @@ import io.lockstep.wire.message.GetAttributes;
 import io.lockstep.wire.message.ListSnapshots;
 import io.lockstep.wire.message.OpenInode;
 import io.lockstep.wire.message.RefreshInodes;
+import io.lockstep.wire.message.ReportHealed;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
 import io.lockstep.wire.message.RevertRecord;
@@ -160,13 +163,27 @@ class ObjectKeeperTest {
   @Test
   void largeFileIsCopiedInRanges() throws Exception {
     long file = start(2 * ObjectCopy.RANGE_BYTES + 1);
+    master.daemons.get(1).sharesWhole = true;
     assertThat(keep(file)).isEqualTo(ErrorCode.OK);
+    assertThat(copies(master.daemons.get(1))).as("it has shared all").hasSize(1);
     assertThat(copies(master.daemons.get(0)))
         .extracting(SettleObject::getOffset)
         .containsExactly(0L, ObjectCopy.RANGE_BYTES, 2 * ObjectCopy.RANGE_BYTES);
     assertThat(copies(master.daemons.get(0)))
         .extracting(SettleObject::getLength)
         .containsExactly(ObjectCopy.RANGE_BYTES, ObjectCopy.RANGE_BYTES, 0L);
+  }
+
+  @Test
+  void writerOfAHugeFileDoesNotWaitForAMemberThatIsBeingHealed() throws Exception {
+    long file = start(500L << 30);
+    master.daemons.forEach(daemon -> daemon.sharesWhole = true);
+    FakeDaemon healing = master.daemons.get(2);
+    healing.restart();
+    Awaitility.await().atMost(20, TimeUnit.SECONDS).until(() -> modeOf(healing) == MemberMode.WO);
+    healing.setSlow(TimeUnit.MILLISECONDS.toNanos(20));
+    Awaitility.await().atMost(30, TimeUnit.SECONDS).until(() -> keep(file).isOk());
+    assertThat(copies(healing)).isNotEmpty().noneMatch(copy -> copy.getLength() == 0);
   }
 
   /** A half copy would stop the healing of other members. */
@@ -384,7 +401,7 @@ class ObjectKeeperTest {
 
   /** The restart changes the epoch of the source, so the copy does not count though it succeeds. */
   @Test
-  void daemonThatRestartsDuringACopyEndsTheClone() throws Exception {
+  void cloneGoesOnWhenARestartedDaemonIsInStepAgain() throws Exception {
     start(SIZE);
     long epoch = master.set("demo").getEpoch();
     FakeDaemon restarted = master.daemons.get(1);
@@ -398,7 +415,27 @@ class ObjectKeeperTest {
         .atMost(90, TimeUnit.SECONDS)
         .until(() -> master.set("demo").getEpoch() > epoch);
     restarted.clonesMayEnd.complete(null);
-    assertThat(awaitClone().getFailure()).contains("has restarted");
+    Awaitility.await().atMost(90, TimeUnit.SECONDS).until(() -> tryReportHealed(restarted));
+
+    CloneRecord clone = awaitClone();
+    assertThat(clone.getPhase()).isEqualTo(CloneRecord.Phase.DONE);
+    SettleObject again =
+        restarted.requests(BodyCase.CLONE_OBJECT).get(1).getCloneObject().getCopy();
+    assertThat(again.getSourceAddress())
+        .as("it shares its own blocks")
+        .isEqualTo(restarted.address);
+    assertThat(again.getEpoch()).isEqualTo(2).isEqualTo(restarted.epoch(clone.getNewSet()));
+  }
+
+  private boolean tryReportHealed(FakeDaemon daemon) throws Outcome {
+    SetConfig config = Convert.config(master.set("demo"));
+    ReportHealed.Builder healed =
+        ReportHealed.newBuilder()
+            .setSet(set)
+            .setEpoch(config.epoch())
+            .setMember(config.memberOn(daemon.id).id())
+            .setIncarnation(daemon.incarnation);
+    return Replies.isOk(master.call(Request.newBuilder().setReportHealed(healed).build()));
   }
 
   @Test
