@@ -1,6 +1,7 @@
 package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Shell;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.TokenText;
@@ -13,6 +14,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RevokeIdentity;
 import io.lockstep.wire.message.RoleMessage;
 import java.io.PrintWriter;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
@@ -186,7 +188,9 @@ final class ClientCommand extends CommandGroup {
     @Spec private CommandSpec spec;
     @Mixin private ClusterOptions cluster;
 
-    @Parameters(paramLabel = "NAME", description = "of the client")
+    @Parameters(
+        paramLabel = "NAME",
+        description = "of the client, or of a lost machine that was removed")
     private String name;
 
     @Option(
@@ -201,10 +205,7 @@ final class ClientCommand extends CommandGroup {
             identities(connection).stream()
                 .anyMatch(row -> row.getName().equals(name) && !isClient(row));
         if (isMachine && !force) {
-          throw UserError.failed(
-              "'%s' is a machine of this cluster: let it go with 'lockstep cluster leave' there,"
-                  + " or shut it out with --force",
-              name);
+          refuseIfNeeded(connection);
         }
         RevokeIdentity revoke =
             RevokeIdentity.newBuilder().setName(name).setUnknownOk(force).build();
@@ -219,6 +220,25 @@ final class ClientCommand extends CommandGroup {
         out.flush();
       }
       return 0;
+    }
+
+    /** The cluster would lose a replica or a vote with a machine that has not been removed. */
+    private void refuseIfNeeded(AdminConnection connection) throws Outcome, UserError {
+      List<String> steps = new ArrayList<>();
+      connection.status(ClusterOptions.ASK_NS).getDaemonsList().stream()
+          .filter(daemon -> daemon.getMachine().equals(name))
+          .forEach(
+              daemon ->
+                  steps.add("lockstep storage remove --gone " + Shell.quote(daemon.getName())));
+      if (MasterViews.of(connection).stream().anyMatch(master -> master.master().equals(name))) {
+        steps.add("lockstep master remove " + Shell.quote(name));
+      }
+      if (!steps.isEmpty()) {
+        throw UserError.failed(
+            "'%s' is a machine of this cluster: let it go with 'lockstep cluster leave' there,"
+                + " or shut it out with --force; if it is lost, first run: %s",
+            name, String.join(" && ", steps));
+      }
     }
   }
 }
