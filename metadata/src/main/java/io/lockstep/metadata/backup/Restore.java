@@ -58,6 +58,16 @@ public final class Restore {
    */
   public long run(Path data, boolean newCluster, Instant now, LongConsumer progress)
       throws IOException {
+    return run(data, "", newCluster, now, progress);
+  }
+
+  /**
+   * The same, for a master with a name of its own.
+   *
+   * @param master empty = the name of the directory
+   */
+  public long run(Path data, String master, boolean newCluster, Instant now, LongConsumer progress)
+      throws IOException {
     if (now.isBefore(taken())) {
       throw new IOException(
           "the backup was taken at "
@@ -71,7 +81,7 @@ public final class Restore {
     return MasterDirectory.make(
         data,
         newCluster ? 0 : header.getCluster(),
-        String.valueOf(data.toAbsolutePath().normalize().getFileName()),
+        master.isEmpty() ? String.valueOf(data.toAbsolutePath().normalize().getFileName()) : master,
         FeatureLevel.of(header.getLevel()),
         state -> {
           Path store = state.resolve("backup");

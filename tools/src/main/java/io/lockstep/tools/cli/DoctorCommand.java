@@ -104,12 +104,19 @@ final class DoctorCommand implements Callable<Integer> {
       } catch (Outcome e) {
         refusal.add(Diagnosis.refusal(e, address.secretFile(), silent(connection, address)));
       }
+      ClusterCommand.StatusView view =
+          status == null ? null : ClusterCommand.Status.view(connection, status);
       Optional<ClusterDirectory> local = cluster.local(address);
       if (local.isPresent()) {
-        found.addAll(LocalDiagnosis.processes(local.get(), status == null));
+        LocalDiagnosis.lostMaster(local.get(), view).ifPresent(found::add);
+        LocalDiagnosis.processes(local.get(), status == null).forEach(this::add);
       }
       if (status != null) {
-        examineCluster(connection, status);
+
+        examineCluster(connection, status, view);
+        if (local.isPresent()) {
+          LocalDiagnosis.tooFewMasters(local.get(), view).ifPresent(found::add);
+        }
         return;
       }
       found.addAll(refusal);
@@ -146,9 +153,9 @@ final class DoctorCommand implements Callable<Integer> {
                     Diagnosis.operations(mount, rows, unknown, inode -> "inode " + inode)));
   }
 
-  private void examineCluster(AdminConnection connection, ClusterStatusReply status)
+  private void examineCluster(
+      AdminConnection connection, ClusterStatusReply status, ClusterCommand.StatusView view)
       throws UserError, Outcome, IOException {
-    ClusterCommand.StatusView view = ClusterCommand.Status.view(connection, status);
     List<Finding> ill = new ArrayList<>(ClusterCommand.Status.ill(view));
     ill.addAll(StallFindings.of(status, files(connection, StallFindings.inodes(status))));
     Diagnosis.cluster(status, ill, cluster.words()).forEach(this::add);

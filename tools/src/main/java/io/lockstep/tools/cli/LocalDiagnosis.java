@@ -1,7 +1,9 @@
 package io.lockstep.tools.cli;
 
+import io.lockstep.core.Shell;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.machine.KnownMasters;
 import io.lockstep.tools.machine.MachineFile;
 import io.lockstep.tools.quickstart.LocalCluster;
 import io.lockstep.tools.quickstart.LocalProcesses;
@@ -15,6 +17,9 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 
 /**
  * Finds what is wrong with the processes of this machine. Their directories and logs show more than
@@ -40,6 +45,56 @@ final class LocalDiagnosis {
       }
     }
     return found;
+  }
+
+  /**
+   * The loss of the directory of this machine's master.
+   *
+   * @param view null if no master leads
+   */
+  static Optional<Finding> lostMaster(ClusterDirectory directory, ClusterCommand.StatusView view)
+      throws UserError, IOException {
+    KnownMasters known = new KnownMasters(directory);
+    if (!directory.isMachine() || !known.isOwnLost()) {
+      return Optional.empty();
+    }
+    String name = name(ClusterDirectory.MASTER, directory);
+    if (view != null && view.masters().stream().noneMatch(master -> master.named().equals(name))) {
+      // The cluster no longer counts on it.
+      return Optional.empty();
+    }
+    return Optional.of(
+        new Finding(
+            name,
+            "has lost its data",
+            "its directory " + known.own() + " is gone or empty",
+            view != null
+                ? "lockstep cluster start --dir " + Shell.quote(directory.top())
+                : known.advice()));
+  }
+
+  /** Fewer masters than the cluster should have, and has machines for. */
+  static Optional<Finding> tooFewMasters(ClusterDirectory directory, ClusterCommand.StatusView view)
+      throws UserError, IOException {
+    if (!directory.isMachine()) {
+      return Optional.empty();
+    }
+    Set<String> without = new TreeSet<>();
+    view.daemons().forEach(daemon -> without.add(daemon.machine()));
+    long wanted = Math.min(new KnownMasters(directory).wanted(), without.size());
+    if (view.masters().size() >= wanted) {
+      return Optional.empty();
+    }
+    view.masters().forEach(master -> without.remove(master.master()));
+    return Optional.of(
+        new Finding(
+            "the cluster",
+            "has " + view.masters().size() + " of its " + wanted + " masters",
+            "the others were lost or removed",
+            "on machines without a master ("
+                + String.join(", ", without)
+                + "): lockstep master add; if fewer are enough, change the number in "
+                + directory.wantedMastersFile()));
   }
 
   private static Finding mount(LocalProcesses.Row row) {

@@ -229,6 +229,7 @@ final class MachineCommands {
       name = "start",
       description = {
         "Starts the processes of this machine, for example after a reboot.",
+        "It gets a new master if it has lost its own, or if the cluster has too few.",
         "If its address has changed, give the new one with --listen."
       },
       mixinStandardHelpOptions = true,
@@ -247,7 +248,7 @@ final class MachineCommands {
     @Option(
         names = "--masters",
         paramLabel = "HOST:PORT[,HOST:PORT...]",
-        description = "where the masters are now, if all of them have moved")
+        description = "where the masters are now, if more than one of them has moved")
     private String masters;
 
     @Override
@@ -257,6 +258,9 @@ final class MachineCommands {
       metrics.keepIn(directory);
       machine.move(
           listen, masters == null ? List.of() : ClusterAddress.addresses("--masters", masters));
+      if (machine.isClient()) {
+        return 0;
+      }
       machine.start();
       return ProcessTable.print(
           output, new LocalProcesses(where.cluster(directory), step -> {}).status());

@@ -7,6 +7,8 @@ import io.lockstep.metadata.backup.Backup;
 import io.lockstep.metadata.backup.Restore;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.machine.MachineFile;
 import io.lockstep.wire.Calls;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.message.ListMasters;
@@ -165,7 +167,11 @@ final class MetadataCommand extends CommandGroup {
     private boolean newCluster;
 
     @Override
-    public Integer call() throws IOException {
+    public Integer call() throws IOException, UserError {
+      // The master of a machine has the name of that machine.
+      ClusterDirectory around = new ClusterDirectory(data.resolve(".."));
+      boolean ofMachine = around.exists() && around.isMachine();
+      String master = ofMachine ? MachineFile.read(around.machineFile()).name() : "";
       try (InputStream in =
           file.equals(STREAM)
               ? System.in
@@ -173,13 +179,14 @@ final class MetadataCommand extends CommandGroup {
         Restore restore = Restore.open(in);
         long cluster;
         try (Progress progress = new Progress("restore", restore.sizeBytes())) {
-          cluster = restore.run(data, newCluster, Instant.now(), progress);
+          cluster = restore.run(data, master, newCluster, Instant.now(), progress);
         }
         PrintWriter out = command.commandLine().getOut();
         out.printf(
             Locale.ROOT,
             "%s has the names of %s, for cluster %016x: now start the master%n"
                 + "(lockstep quickstart or lockstep cluster start, if one of them ran it before).%n"
+                + "Then start the other masters in the same way, without a restore: they join this one.%n"
                 + "Files that were created since then will be in lost+found of their volume.%n",
             data,
             restore.taken(),

@@ -37,6 +37,7 @@ import java.util.stream.Stream;
  *
  *   machine           one of several machines: its name and address ({@link MachineFile})
  *   masters           one of several machines: the masters when it joined
+ *   masters-wanted    one of several machines: how many masters the cluster should have
  *   storage/          one of several machines: data of its storage daemon
  * </pre>
  *
@@ -55,7 +56,7 @@ public record ClusterDirectory(Path top) {
   public static final int MASTERS_MAX = 5;
 
   private static final Set<String> FILES =
-      Set.of("secret", "mount-point", "machine", "masters", "metrics");
+      Set.of("secret", "mount-point", "machine", "masters", "masters-wanted", "metrics");
   public static final String STORAGE = "storage";
 
   public ClusterDirectory {
@@ -206,6 +207,11 @@ public record ClusterDirectory(Path top) {
   /** The masters of a cluster of several machines, one address in a line, when this one joined. */
   public Path mastersFile() {
     return top.resolve("masters");
+  }
+
+  /** How many masters a cluster of several machines should have. */
+  public Path wantedMastersFile() {
+    return top.resolve("masters-wanted");
   }
 
   /** The roles of the storage daemons. */

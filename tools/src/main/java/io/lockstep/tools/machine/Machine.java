@@ -20,7 +20,6 @@ import io.lockstep.wire.message.MasterRow;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -37,6 +36,7 @@ public final class Machine {
 
   private final LocalCluster cluster;
   private final ClusterDirectory directory;
+  private final KnownMasters known;
   private final Consumer<String> progress;
 
   /**
@@ -45,6 +45,7 @@ public final class Machine {
   public Machine(LocalCluster cluster, Consumer<String> progress) {
     this.cluster = cluster;
     this.directory = cluster.directory();
+    this.known = new KnownMasters(directory);
     this.progress = progress;
   }
 
@@ -71,24 +72,29 @@ public final class Machine {
       directory.becomeLatest();
       return;
     }
-    if (masters().size() < masters) {
-      PrivateDirectory.make(directory.data(ClusterDirectory.MASTER));
+    known.want(masters);
+    startWithMasterIfFewerThan(masters);
+    try (AdminConnection connection = connect()) {
+      DemoVolume.maybeCreate(connection, progress);
+    }
+  }
+
+  private void startWithMasterIfFewerThan(int wanted) throws IOException, UserError, Outcome {
+    String self = MachineFile.read(directory.machineFile()).name();
+    if (masters().size() < wanted) {
+      PrivateDirectory.make(known.own());
     }
     try {
-      start(masters);
+      start(wanted);
     } catch (UserError e) {
-      Path master = directory.data(ClusterDirectory.MASTER);
       List<String> all = masters();
-      if (!Files.exists(master) || all.contains(self.name()) || all.size() < masters) {
+      if (!Files.exists(known.own()) || all.contains(self) || all.size() < wanted) {
         throw e;
       }
       // Another machine has joined at the same time, and has the last master that was wanted.
       cluster.stop(List.of(ClusterDirectory.MASTER));
-      DurableFiles.deleteTree(master);
-      start();
-    }
-    try (AdminConnection connection = connect()) {
-      DemoVolume.maybeCreate(connection, progress);
+      DurableFiles.deleteTree(known.own());
+      start(0);
     }
   }
 
@@ -121,9 +127,45 @@ public final class Machine {
     Files.write(directory.mastersFile(), masters);
   }
 
-  /** Starts the processes that do not run, and waits until they are ready. */
+  /**
+   * Starts the processes that do not run, and waits until they are ready. The machine gets a new
+   * master if it has lost its own, or if the cluster has too few.
+   */
   public void start() throws IOException, UserError {
-    start(0);
+    known.keepWanted();
+    if (!known.hasOnlyStorage()) {
+      start(0);
+      return;
+    }
+    MachineFile self = MachineFile.read(directory.machineFile());
+    startStorage(self);
+    if (!known.isOwnLost()) {
+      awaitStorage();
+    }
+    try {
+      if (masters().contains(self.name()) || Files.exists(known.own())) {
+        PrivateDirectory.make(known.own());
+        start(0);
+      } else {
+        startWithMasterIfFewerThan(known.wanted());
+      }
+    } catch (Outcome e) {
+      if (known.isOwnLost()) {
+        throw masterIsLost();
+      }
+      progress.accept("no master answers: " + e.getMessage());
+    }
+  }
+
+  private UserError masterIsLost() {
+    return UserError.failed(
+        "the master's directory %s is gone or empty, and no other master answers; %s",
+        known.own(), known.advice());
+  }
+
+  /** Whether this machine only mounts volumes, and runs neither master nor storage. */
+  public boolean isClient() throws UserError {
+    return !SecretFile.read(directory.secretFile()).holder().may(Role.STORAGE);
   }
 
   /**
@@ -137,15 +179,33 @@ public final class Machine {
       progress.accept("starting the master");
       cluster.start(ClusterDirectory.MASTER, masterWords(self, mastersMax));
     }
+    startStorage(self);
+    if (master) {
+      cluster.awaitReady(ClusterDirectory.MASTER, READY_NS);
+    }
+    awaitStorage();
+  }
+
+  private void startStorage(MachineFile self) throws IOException, UserError {
     if (cluster.live(ClusterDirectory.STORAGE).isEmpty()) {
       progress.accept("starting storage");
       cluster.start(ClusterDirectory.STORAGE, storageWords(self));
     }
-    if (master) {
-      cluster.awaitReady(ClusterDirectory.MASTER, READY_NS);
-    }
-    cluster.awaitReady(ClusterDirectory.STORAGE, READY_NS);
+    // Also if the start fails: doctor has to find this machine.
     directory.becomeLatest();
+  }
+
+  private void awaitStorage() throws IOException, UserError {
+    try {
+      cluster.awaitReady(ClusterDirectory.STORAGE, READY_NS);
+    } catch (UserError e) {
+      if (cluster.live(ClusterDirectory.STORAGE).isEmpty()) {
+        throw e;
+      }
+      throw UserError.failed(
+          "%s; it keeps running, and needs a majority of the masters: run lockstep cluster start on their machines",
+          e.getMessage());
+    }
   }
 
   /**
@@ -158,6 +218,7 @@ public final class Machine {
       throw UserError.misuse(
           "this machine has no \"%s\", expected %s", role, String.join(" or ", directory.roles()));
     }
+    known.keepWanted();
     List<String> words =
         role.equals(ClusterDirectory.MASTER) ? masterWords(self, 0) : storageWords(self);
     List<String> options = new ArrayList<>(words.subList(1, words.size()));
@@ -174,6 +235,9 @@ public final class Machine {
     others.remove(self.masterAddress());
     if (!others.isEmpty()) {
       words.add("--join=" + String.join(",", others));
+    } else if (known.isOwnLost()) {
+      // It would begin a new, empty cluster.
+      throw masterIsLost();
     }
     return words;
   }
@@ -195,14 +259,23 @@ public final class Machine {
         "--secret-file=" + directory.secretFile());
   }
 
-  /** Notes a new address of this machine, and where the masters are now. */
+  /**
+   * Notes a new address of this machine, and where the masters are now. If that is news, it stops
+   * the daemons, which know only the old addresses.
+   */
   public void move(String listen, List<String> masters) throws IOException, UserError {
-    if (listen != null) {
-      MachineFile.read(directory.machineFile()).movedTo(listen).write(directory.machineFile());
+    MachineFile before = MachineFile.read(directory.machineFile());
+    MachineFile now = listen == null ? before : before.movedTo(listen);
+    if (now.equals(before) && List.of(directory.masterAddress().split(",")).containsAll(masters)) {
+      return;
     }
-    if (!masters.isEmpty()) {
-      Files.write(directory.mastersFile(), masters);
+    cluster.stop(directory.roles());
+    if (masters.isEmpty()) {
+      known.move(before.masterAddress(), now.masterAddress());
+    } else {
+      known.replace(masters);
     }
+    now.write(directory.machineFile());
   }
 
   /**
@@ -264,6 +337,7 @@ public final class Machine {
     Files.deleteIfExists(directory.secretFile());
     Files.deleteIfExists(directory.machineFile());
     Files.deleteIfExists(directory.mastersFile());
+    Files.deleteIfExists(directory.wantedMastersFile());
     for (String role : List.of(ClusterDirectory.MASTER, ClusterDirectory.STORAGE)) {
       DurableFiles.deleteTree(directory.data(role));
     }

@@ -1,0 +1,113 @@
+package io.lockstep.tools.machine;
+
+import io.lockstep.core.DurableFiles;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Shell;
+import io.lockstep.metadata.store.MasterDirectory;
+import io.lockstep.storage.store.StorageDirectory;
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.config.Entries;
+import io.lockstep.tools.config.YamlFile;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+
+/**
+ * What the directory of a machine knows of the masters, also when they are all lost: where they
+ * were, and how many the cluster should have. Immutable.
+ */
+public record KnownMasters(ClusterDirectory directory) {
+  private static final int USUAL = 3;
+
+  /** The directory of this machine's master. */
+  public Path own() {
+    return directory.data(ClusterDirectory.MASTER);
+  }
+
+  private Path storage() {
+    return directory.data(ClusterDirectory.STORAGE);
+  }
+
+  /**
+   * The addresses that the storage daemon heard last; with a single master, those of the joining.
+   */
+  private List<String> latest() throws IOException {
+    List<String> heard = StorageDirectory.mastersOf(storage());
+    return heard.isEmpty() ? Files.readAllLines(directory.mastersFile()) : heard;
+  }
+
+  /** Whether this machine has stored data of the cluster, and has no data of a master. */
+  boolean hasOnlyStorage() {
+    try {
+      return MasterDirectory.clusterOf(own()) == 0 && StorageDirectory.clusterOf(storage()) != 0;
+    } catch (IOException | Outcome e) {
+      // The process of a damaged directory says what is wrong, and the other one can run.
+      return false;
+    }
+  }
+
+  /**
+   * Whether a master ran here when the cluster was last heard, and its directory is gone or empty.
+   */
+  public boolean isOwnLost() throws IOException, UserError {
+    return hasOnlyStorage()
+        && latest().contains(MachineFile.read(directory.machineFile()).masterAddress());
+  }
+
+  /** What to do if {@link #isOwnLost}, and no other master leads. */
+  public String advice() {
+    return "if other masters have their directories, start them; if all are lost, restore a backup on one machine:"
+        + " lockstep metadata restore BACKUP --data "
+        + Shell.quote(own())
+        + "; then, on each machine that had a master: lockstep cluster start --dir "
+        + Shell.quote(directory.top());
+  }
+
+  /**
+   * How many masters the cluster should have. If this machine was not told: three, once it has had
+   * so many.
+   */
+  public int wanted() throws IOException, UserError {
+    Path file = directory.wantedMastersFile();
+    if (Files.notExists(file)) {
+      return latest().size() >= USUAL ? USUAL : 1;
+    }
+    Entries entries = YamlFile.read(file);
+    int wanted = entries.integer("masters", 1, 1, ClusterDirectory.MASTERS_MAX);
+    entries.refuseOthers();
+    return wanted;
+  }
+
+  void want(int count) throws IOException {
+    DurableFiles.replace(
+        directory.wantedMastersFile(),
+        ("masters: " + count + "\n").getBytes(StandardCharsets.UTF_8));
+  }
+
+  /**
+   * Stores what {@link #wanted} has concluded, before the storage daemon hears of fewer masters.
+   */
+  void keepWanted() throws IOException, UserError {
+    if (Files.notExists(directory.wantedMastersFile()) && wanted() > 1) {
+      want(wanted());
+    }
+  }
+
+  /** Notes a new address of one master. The storage daemon must not run. */
+  void move(String from, String to) throws IOException {
+    replace(latest().stream().map(each -> each.equals(from) ? to : each).toList());
+  }
+
+  /** Forgets all other addresses. The storage daemon must not run. */
+  void replace(List<String> addresses) throws IOException {
+    DurableFiles.replace(
+        directory.mastersFile(),
+        (String.join("\n", addresses) + "\n").getBytes(StandardCharsets.UTF_8));
+    if (!StorageDirectory.mastersOf(storage()).isEmpty()) {
+      StorageDirectory.keepMasters(storage(), addresses);
+    }
+  }
+}
