@@ -25,6 +25,7 @@ import io.lockstep.storage.store.ObjectSync;
 import io.lockstep.storage.store.ObjectTable;
 import io.lockstep.storage.store.ReplicaDb;
 import io.lockstep.storage.store.ReplicaDirectory;
+import io.lockstep.storage.store.ReplicaWalk;
 import io.lockstep.storage.store.RowStore;
 import io.lockstep.storage.store.StoredObject;
 import io.lockstep.storage.store.Sweep;
@@ -340,11 +341,28 @@ final class LayerCase {
     layers = new Layers(db, directories, rules);
     released.clear();
     layers.whenReleased(released::add);
-    // No row was lost here, so a sweep takes the place of quarantine.
-    for (long set : sets) {
-      released.addAll(layers.open(set));
-    }
+    layers.syncMaps();
     table = newTable();
+    for (long set : sets) {
+      walk(set);
+    }
+  }
+
+  /** Loads only deleted objects, so that uses and sweeps also meet unfinished freezes. */
+  private void walk(long set) throws IOException, Outcome {
+    try (ReplicaWalk walk = new ReplicaWalk(layers, directories, set)) {
+      while (!walk.isDone()) {
+        ReplicaWalk.Page page = walk.next();
+        for (ObjectKey key : page.objects()) {
+          if (db.marks(key).tombstone()) {
+            table.object(key);
+          }
+        }
+        released.addAll(page.families());
+        // No row was lost here, so a sweep takes the place of quarantine.
+        released.addAll(page.unknown());
+      }
+    }
   }
 
   private ObjectTable newTable() {

@@ -51,6 +51,16 @@ final class LayerSweeper {
     }
   }
 
+  /** Whether the family is being swept, or will be. */
+  boolean has(Family family) {
+    return again.containsKey(family) || postponed.contains(family);
+  }
+
+  /** How many families are being swept. */
+  int backlog() {
+    return again.size();
+  }
+
   private void begin(Family family) {
     again.put(family, false);
     turns.add(context.layers().sweep(family));

@@ -26,6 +26,8 @@ final class ObjectScrub {
   /** Blocks that one step reads: 1 MiB. */
   static final int STEP_BLOCKS = 256;
 
+  static final long STEP_BYTES = (long) STEP_BLOCKS * Limits.BLOCK_BYTES;
+
   /** A write may be on its way to one of the members. */
   private static final int ROUNDS_MAX = 5;
 
@@ -33,8 +35,8 @@ final class ObjectScrub {
 
   /** Slows a scrub down. */
   interface Pace {
-    /** Calls {@code next} when so many more bytes may be read. */
-    void after(long bytes, Runnable next);
+    /** A whole step has ended at this offset. Calls {@code next} when another one may be read. */
+    void after(long offset, Runnable next);
   }
 
   /** What a step found; the offset of the next step, or -1 at the end of the object. */
@@ -63,8 +65,9 @@ final class ObjectScrub {
     this.then = then;
   }
 
-  void start() {
-    look(0);
+  /** Reads from this offset to the end. */
+  void start(long offset) {
+    look(offset);
   }
 
   /** Handles only the step that begins with this block. */
@@ -93,7 +96,7 @@ final class ObjectScrub {
           if (object.isDamaged()) {
             return new Found(true, List.of(), -1);
           }
-          long end = offset + (long) STEP_BLOCKS * Limits.BLOCK_BYTES;
+          long end = offset + STEP_BYTES;
           return new Found(false, blocks, !oneStep && end < object.sizeBytes() ? end : -1);
         },
         (found, code) -> {
@@ -124,11 +127,13 @@ final class ObjectScrub {
     }
     restored = true;
     replica.scrub.onWrong(key, List.of(0L));
+    replica.scrub.countRestores(1);
     new FileRestore(
             context,
             replica,
             key,
             done -> {
+              replica.scrub.countRestores(-1);
               replica.scrub.onRepaired(key, 0, done);
               if (done) {
                 look(0);
@@ -149,7 +154,7 @@ final class ObjectScrub {
       then.accept(!failed);
     } else {
       long from = next;
-      pace.after((long) STEP_BLOCKS * Limits.BLOCK_BYTES, () -> look(from));
+      pace.after(from, () -> look(from));
     }
   }
 

@@ -2,16 +2,18 @@ package io.lockstep.storage.server;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.IoReason;
+import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.Quarantine;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.ListQuarantineReply;
 import io.lockstep.wire.message.Reply;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Lists the quarantine of a daemon, and empties it as time passes. Immutable. */
+/** Fills and lists the quarantine of a daemon, and empties it as time passes. Immutable. */
 final class QuarantineKeeper {
   private static final Logger LOG = LoggerFactory.getLogger(QuarantineKeeper.class);
 
@@ -19,6 +21,24 @@ final class QuarantineKeeper {
 
   QuarantineKeeper(DaemonContext context) {
     this.context = context;
+  }
+
+  /** Moves a file or directory to quarantine. Blocks; any thread. */
+  void take(Path found, String reason) throws IOException {
+    Path kept =
+        context
+            .directories()
+            .quarantine()
+            .take(found, reason, context.control().clock().wallTimeNs());
+    context.counters().quarantined.increment();
+    LOG.warn("{}: {}; moved to {}", found, reason, kept);
+  }
+
+  /** The same for the file of an object that has no record. */
+  void takeObject(ObjectKey key) throws IOException {
+    take(
+        context.directories().object(key),
+        "no record of this object in set " + Long.toHexString(key.set()));
   }
 
   /** Deletes what was put aside long enough ago. Called every hour. */

@@ -3,13 +3,10 @@ package io.lockstep.storage.server;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
-import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.registry.ReplicaRecord;
 import io.lockstep.storage.registry.ReplicaRegistry;
 import io.lockstep.storage.registry.ReplicaState;
 import io.lockstep.storage.registry.Verify;
-import io.lockstep.storage.store.Family;
-import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.ReplicaDirectory;
 import io.lockstep.wire.message.DeleteReplica;
 import io.lockstep.wire.message.EnsureReplica;
@@ -39,17 +36,22 @@ final class ReplicaKeeper {
 
   private final DaemonContext context;
   private final ReplicaRules rules;
+  private final QuarantineKeeper quarantine;
   private final ReplicaRegistry registry = new ReplicaRegistry();
   private final Map<Long, List<BiConsumer<ErrorCode, String>>> creating = new HashMap<>();
   private final Set<Long> deleting = new HashSet<>();
   private boolean verifying;
 
-  ReplicaKeeper(DaemonContext context, ReplicaRules rules) {
+  ReplicaKeeper(DaemonContext context, ReplicaRules rules, QuarantineKeeper quarantine) {
     this.context = context;
+    this.quarantine = quarantine;
     this.rules = rules;
   }
 
-  /** Scans the disk. The daemon serves no requests yet. */
+  /**
+   * Finds the replicas on the disk, without looking at their objects. The daemon serves no requests
+   * yet.
+   */
   void open() throws IOException, Outcome {
     if (!rules.opensFromDisk()) {
       registry.onOpened(List.of());
@@ -58,8 +60,10 @@ final class ReplicaKeeper {
     List<Path> strays = new ArrayList<>();
     List<Long> directories = context.directories().list(strays);
     for (Path stray : strays) {
-      if (!context.directories().finishDelete(stray)) {
-        quarantine(stray, "left by a creation that did not finish, or not of Lockstep");
+      if (ReplicaDirectory.isGone(stray)) {
+        context.layers().discard(stray);
+      } else {
+        quarantine.take(stray, "left by a creation that did not finish, or not of Lockstep");
       }
     }
     Map<Long, SetConfigMessage> configs = new HashMap<>();
@@ -73,12 +77,13 @@ final class ReplicaKeeper {
       }
     }
     registry.onOpened(live);
+    context.layers().syncMaps();
     for (ReplicaRecord record : live) {
       openReplica(record, configs.get(record.set()));
     }
     for (long set : context.directories().list(new ArrayList<>())) {
       if (registry.record(set) == null) {
-        quarantine(context.directories().directory(set), "no record of this replica");
+        quarantine.take(context.directories().directory(set), "no record of this replica");
       }
     }
     LOG.info(
@@ -94,9 +99,10 @@ final class ReplicaKeeper {
     Path directory = context.directories().directory(record.set());
     boolean created = record.state() != ReplicaState.DELETING;
     if (created && !context.directories().isEmpty(record.set(), record.volume())) {
-      quarantine(directory, "found where a replica was being made");
+      quarantine.take(directory, "found where a replica was being made");
+    } else if (Files.exists(directory)) {
+      context.layers().discard(directory);
     }
-    context.directories().delete(record.set());
     context.db().removeReplica(record.set());
   }
 
@@ -111,60 +117,14 @@ final class ReplicaKeeper {
       replica.lose(e.getMessage());
       return;
     }
-    for (Family family : context.layers().open(record.set())) {
-      quarantine(context.layers().directory(family), "no object uses these layers");
-    }
-    List<ObjectKey> dead = new ArrayList<>();
-    context
-        .db()
-        .scan(
-            record.set(),
-            0,
-            false,
-            (key, marks) -> {
-              replica.onMarks(ObjectMarks.NONE, marks);
-              if (marks.tombstone()) {
-                dead.add(key);
-              }
-              return true;
-            });
-    for (ObjectKey key : dead) {
-      Files.deleteIfExists(context.directories().object(key));
-    }
-    quarantineUnknownFiles(record.set());
-    replica.scrub.onOpened(context.db().scrubbed(record.set()));
-  }
 
-  /** A file is created only after its record is durable, so a file without one is foreign. */
-  private void quarantineUnknownFiles(long set) throws IOException, Outcome {
-    List<Path> unknown = new ArrayList<>();
-    List<Long> inodes = new ArrayList<>();
-    context.directories().listObjects(set, inodes::add, unknown::add);
-    for (long inode : inodes) {
-      ObjectKey key = new ObjectKey(set, inode);
-      if (context.db().marks(key).equals(ObjectMarks.NONE)) {
-        unknown.add(context.directories().object(key));
-      }
-    }
-    for (Path path : unknown) {
-      quarantine(path, "no record of this object in set " + Long.toHexString(set));
-    }
+    replica.scrub.onOpened(context.db().scrubbed(record.set()));
   }
 
   private Replica.View view(long set, SetConfigMessage config) throws Outcome {
     SetConfigMessage known =
         config == null ? SetConfigMessage.newBuilder().setSet(set).build() : config;
     return Replica.View.of(known, context.data().daemon(), context.data().incarnation());
-  }
-
-  private void quarantine(Path found, String reason) throws IOException {
-    Path kept =
-        context
-            .directories()
-            .quarantine()
-            .take(found, reason, context.control().clock().wallTimeNs());
-    context.counters().quarantined.increment();
-    LOG.warn("{}: {}; moved to {}", found, reason, kept);
   }
 
   /** Creates or reuses the replica. Calls {@code onDone} when it is LIVE or was refused. */
@@ -426,7 +386,7 @@ final class ReplicaKeeper {
       }
       case STRAY -> {
         try {
-          quarantine(context.directories().directory(set), "no record of this replica");
+          quarantine.take(context.directories().directory(set), "no record of this replica");
         } catch (IOException e) {
           LOG.warn("stray replica {}: {}", Long.toHexString(set), e.toString());
         }

@@ -1,6 +1,7 @@
 package io.lockstep.storage.server;
 
 import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.ScrubPosition;
 import io.lockstep.wire.message.ScrubRow;
 import java.util.HashSet;
 import java.util.List;
@@ -29,6 +30,8 @@ final class ScrubState {
 
   /** The blocks that were lost when the scrub began. They count until it has read everything. */
   private int lostBefore;
+
+  private int restores;
 
   ScrubState(long set) {
     this.row = ScrubRow.newBuilder().setSet(set);
@@ -59,14 +62,32 @@ final class ScrubState {
     row.setRunning(true);
   }
 
-  void onBegun(long objectsTotal) {
+  void onBegun(ScrubPosition from) {
     lostBefore = Math.max(lostBefore, lost.size());
     lost.clear();
     row.setRunning(true)
-        .setObjectsDone(0)
-        .setObjectsTotal(objectsTotal)
-        .setBytesDone(0)
+        .setObjectsDone(from.objectsDone())
+        .setBytesDone(from.bytesDone())
         .setProblem("");
+  }
+
+  /** The size of the replica now. It changes during a scrub. */
+  void onTotals(long objects, long bytes) {
+    row.setObjectsTotal(Math.max(row.getObjectsDone(), objects))
+        .setBytesTotal(Math.max(row.getBytesDone(), bytes));
+  }
+
+  ScrubPosition position(long inode, long offset) {
+    return new ScrubPosition(inode, offset, row.getObjectsDone(), row.getBytesDone());
+  }
+
+  /** Whether a {@link FileRestore} has a temporary file among the objects. */
+  boolean isRestoring() {
+    return restores > 0;
+  }
+
+  void countRestores(int more) {
+    restores += more;
   }
 
   void onObject() {

@@ -1,8 +1,10 @@
 package io.lockstep.storage.server;
 
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.ScrubPosition;
 import io.lockstep.wire.message.ListMarksReply;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.ScrubReplicas;
@@ -23,6 +25,9 @@ import org.slf4j.LoggerFactory;
  * Scrubs the replicas of this daemon, one after another: each at a limited rate when it is due, and
  * at full speed when a user asks for it. A block that a read has found wrong is repaired at once.
  *
+ * <p>A scrub stores its position as it goes, and continues there after a restart or a heal. But
+ * only memory knows which blocks are lost, so the scrub of a damaged replica begins anew.
+ *
  * <p>Confined to the control agent.
  */
 final class Scrubber {
@@ -31,6 +36,9 @@ final class Scrubber {
 
   /** A disk needs as long to find a small object as to read so many bytes. */
   private static final long OBJECT_BYTES = 256 << 10;
+
+  /** The position is stored after so many bytes. */
+  private static final long POSITION_BYTES = 16 << 20;
 
   /** Limit of blocks that reads have found wrong. The next scrub finds the others. */
   private static final int URGENT_MAX = 1024;
@@ -57,6 +65,11 @@ final class Scrubber {
 
   private boolean repairing;
   private Job running;
+
+  /** The position that the running scrub has stored last, or has begun at. */
+  private ScrubPosition stored = ScrubPosition.START;
+
+  private long unstoredBytes;
 
   Scrubber(DaemonContext context, Listings listings) {
     this.context = context;
@@ -94,7 +107,7 @@ final class Scrubber {
             context,
             replica,
             wrong.object().inode(),
-            (bytes, next) -> context.toControl(next),
+            (offset, next) -> context.toControl(next),
             repaired -> {
               repairing = false;
               urgent.remove(wrong);
@@ -134,7 +147,7 @@ final class Scrubber {
       long agoMs = nowMs() - replica.scrub.finishedMs();
       ScrubRow row = replica.scrub.row();
       boolean due = row.getRebuilt() || (everyMs > 0 && agoMs >= everyMs);
-      if (due && !row.getRunning()) {
+      if (!row.getRunning() && (due || !position(replica).equals(ScrubPosition.START))) {
         enqueue(replica, false);
       }
     }
@@ -145,7 +158,7 @@ final class Scrubber {
   }
 
   private void enqueue(Replica replica, boolean byHand) {
-    if (replica.isLost() || replica.view().mode() != MemberMode.RW) {
+    if (!isInStep(replica)) {
       return;
     }
     if (running != null && running.replica() == replica) {
@@ -165,9 +178,46 @@ final class Scrubber {
   private void runNext() {
     if (running == null && !waiting.isEmpty()) {
       running = waiting.poll();
-      running.replica().scrub.onBegun(Math.max(0, running.replica().objects.sum()));
-      page(0);
+      Replica replica = running.replica();
+      stored = position(replica);
+      unstoredBytes = 0;
+      replica.scrub.onBegun(stored);
+      replica.scrub.onTotals(replica.objects.sum(), replica.bytes.sum());
+      page(stored.inode() == 0 ? 0 : stored.inode() - 1);
     }
+  }
+
+  private ScrubPosition position(Replica replica) {
+    try {
+      return context.db().scrubPosition(replica.set);
+    } catch (IOException | Outcome e) {
+      LOG.warn(
+          "set {} is scrubbed from its start: {}", Long.toHexString(replica.set), e.getMessage());
+      return ScrubPosition.START;
+    }
+  }
+
+  /** Everything before this offset of this object was read. */
+  private void onReached(long inode, long offset) {
+    Replica replica = running.replica();
+    replica.scrub.onTotals(replica.objects.sum(), replica.bytes.sum());
+    boolean mayStore =
+        context.data().level() >= FeatureLevel.SECOND
+            && isInStep(replica)
+            && !replica.scrub.isDamaged();
+    if (mayStore && unstoredBytes >= POSITION_BYTES) {
+      unstoredBytes = 0;
+      stored = replica.scrub.position(inode, offset);
+      try {
+        context.db().putScrubPosition(replica.set, stored);
+      } catch (IOException e) {
+        warnNotStored(replica, e);
+      }
+    }
+  }
+
+  private static boolean isInStep(Replica replica) {
+    return !replica.isLost() && replica.view().mode() == MemberMode.RW;
   }
 
   private void page(long cursor) {
@@ -199,26 +249,27 @@ final class Scrubber {
 
   private void scrub(ListMarksReply page, Iterator<ObjectState> rest, long cursor) {
     Replica replica = running.replica();
-    boolean inStep = !replica.isLost() && replica.view().mode() == MemberMode.RW;
-    if (!inStep || context.replicas().get(replica.set) != replica) {
+    if (!isInStep(replica) || context.replicas().get(replica.set) != replica) {
       end(false);
     } else if (rest.hasNext()) {
       ObjectState object = rest.next();
+      long from = object.getInode() == stored.inode() ? stored.offset() : 0;
+      onReached(object.getInode(), from);
       new ObjectScrub(
               context,
               replica,
               object.getInode(),
-              this::pace,
+              (offset, next) -> pace(object.getInode(), offset, next),
               repaired -> {
                 replica.scrub.onObject();
                 if (!repaired) {
                   maybeStoreDamage(replica);
                 }
-                long last = object.getSize() % (1 << 20);
+                long last = (object.getSize() - 1) % ObjectScrub.STEP_BYTES + 1;
                 replica.scrub.onBytes(last);
                 pause(Math.max(OBJECT_BYTES, last), () -> scrub(page, rest, object.getInode()));
               })
-          .start();
+          .start(from);
     } else if (page.getEnd() || page.getObjectsCount() == 0) {
       end(true);
     } else {
@@ -226,12 +277,14 @@ final class Scrubber {
     }
   }
 
-  private void pace(long bytes, Runnable next) {
-    running.replica().scrub.onBytes(bytes);
-    pause(bytes, next);
+  private void pace(long inode, long offset, Runnable next) {
+    running.replica().scrub.onBytes(ObjectScrub.STEP_BYTES);
+    onReached(inode, offset);
+    pause(ObjectScrub.STEP_BYTES, next);
   }
 
   private void pause(long bytes, Runnable next) {
+    unstoredBytes += bytes;
     long perSecond = context.options().upkeep().scrubBytesPerSecond();
     long pauseNs = running.byHand() ? 0 : bytes * TimeUnit.SECONDS.toNanos(1) / perSecond;
     context.control().schedule(pauseNs, next);
@@ -259,8 +312,11 @@ final class Scrubber {
     try {
       context.db().putScrubbed(replica.set, scrubbedMs);
     } catch (IOException e) {
-      LOG.warn(
-          "the scrub of set {} is not stored: {}", Long.toHexString(replica.set), e.toString());
+      warnNotStored(replica, e);
     }
+  }
+
+  private static void warnNotStored(Replica replica, IOException e) {
+    LOG.warn("the scrub of set {} is not stored: {}", Long.toHexString(replica.set), e.toString());
   }
 }

@@ -32,6 +32,8 @@ import org.slf4j.LoggerFactory;
 final class StaleMarks {
   private static final Logger LOG = LoggerFactory.getLogger(StaleMarks.class);
 
+  private static final int PAGE_MARKS = 256;
+
   private record Stale(long inode, int member, long version) {}
 
   private final DaemonContext context;
@@ -46,7 +48,7 @@ final class StaleMarks {
   /** Called when the replica has become RW in this configuration. */
   void onInStep(Replica replica, Replica.View view) {
     members.put(replica.set, ids(view));
-    clean(replica, view);
+    clean(replica, view, 0);
   }
 
   /** Called when the replica stays RW in another configuration. */
@@ -54,7 +56,7 @@ final class StaleMarks {
     Set<Integer> before = members.put(replica.set, ids(view));
     if (before != null && !ids(view).containsAll(before)) {
       // Requests under the former configuration may still set marks about the member that left.
-      EpochBarrier.run(context, disk -> {}, () -> clean(replica, view));
+      EpochBarrier.run(context, disk -> {}, () -> clean(replica, view, 0));
     }
   }
 
@@ -62,27 +64,38 @@ final class StaleMarks {
     return view.config().members().stream().map(Member::id).collect(Collectors.toSet());
   }
 
-  private void clean(Replica replica, Replica.View view) {
+  private void clean(Replica replica, Replica.View view, long cursor) {
     context.onIo(
         () -> {
           List<Stale> stale = new ArrayList<>();
           try {
-            list(replica, view, stale);
+            list(replica, view, cursor, stale);
           } catch (IOException | Outcome e) {
             LOG.warn("set {}: old marks stay: {}", Long.toHexString(replica.set), e.toString());
           }
           stale.forEach(
               mark -> context.disk(mark.inode()).resume(new Clear(replica, view.epoch(), mark)));
+          if (stale.size() >= PAGE_MARKS) {
+            long last = stale.get(stale.size() - 1).inode();
+            EpochBarrier.run(context, disk -> {}, () -> cleanNext(replica, last));
+          }
         });
   }
 
-  private void list(Replica replica, Replica.View view, List<Stale> stale)
+  private void cleanNext(Replica replica, long cursor) {
+    Replica.View now = replica.view();
+    if (now.mode() == MemberMode.RW && !replica.isLost()) {
+      clean(replica, now, cursor);
+    }
+  }
+
+  private void list(Replica replica, Replica.View view, long cursor, List<Stale> stale)
       throws IOException, Outcome {
     context
         .db()
         .scan(
             replica.set,
-            0,
+            cursor,
             true,
             (key, marks) -> {
               for (Map.Entry<Integer, Pending> mark : marks.pending().entrySet()) {
@@ -93,7 +106,7 @@ final class StaleMarks {
                   stale.add(new Stale(key.inode(), mark.getKey(), mark.getValue().version()));
                 }
               }
-              return true;
+              return stale.size() < PAGE_MARKS;
             });
   }
 

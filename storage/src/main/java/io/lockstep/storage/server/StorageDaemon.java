@@ -77,6 +77,8 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
   private final StaleMarks staleMarks;
   private final Scrubber scrubber;
   private final QuarantineKeeper quarantine;
+  private final Census census;
+  private final Leftovers leftovers;
   private final Map<Long, HealRunner> heals = new HashMap<>();
   private final Set<Long> inStep = new HashSet<>();
   private Registration registration;
@@ -93,14 +95,17 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     this.onFatal = onFatal;
     this.master = new MasterLink(context);
     this.configs = new ConfigKeeper(context, master, this::onAdopted);
-    this.replicas = new ReplicaKeeper(context, rules);
+    this.quarantine = new QuarantineKeeper(context);
+    this.replicas = new ReplicaKeeper(context, rules, quarantine);
     this.listings = new Listings(context.db(), context.directories());
     this.dispatch = new RequestDispatch(context, listings);
     this.staleMarks = new StaleMarks(context);
-    this.quarantine = new QuarantineKeeper(context);
+    this.census = new Census(context);
     this.scrubber = new Scrubber(context, listings);
     context.layers().trash().runOn(context::onIo);
     LayerSweeper sweeper = new LayerSweeper(context);
+    this.leftovers = new Leftovers(context, quarantine, sweeper);
+    context.disks().forEach(disk -> disk.table().whenForeign(quarantine::takeObject));
     context.layers().whenReleased(family -> context.toControl(() -> sweeper.onReleased(family)));
     context
         .disks()
@@ -199,6 +204,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
               new HealRate());
       StorageDaemon daemon = new StorageDaemon(context, agents, parts.replicaRules(), onFatal);
       daemon.replicas.open();
+      daemon.census.open();
       disks.forEach(disk -> disk.syncTogetherOn(directories.root()));
       opened = true;
       return daemon;
@@ -268,22 +274,24 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
    */
   public void start(String address) {
     announced = address;
-    context.toControl(
-        () -> {
-          registration =
-              new Registration(
-                  context,
-                  master,
-                  configs,
-                  address,
-                  () -> ReplicaRows.of(context, replicas, heals),
-                  this::onRegistered,
-                  names -> whenRevoked.accept(names),
-                  onFatal);
-          registration.start();
-          scheduleVerify();
-          scheduleQuarantine();
-        });
+    census.start(() -> register(address), () -> closing, onFatal);
+  }
+
+  private void register(String address) {
+    registration =
+        new Registration(
+            context,
+            master,
+            configs,
+            address,
+            () -> ReplicaRows.of(context, replicas, heals),
+            this::onRegistered,
+            names -> whenRevoked.accept(names),
+            onFatal);
+    registration.start();
+    leftovers.start();
+    scheduleVerify();
+    scheduleQuarantine();
   }
 
   private void scheduleQuarantine() {
@@ -329,6 +337,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
           heals.values().forEach(HealRunner::stop);
         });
     agents.onClose().run();
+    leftovers.close();
     context.disks().forEach(DiskAgent::close);
     closeStore(context.db(), context.data());
   }

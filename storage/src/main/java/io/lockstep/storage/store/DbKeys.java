@@ -12,6 +12,7 @@ import java.util.List;
  * 'C' u64 set                                      adopted configuration (SetConfigMessage)
  * 'P' u64 set                                      u64 inode: up to it, a heal has compared all
  * 'Q' u64 set                                      u64 ms since 1970: the last complete scrub
+ * 'K' u64 set                                      how far a scrub is (ScrubPosition); level 2
  * 'O' u64 set  u64 inode                           marks (MarksFormat)
  * 'M' u64 set  u64 inode                           there are marks: the index of 'O'
  * 'S' u64 set  u64 inode  u32 layer  u32 group     checksums (BlockSums)
@@ -35,6 +36,7 @@ final class DbKeys {
   static final byte CONFIG = 'C';
   static final byte COMPARED = 'P';
   static final byte SCRUBBED = 'Q';
+  static final byte SCRUBBING = 'K';
   static final byte MARKS = 'O';
   static final byte MARKED = 'M';
   static final byte SUMS = 'S';

@@ -76,6 +76,11 @@ public final class Layers {
         : new LayerSweep(this, family);
   }
 
+  /** Takes a file or directory from its place, durably, and deletes it in the background. */
+  public void discard(Path path) throws IOException {
+    trash.take(path, newNumber());
+  }
+
   public Trash trash() {
     return trash;
   }
@@ -88,7 +93,8 @@ public final class Layers {
   }
 
   /**
-   * Finishes what a crash has interrupted in a replica, before any of its objects is used.
+   * Finishes at once all that a crash has interrupted in a replica that is not in use. A daemon
+   * does that in steps, with a {@link ReplicaWalk}.
    *
    * @return the families that hold data but have no object. They are not swept: if the database has
    *     lost rows, they may be the only copy
@@ -98,14 +104,10 @@ public final class Layers {
     List<Family> unknown = new ArrayList<>();
     for (long id : ReplicaDirectory.numbers(directories.layers(set))) {
       Family family = new Family(set, id);
-      (db.relatives(family).isEmpty() && holdsData(family) ? unknown : known).add(family);
+      (isUnknown(family) ? unknown : known).add(family);
     }
-    List<ObjectKey> layered = db.layered(set);
-    if (!layered.isEmpty()) {
-      // The former run may have ended between storing a map and syncing it.
-      db.sync();
-    }
-    for (ObjectKey key : layered) {
+    syncMaps();
+    for (ObjectKey key : db.layered(set)) {
       try {
         if (db.marks(key).tombstone()) {
           remove(key, BlockMap.load(db, key), /* tombstone= */ true);
@@ -119,6 +121,26 @@ public final class Layers {
     }
     known.forEach(this::onReleased);
     return unknown;
+  }
+
+  /** Called before any object is used: the former run may have stored a map and not synced it. */
+  public void syncMaps() throws IOException {
+    if (!db.keys(DbKeys.first(DbKeys.LAYERED), DbKeys.behind(DbKeys.LAYERED), 1).isEmpty()) {
+      db.sync();
+    }
+  }
+
+  /** Whether the family holds data but has no object. */
+  public boolean isUnknown(Family family) throws IOException {
+    try {
+      return db.relatives(family).isEmpty() && holdsData(family);
+    } catch (IOException e) {
+      if (Files.exists(directory(family))) {
+        throw e;
+      }
+      // A sweep has deleted it meanwhile.
+      return false;
+    }
   }
 
   private boolean holdsData(Family family) throws IOException {

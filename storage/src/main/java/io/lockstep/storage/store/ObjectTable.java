@@ -65,6 +65,11 @@ public final class ObjectTable {
     }
   }
 
+  /** Takes away the file of an object that has no record. */
+  public interface ForeignFiles {
+    void putAside(ObjectKey key) throws IOException;
+  }
+
   private final ReplicaDb db;
   private final ReplicaDirectory directories;
   private final Layers layers;
@@ -77,6 +82,7 @@ public final class ObjectTable {
   private final LinkedHashSet<ObjectBacking> open = new LinkedHashSet<>();
   private final LinkedHashSet<ObjectKey> forgotten = new LinkedHashSet<>();
   private int sumGroups;
+  private ForeignFiles whenForeign = key -> {};
   private ObjLongConsumer<ObjectKey> whenCorrupt = (key, block) -> {};
 
   public ObjectTable(
@@ -99,16 +105,34 @@ public final class ObjectTable {
     whenCorrupt = listener;
   }
 
-  /** Returns the object, even if it was never written. A forgotten object stays deleted (P15). */
+  public void whenForeign(ForeignFiles taker) {
+    whenForeign = taker;
+  }
+
+  /**
+   * Returns the object, even if it was never written. A forgotten object stays deleted (P15).
+   * Loading it finishes what a crash has interrupted, so a start need not visit it (I7).
+   */
   public StoredObject object(ObjectKey key) throws IOException, Outcome {
     StoredObject object = objects.get(key);
     if (object == null) {
       ObjectMarks marks = forgotten.contains(key) ? ObjectMarks.DEAD : db.marks(key);
       object = new StoredObject(this, key, marks);
+      removeLeftovers(object);
       objects.put(key, object);
       evict();
     }
     return object;
+  }
+
+  private void removeLeftovers(StoredObject loaded) throws IOException, Outcome {
+    if (loaded.marks().tombstone() && (loaded.exists() || loaded.backing().map() != null)) {
+      loaded.deleteFile();
+    } else if (loaded.exists() && loaded.marks().equals(ObjectMarks.NONE)) {
+      // A file is created only after its record is durable, so this one is foreign.
+      whenForeign.putAside(loaded.key());
+      loaded.refresh();
+    }
   }
 
   /** Drops all objects of a set from memory, because its replica was deleted. */

@@ -165,6 +165,17 @@ public final class ReplicaDb implements AutoCloseable {
         });
   }
 
+  /** Visits the objects of all sets after this one, as they were when the scan began. */
+  public void scanAll(ObjectKey after, RowConsumer consumer) throws IOException, Outcome {
+    rows.scan(
+        DbKeys.behindObject(DbKeys.MARKS, after),
+        DbKeys.behind(DbKeys.MARKS),
+        (row, value) -> {
+          ObjectKey key = new ObjectKey(DbKeys.set(row), DbKeys.inode(row));
+          return consumer.onRow(key, decode(key, value));
+        });
+  }
+
   private static ObjectMarks decodeOrNone(ObjectKey key, byte[] value) throws Outcome {
     return value == null ? ObjectMarks.NONE : decode(key, value);
   }
@@ -193,6 +204,7 @@ public final class ReplicaDb implements AutoCloseable {
       batch.rows().delete(DbKeys.ofSet(DbKeys.CONFIG, set));
       batch.rows().delete(DbKeys.ofSet(DbKeys.COMPARED, set));
       batch.rows().delete(DbKeys.ofSet(DbKeys.SCRUBBED, set));
+      batch.rows().delete(DbKeys.ofSet(DbKeys.SCRUBBING, set));
       write(batch, true);
     }
   }
@@ -250,9 +262,30 @@ public final class ReplicaDb implements AutoCloseable {
     return number(DbKeys.COMPARED, set);
   }
 
-  /** Stores when a scrub has compared the whole replica; 0 = never since it was built. */
+  /**
+   * Stores when a scrub has compared the whole replica; 0 = never since it was built. The next
+   * scrub begins at the start.
+   */
   public void putScrubbed(long set, long wallTimeMs) throws IOException {
+    try (DbBatch batch = batch()) {
+      batch.rows().delete(DbKeys.ofSet(DbKeys.SCRUBBING, set));
+      write(batch, false);
+    }
     putNumber(DbKeys.SCRUBBED, set, wallTimeMs);
+  }
+
+  /** Stores how far a scrub is. Needs no sync: what is lost is read again. */
+  public void putScrubPosition(long set, ScrubPosition position) throws IOException {
+    try (DbBatch batch = batch()) {
+      batch.rows().put(DbKeys.ofSet(DbKeys.SCRUBBING, set), position.encode());
+      write(batch, false);
+    }
+  }
+
+  /** Where the next scrub begins. */
+  public ScrubPosition scrubPosition(long set) throws IOException, Outcome {
+    byte[] value = get(DbKeys.ofSet(DbKeys.SCRUBBING, set));
+    return value == null ? ScrubPosition.START : ScrubPosition.decode(value);
   }
 
   /** What {@link #putScrubbed} has stored, or 0. */

@@ -16,6 +16,7 @@ import java.util.Locale;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Names, creates, finds and quarantines the directories of replicas in a data directory. The
@@ -194,18 +195,25 @@ public final class ReplicaDirectory {
       throws IOException {
     try (DirectoryStream<Path> files = Files.newDirectoryStream(group)) {
       for (Path file : files) {
-        String name = file.getFileName().toString();
-        Long inode =
-            name.endsWith(LAYER_SUFFIX)
-                ? number(name.substring(0, name.length() - LAYER_SUFFIX.length()))
-                : null;
-        if (inode != null && file.equals(object(new ObjectKey(set, inode)))) {
-          onObject.accept(inode);
+        ObjectKey key = objectAt(set, file);
+        if (key != null) {
+          onObject.accept(key.inode());
         } else {
           onStray.accept(file);
         }
       }
     }
+  }
+
+  /** The object whose head this file is, or null. */
+  @Nullable ObjectKey objectAt(long set, Path file) {
+    String name = file.getFileName().toString();
+    Long inode =
+        name.endsWith(LAYER_SUFFIX)
+            ? number(name.substring(0, name.length() - LAYER_SUFFIX.length()))
+            : null;
+    ObjectKey key = inode == null ? null : new ObjectKey(set, inode);
+    return key != null && file.equals(object(key)) ? key : null;
   }
 
   public Quarantine quarantine() {
@@ -228,9 +236,14 @@ public final class ReplicaDirectory {
     return replicas.resolve(GONE_PREFIX + "file-" + hex(number));
   }
 
+  /** Whether this is what an interrupted deletion has left. */
+  public static boolean isGone(Path stray) {
+    return stray.getFileName().toString().startsWith(GONE_PREFIX);
+  }
+
   /** Finishes a deletion that a crash interrupted. False if {@code stray} is something else. */
   public boolean finishDelete(Path stray) throws IOException {
-    if (!stray.getFileName().toString().startsWith(GONE_PREFIX)) {
+    if (!isGone(stray)) {
       return false;
     }
     DurableFiles.deleteTree(stray);
@@ -241,7 +254,7 @@ public final class ReplicaDirectory {
     return HexFormat.of().toHexDigits(id);
   }
 
-  private static Long number(String hex) {
+  static @Nullable Long number(String hex) {
     if (hex.length() != 16) {
       return null;
     }

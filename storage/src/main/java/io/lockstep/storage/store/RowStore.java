@@ -46,7 +46,7 @@ public interface RowStore extends AutoCloseable {
   /** The value, or null. */
   byte @Nullable [] get(byte[] key) throws IOException;
 
-  /** Visits {@code from <= key < to} in order of key. */
+  /** Visits {@code from <= key < to} in order of key, as the rows were when it began. */
   void scan(byte[] from, byte[] to, Visitor visitor) throws IOException, Outcome;
 
   @Override

@@ -5,6 +5,7 @@ import io.lockstep.core.IoReason;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Queue;
@@ -16,8 +17,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Deletes large files in the background, one after another and piece by piece. A filesystem may
- * need minutes for one of them. After a crash, the next run deletes what is left. Guarded by its
- * concurrent fields.
+ * need minutes for one of them. After a crash, the next run deletes what is left, also of a deleted
+ * replica. Guarded by its concurrent fields.
  */
 public final class Trash {
   private static final Logger LOG = LoggerFactory.getLogger(Trash.class);
@@ -65,8 +66,12 @@ public final class Trash {
   }
 
   /** Returns false if the file needs no further step. */
-  private static boolean tryShorten(Path file) {
+  private boolean tryShorten(Path file) {
     try {
+      if (Files.isDirectory(file, LinkOption.NOFOLLOW_LINKS)) {
+        directories.finishDelete(file);
+        return false;
+      }
       long rest = Files.size(file) - STEP_BYTES;
       // Another name of the file, such as one in an operator's backup, must keep its bytes.
       if (rest > 0 && (int) Files.getAttribute(file, "unix:nlink") == 1) {

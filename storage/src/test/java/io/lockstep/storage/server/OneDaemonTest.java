@@ -26,11 +26,11 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -132,13 +132,12 @@ class OneDaemonTest extends StorageCase {
       Files.createFile(replicas.resolve("0000000000000007/objects/ff/00000000000000ff.0"));
       Files.createFile(replicas.resolve("0000000000000007/objects/ff/nonsense"));
       cluster.startDaemon(1);
-      assertThat(cluster.daemon(1).counters().get("quarantined")).isEqualTo(5);
+      await(() -> cluster.daemon(1).counters().get("quarantined") == 5);
       cluster.become(1, MemberMode.RW);
       cluster.adopt(false, 1);
       assertThat(ok(cluster.read(1, 1, 0, 10_000)).bytes()).isEqualTo(filled(1, 10_000));
-      try (Stream<Path> left = Files.list(replicas)) {
-        assertThat(left.map(p -> p.getFileName().toString())).containsExactly("0000000000000007");
-      }
+      await(
+          () -> DurableFiles.list(replicas).equals(List.of(replicas.resolve("0000000000000007"))));
       cluster.stopDaemon(1);
       cluster.startDaemon(1);
       assertThat(cluster.daemon(1).counters().get("quarantined")).isZero();

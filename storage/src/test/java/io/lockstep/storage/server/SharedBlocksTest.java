@@ -256,6 +256,7 @@ class SharedBlocksTest extends StorageCase {
           Files.createDirectory(layer.getParent().resolveSibling(ReplicaDirectory.hex(9)));
       Files.copy(layer, family.resolve(layer.getFileName()));
       cluster.startDaemon(1);
+      await(() -> !Files.exists(family));
       assertThat(DurableFiles.list(cluster.directory(1).resolve("quarantine")))
           .anyMatch(kept -> Files.exists(kept.resolve(layer.getFileName())));
       assertThat(onlyLayer(cluster, 1)).isEqualTo(layer);

@@ -9,6 +9,8 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SettleObject;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -46,5 +48,12 @@ abstract class StorageCase {
                 .setToken(Convert.message(token))
                 .setSource(source)
                 .setSourceAddress(TestCluster.address(source)));
+  }
+
+  /** Waits for background work of a daemon. The timeout of the test ends the wait. */
+  static void await(Callable<Boolean> condition) throws Exception {
+    while (!condition.call()) {
+      TimeUnit.MILLISECONDS.sleep(5);
+    }
   }
 }

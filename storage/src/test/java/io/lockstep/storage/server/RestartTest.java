@@ -1,0 +1,105 @@
+package io.lockstep.storage.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.MemberMode;
+import io.lockstep.storage.store.GeneratedReplica;
+import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.ReplicaDirectory;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.ScrubReplicas;
+import io.lockstep.wire.message.ScrubRow;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.UUID;
+import org.junit.jupiter.api.Test;
+
+/** Tests what a daemon does after its start instead of before it, and what it continues. */
+class RestartTest extends StorageCase {
+  private static final int MEBIBYTE = 1 << 20;
+
+  private static void startInStep(TestCluster cluster) throws Exception {
+    cluster.startDaemon(1);
+    cluster.become(1, MemberMode.RW);
+    cluster.adopt(false, 1);
+  }
+
+  private static Path file(TestCluster cluster, long inode) throws IOException {
+    return new ReplicaDirectory(cluster.directory(1), new UUID(0, 0))
+        .object(new ObjectKey(TestCluster.SET, inode));
+  }
+
+  private static ScrubRow scrub(TestCluster cluster, boolean start) throws Exception {
+    Request.Builder request =
+        Request.newBuilder().setScrubReplicas(ScrubReplicas.newBuilder().setStart(start));
+    return TestCluster.ok(cluster.call(1, request)).reply().getScrubReplicas().getRows(0);
+  }
+
+  private static ScrubRow scrubToTheEnd(TestCluster cluster) throws Exception {
+    scrub(cluster, true);
+    await(() -> !scrub(cluster, false).getRunning());
+    return scrub(cluster, false);
+  }
+
+  @Test
+  void countsEndExactThoughObjectsChangeMeanwhile() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 1).start()) {
+      int count = Census.AT_ONCE_MAX + 2000;
+      cluster.stopDaemon(1);
+      GeneratedReplica.add(cluster.directory(1), 0, 1, count, 10);
+      startInStep(cluster);
+      cluster.deleteAll(count, LEASE);
+      cluster.writeAll(count + 1, LEASE, 1, 0, filled(1, 13));
+      cluster.clearAll(count + 1, LEASE, 1);
+      assertThat(cluster.content(1, count - 1)).isEqualTo(new byte[10]);
+      await(() -> scrub(cluster, true).getBytesTotal() == 10L * count + 3);
+    }
+  }
+
+  @Test
+  void foreignFileNeverBecomesPartOfAnObject() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 1).start()) {
+      Files.write(file(cluster, 1), filled(9, 100));
+      cluster.writeAll(1, LEASE, 1, 0, filled(1, 10));
+      assertThat(cluster.content(1, 1)).isEqualTo(filled(1, 10));
+      assertThat(cluster.daemon(1).counters()).containsEntry("quarantined", 1L);
+    }
+  }
+
+  @Test
+  void fileThatOutlivedItsTombstoneIsDeleted() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 1).start()) {
+      cluster.deleteAll(1, LEASE);
+      cluster.stopDaemon(1);
+      Path file = Files.write(file(cluster, 1), filled(1, 10));
+      cluster.startDaemon(1);
+      await(() -> !Files.exists(file));
+      assertThat(cluster.daemon(1).counters()).containsEntry("quarantined", 0L);
+    }
+  }
+
+  @Test
+  void scrubGoesOnInsideAFileAndTheNextOneBeginsAtTheStart() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 1).start()) {
+      long size = 256L * MEBIBYTE;
+      cluster.writeAll(5, LEASE, 1, 0, filled(1, 10));
+      cluster.truncateAll(5, LEASE, 1, size);
+      cluster.clearAll(5, LEASE, 1);
+      cluster.stopDaemon(1);
+      startInStep(cluster.with(Upkeep.DEFAULT));
+      await(() -> scrub(cluster, false).getBytesDone() > 20 * MEBIBYTE);
+      cluster.stopDaemon(1);
+      // Only a scrub that reads the start again finds this.
+      Files.write(file(cluster, 5), filled(2, 10), StandardOpenOption.WRITE);
+
+      startInStep(cluster.with(Upkeep.NONE));
+      await(() -> scrub(cluster, false).getRunning());
+      ScrubRow resumed = scrubToTheEnd(cluster);
+      assertThat(resumed.getWrongBlocks()).isZero();
+      assertThat(resumed.getBytesDone()).isEqualTo(size).isEqualTo(resumed.getBytesTotal());
+      assertThat(scrubToTheEnd(cluster).getWrongBlocks()).isEqualTo(1);
+    }
+  }
+}
