@@ -18,6 +18,9 @@ public interface CheckProgress {
   /** The check of a replica set begins; {@code files} is roughly the number of its files. */
   void onSet(long set, long files);
 
+  /** So much of a large file is compared. */
+  default void onPart(long doneBytes, long sizeBytes) {}
+
   /** One more file was compared. */
   void onFile(long bytes);
 

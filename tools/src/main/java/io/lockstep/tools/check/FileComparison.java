@@ -18,6 +18,8 @@ final class FileComparison {
   /** Compares 8 MiB of each member at a time. */
   private static final int BLOCKS_MAX = 2048;
 
+  static final long STEP_BYTES = (long) BLOCKS_MAX * Limits.BLOCK_BYTES;
+
   private static final int CRC_BYTES = 4;
 
   private final long set;
@@ -25,6 +27,7 @@ final class FileComparison {
   private final long inode;
   private final String name;
   private final List<Difference> differences = new ArrayList<>();
+  private long end;
 
   FileComparison(long set, List<MemberView> members, long inode, String name) {
     this.set = set;
@@ -33,20 +36,26 @@ final class FileComparison {
     this.name = name;
   }
 
-  /** Returns the differences. {@code size} is the file's size in the namespace. */
-  List<Difference> run(long size) throws Outcome {
-    List<HashObjectReply> answers = ask(0);
-    compareSizes(size, answers);
-    long end = answers.stream().mapToLong(HashObjectReply::getSize).max().orElse(0);
-    long offset = 0;
-    while (true) {
-      compareBlocks(offset, answers);
-      offset += (long) BLOCKS_MAX * Limits.BLOCK_BYTES;
-      if (offset >= end) {
-        return List.copyOf(differences);
-      }
-      answers = ask(offset);
+  /**
+   * Returns the differences in the step that begins at {@code offset}. The first step also compares
+   * the sizes.
+   *
+   * @param size of the file in the namespace
+   */
+  List<Difference> step(long offset, long size) throws Outcome {
+    differences.clear();
+    List<HashObjectReply> answers = ask(offset);
+    if (offset == 0) {
+      compareSizes(size, answers);
+      end = answers.stream().mapToLong(HashObjectReply::getSize).max().orElse(0);
     }
+    compareBlocks(offset, answers);
+    return List.copyOf(differences);
+  }
+
+  /** The size of the longest copy at the first step. */
+  long end() {
+    return end;
   }
 
   private List<HashObjectReply> ask(long offset) throws Outcome {

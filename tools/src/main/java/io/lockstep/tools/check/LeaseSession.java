@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The session of a check. It is opened for the first lease, and holds one lease at a time, while
- * one file is compared. A recall waits until that comparison ends.
+ * one part of a file is compared. A recall waits until that comparison ends.
  *
  * <p>Confined to its caller, but for the session's events, which arrive on the agent of the
  * connection and change nothing.

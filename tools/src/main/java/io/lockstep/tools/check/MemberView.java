@@ -1,6 +1,7 @@
 package io.lockstep.tools.check;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
@@ -13,6 +14,7 @@ import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.StatObject;
 import java.util.concurrent.TimeUnit;
 
@@ -25,6 +27,7 @@ final class MemberView {
   private final String address;
   private final long set;
   private final Peer peer;
+  private boolean away;
 
   MemberView(MemberMessage member, long set, Peer peer) {
     this.id = member.getId();
@@ -108,7 +111,24 @@ final class MemberView {
         .getListMarks();
   }
 
+  /** Whether its last answer was a failure that may pass. */
+  boolean isAway() {
+    return away;
+  }
+
+  /** Whether it is in step in this configuration, and answers. */
+  boolean isBack(SetConfigMessage config) {
+    try {
+      objects(0, 1);
+    } catch (Outcome e) {
+      return false;
+    }
+    return config.getMembersList().stream()
+        .anyMatch(member -> member.getId() == id && member.getMode() == MemberMode.RW.number());
+  }
+
   private Reply named(Reply reply) throws Outcome {
+    away = !Replies.isOk(reply) && Replies.code(reply).advice() == ErrorCode.Advice.RETRY;
     if (!Replies.isOk(reply)) {
       throw new Outcome(
           Replies.code(reply), name + ": " + Replies.code(reply) + " " + reply.getMessage());

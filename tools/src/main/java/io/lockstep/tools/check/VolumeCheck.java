@@ -11,6 +11,7 @@ import io.lockstep.wire.message.GetAttributes;
 import io.lockstep.wire.message.ListMarksReply;
 import io.lockstep.wire.message.ListSetInodes;
 import io.lockstep.wire.message.ListSetInodesReply;
+import io.lockstep.wire.message.ListVolumes;
 import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.Request;
@@ -22,11 +23,17 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Compares the objects of all members of each replica set with each other and with the namespace,
- * while the volume is in use. A file that differs is compared again under a shared lease, so that a
- * write under way is not reported as damage. Confined to its caller.
+ * while the volume is in use. A part of a file that differs is compared again under a shared lease,
+ * so that a write under way is not reported as damage. Writers wait only for that part.
+ *
+ * <p>A check may take days. If a member fails or falls out of step meanwhile, the check waits for
+ * it and repeats the step. If the member stays away, the check goes on with the others.
+ *
+ * <p>Confined to its caller.
  */
 public final class VolumeCheck {
   private static final long ASK_NS = TimeUnit.SECONDS.toNanos(30);
@@ -37,6 +44,12 @@ public final class VolumeCheck {
       EnumSet.of(ErrorCode.NOT_FOUND, ErrorCode.STALE_HANDLE, ErrorCode.OBJECT_DELETED);
 
   private static final int STRAY_TRIES = 20;
+
+  private static final int STEP_TRIES = 4;
+
+  /** A member is awaited for so many pauses: two minutes. */
+  private static final int AWAIT_PAUSES = 240;
+
   private static final long STRAY_PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(500);
 
   private final AdminConnection connection;
@@ -49,7 +62,8 @@ public final class VolumeCheck {
   }
 
   /**
-   * @param strayPauseNs the pause between two checks of an object without a file
+   * @param strayPauseNs the pause between two tries of a step, or two checks of an object without a
+   *     file
    */
   VolumeCheck(
       AdminConnection connection, SharedLeases leases, CheckProgress progress, long strayPauseNs) {
@@ -57,6 +71,10 @@ public final class VolumeCheck {
     this.connection = connection;
     this.leases = leases;
     this.progress = progress;
+  }
+
+  private interface Step<T> {
+    T run() throws Outcome;
   }
 
   /** One verdict for each replica set of the volume. */
@@ -76,11 +94,13 @@ public final class VolumeCheck {
     private final List<MemberView> members = new ArrayList<>();
     private final List<Difference> differences = new ArrayList<>();
     private final List<String> skipped = new ArrayList<>();
+    private long epoch;
     private long files;
     private long bytes;
 
     OneSet(SetConfigMessage config) {
       this.set = config.getSet();
+      this.epoch = config.getEpoch();
       for (MemberMessage member : config.getMembersList()) {
         MemberMode mode = MemberMode.ofNumber(member.getMode());
         if (mode != MemberMode.RW) {
@@ -103,7 +123,7 @@ public final class VolumeCheck {
       }
       if (!members.isEmpty()) {
         compareFiles();
-        for (MemberView member : members) {
+        for (MemberView member : List.copyOf(members)) {
           findStrays(member);
         }
       }
@@ -152,32 +172,79 @@ public final class VolumeCheck {
       long inode = attributes.getInode();
       files++;
       try {
-        List<Difference> found =
-            new FileComparison(set, members, inode, name).run(attributes.getSize());
-        if (!found.isEmpty()) {
-          found = underLease(inode, name);
+        FileComparison comparison = new FileComparison(set, members, inode, name);
+        for (long at = 0; at == 0 || at < comparison.end(); at += FileComparison.STEP_BYTES) {
+          if (at > 0) {
+            progress.onPart(at, comparison.end());
+          }
+          long offset = at;
+          differences.addAll(patiently(() -> compare(comparison, attributes, offset)));
         }
-        differences.addAll(found);
         bytes += attributes.getSize();
       } catch (Outcome e) {
-        skipped.add(name + ": " + e.getMessage());
+        if (!GONE.contains(e.code())) {
+          skipped.add(name + ": " + e.getMessage());
+        }
       }
       progress.onFile(attributes.getSize());
     }
 
-    /** Compares again while nobody writes: a difference that remains is real. */
-    private List<Difference> underLease(long inode, String name) throws Outcome {
-      try {
-        return leases.under(
-            inode,
-            set,
-            attributes -> new FileComparison(set, members, inode, name).run(attributes.getSize()));
-      } catch (Outcome e) {
-        if (GONE.contains(e.code())) {
-          return List.of();
-        }
-        throw e;
+    /** Returns null if the configuration has changed: a member may have missed writes. */
+    private @Nullable List<Difference> compare(
+        FileComparison comparison, Attributes file, long offset) throws Outcome {
+      if (comparison.step(offset, file.getSize()).isEmpty()) {
+        return List.of();
       }
+      List<Difference> found =
+          leases.under(file.getInode(), set, now -> comparison.step(offset, now.getSize()));
+      return found.isEmpty() || config().getEpoch() == epoch ? found : null;
+    }
+
+    /** Repeats a step after a member has failed it, or if it returns null. */
+    private <T> T patiently(Step<T> step) throws Outcome {
+      for (int tries = 0; tries < STEP_TRIES; tries++) {
+        try {
+          T result = step.run();
+          if (result != null) {
+            return result;
+          }
+        } catch (Outcome e) {
+          if (members.stream().noneMatch(MemberView::isAway)) {
+            throw e;
+          }
+        }
+        awaitMembers();
+      }
+      throw new Outcome(ErrorCode.BUSY, "the members keep failing");
+    }
+
+    /** Waits until all members answer and are in step. Leaves out those that take too long. */
+    private void awaitMembers() throws Outcome {
+      List<MemberView> missing = members;
+      long endNs = System.nanoTime() + AWAIT_PAUSES * strayPauseNs;
+      for (int tries = 0;
+          !missing.isEmpty() && (tries < STEP_TRIES || System.nanoTime() - endNs < 0);
+          tries++) {
+        LockSupport.parkNanos(strayPauseNs);
+        SetConfigMessage config = config();
+        epoch = config.getEpoch();
+        missing = members.stream().filter(member -> !member.isBack(config)).toList();
+      }
+      missing.forEach(
+          member ->
+              skipped.add(
+                  member.name()
+                      + " has failed during the check: the rest of what it holds was not compared"));
+      members.removeAll(missing);
+    }
+
+    private SetConfigMessage config() throws Outcome {
+      Request list = Request.newBuilder().setListVolumes(ListVolumes.getDefaultInstance()).build();
+      return connection.ask(list, ASK_NS).getListVolumes().getVolumesList().stream()
+          .flatMap(volume -> volume.getSetsList().stream())
+          .filter(config -> config.getSet() == set)
+          .findFirst()
+          .orElse(SetConfigMessage.getDefaultInstance());
     }
 
     /** Finds objects without a file, which a deletion or a foreign program left behind. */
@@ -187,7 +254,13 @@ public final class VolumeCheck {
       while (!end) {
         ListMarksReply page;
         try {
-          page = member.objects(cursor, PAGE_ENTRIES);
+          long after = cursor;
+          page =
+              patiently(
+                  () ->
+                      members.contains(member)
+                          ? member.objects(after, PAGE_ENTRIES)
+                          : ListMarksReply.getDefaultInstance());
         } catch (Outcome e) {
           skipped.add("objects without a file: " + e.getMessage());
           return;

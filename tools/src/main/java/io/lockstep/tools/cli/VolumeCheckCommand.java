@@ -107,7 +107,14 @@ final class VolumeCheckCommand extends VolumeReport {
     @Override
     public void onFile(long bytes) {
       if (bar != null) {
-        bar.step();
+        bar.step().setExtraMessage("");
+      }
+    }
+
+    @Override
+    public void onPart(long doneBytes, long sizeBytes) {
+      if (bar != null) {
+        bar.setExtraMessage(Words.bytes(doneBytes) + " of " + Words.bytes(sizeBytes));
       }
     }
 

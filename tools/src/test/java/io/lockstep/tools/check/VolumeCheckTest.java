@@ -17,6 +17,7 @@ import io.lockstep.wire.message.HashObject;
 import io.lockstep.wire.message.HashObjectReply;
 import io.lockstep.wire.message.ListMarksReply;
 import io.lockstep.wire.message.ListSetInodesReply;
+import io.lockstep.wire.message.ListVolumesReply;
 import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.Reply;
@@ -51,6 +52,12 @@ class VolumeCheckTest {
   private ErrorCode leaseRefusal = ErrorCode.LEASE_TIMEOUT;
   private Runnable onLease = () -> {};
 
+  /** The offsets in the big file that the third member was asked for. */
+  private final List<Long> offsets = new ArrayList<>();
+
+  /** So many requests to the third member fail, from the second step of the big file on. */
+  private int failures;
+
   @BeforeEach
   void threeEqualFiles() {
     file(10, 5000);
@@ -70,8 +77,9 @@ class VolumeCheckTest {
     return Attributes.newBuilder().setInode(inode).setSize(size).setSet(SET).build();
   }
 
-  private SetVerdict check() throws Outcome {
-    SetConfigMessage.Builder set = SetConfigMessage.newBuilder().setSet(SET).setEpoch(1);
+  private VolumeRow volume() {
+    SetConfigMessage.Builder set =
+        SetConfigMessage.newBuilder().setSet(SET).setEpoch(thirdMode == MemberMode.RW ? 1 : 2);
     for (int i = 0; i < disks.size(); i++) {
       set.addMembers(
           MemberMessage.newBuilder()
@@ -80,10 +88,13 @@ class VolumeCheckTest {
               .setMode((i == 2 ? thirdMode : MemberMode.RW).number())
               .setAddress("disk:" + i));
     }
-    VolumeRow volume = VolumeRow.newBuilder().setName("demo").addSets(set).build();
+    return VolumeRow.newBuilder().setName("demo").addSets(set).build();
+  }
+
+  private SetVerdict check() throws Outcome {
     try (AdminConnection connection =
         new AdminConnection(this::peer, () -> {}, List.of("master:1"))) {
-      return new VolumeCheck(connection, new Leases(), new NoProgress(), 1).run(volume).get(0);
+      return new VolumeCheck(connection, new Leases(), new NoProgress(), 1).run(volume()).get(0);
     }
   }
 
@@ -115,6 +126,32 @@ class VolumeCheckTest {
                 Limits.BLOCK_BYTES,
                 "the bytes differ from those of the other members"));
     assertThat(leased).containsExactly(11L);
+    assertThat(offsets)
+        .as("writers wait for one step")
+        .containsExactly(0L, FileComparison.STEP_BYTES, FileComparison.STEP_BYTES);
+  }
+
+  @Test
+  void checkGoesOnWhereAMemberHasRestarted() throws Exception {
+    failures = 3;
+    assertThat(check().verdict()).isEqualTo(Verdict.EQUAL);
+    assertThat(offsets).containsExactly(0L, FileComparison.STEP_BYTES, FileComparison.STEP_BYTES);
+  }
+
+  @Test
+  void othersAreComparedIfAMemberStaysAway() throws Exception {
+    failures = Integer.MAX_VALUE;
+    disks.get(0).get(12L)[0]++;
+    SetVerdict verdict = check();
+    assertThat(verdict.skipped()).singleElement().asString().startsWith("storage-3 has failed");
+    assertThat(verdict.differences()).extracting(Difference::file).containsOnly("/file12");
+  }
+
+  @Test
+  void memberThatFallsOutOfStepMeanwhileIsNoDifference() throws Exception {
+    disks.get(2).get(10L)[0]++;
+    onLease = () -> thirdMode = MemberMode.ERR;
+    assertThat(check().verdict()).isEqualTo(Verdict.INCOMPLETE);
   }
 
   @Test
@@ -289,6 +326,10 @@ class VolumeCheckTest {
                             .setPath(ByteString.copyFromUtf8("/file" + a.getInode()))));
         yield Reply.newBuilder().setListSetInodes(page.setEnd(page.getRowsCount() < 2)).build();
       }
+      case LIST_VOLUMES ->
+          Reply.newBuilder()
+              .setListVolumes(ListVolumesReply.newBuilder().addVolumes(volume()))
+              .build();
       case GET_ATTRIBUTES -> {
         Attributes found = namespace.get(request.getGetAttributes().getInode());
         yield found == null
@@ -302,6 +343,12 @@ class VolumeCheckTest {
   }
 
   private Reply asMember(int index, Request request) {
+    if (index == 2 && request.getHashObject().getInode() == 11) {
+      offsets.add(request.getHashObject().getOffset());
+    }
+    if (index == 2 && offsets.size() > 1 && failures-- > 0) {
+      return Replies.failure(ErrorCode.DISCONNECTED, "restarting");
+    }
     TreeMap<Long, byte[]> disk = disks.get(index);
     return switch (request.getBodyCase()) {
       case HASH_OBJECT ->
