@@ -74,6 +74,9 @@ public final class OperationLog {
     /** It has used up its time in the kernel already. Only its own thread reads this. */
     private boolean late;
 
+    /** From when its time counts. Only its own thread reads this. */
+    private long stepNs;
+
     private Slot(Thread thread) {
       this.thread = thread;
     }
@@ -82,6 +85,7 @@ public final class OperationLog {
       pid = forPid;
       inode = ofInode;
       startNs = nowNs;
+      stepNs = nowNs;
       phase = "vfs";
       late = QUEUED.contains(begun) && queues(begun).isLate(ofInode, nowNs);
       kind = begun;
@@ -167,13 +171,21 @@ public final class OperationLog {
     }
   }
 
+  static void onProgress(long nowNs) {
+    Slot slot = CURRENT.get();
+    if (slot != null) {
+      slot.stepNs = nowNs;
+      slot.late = false;
+    }
+  }
+
   /** How much of this time the operation of the calling thread has left; all if there is none. */
   static long leftNs(long operationNs, long nowNs) {
     Slot slot = CURRENT.get();
     if (slot == null || slot.kind == null) {
       return operationNs;
     }
-    return slot.late ? 0 : operationNs - (nowNs - slot.startNs);
+    return slot.late ? 0 : operationNs - (nowNs - slot.stepNs);
   }
 
   public List<InFlight> inFlight() {

@@ -21,6 +21,11 @@ record OperationWaits(Waits waits, Clock clock) implements Waits {
   }
 
   @Override
+  public void onProgress() {
+    OperationLog.onProgress(clock.nowNs());
+  }
+
+  @Override
   public long leftNs(long operationNs) {
     long leftNs = OperationLog.leftNs(operationNs, clock.nowNs());
     return Math.max(Math.min(LEFT_MIN_NS, operationNs), leftNs);

@@ -181,6 +181,14 @@ class OperationDeadlineTest {
   }
 
   @Test
+  void operationInStepsHasItsWholeTimeForEach() {
+    slot.begin(Kind.FALLOCATE, 1, 1, time.nowNs());
+    time.advance(20_000);
+    session.onProgress();
+    assertThat(session.operationLeftNs()).isEqualTo(Times.DEFAULT.operationNs());
+  }
+
+  @Test
   void rename() throws Outcome {
     ByteString other = ByteString.copyFromUtf8("other");
     endsInTime(Kind.RENAME, (name, inode, handle) -> vfs.rename(ROOT, root, name, root, other));

@@ -295,7 +295,27 @@ final class InodeContent implements FileContent {
             .setPunchHole(punch)
             .setZeroRange(zero)
             .build();
-    perform(new Allocate(file, what, descriptor.begin()));
+    Descriptor.Begun begun = descriptor.begin();
+    if (!punch && !zero) {
+      perform(new Allocate(file, what, begun));
+      return;
+    }
+    ZeroSteps.run(
+        new Range(offset, offset + length),
+        new ZeroSteps.Target() {
+          @Override
+          public long nextData(long from) throws Outcome {
+            return seek(from, false);
+          }
+
+          @Override
+          public void zero(Range step) throws Outcome {
+            AllocateObject part =
+                what.toBuilder().setOffset(step.offset()).setLength(step.length()).build();
+            perform(new Allocate(file, part, begun));
+            session.onProgress();
+          }
+        });
   }
 
   @Override

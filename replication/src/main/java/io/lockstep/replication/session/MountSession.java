@@ -75,6 +75,11 @@ public final class MountSession {
     return waits.leftNs(times.operationNs());
   }
 
+  /** See {@link Waits#onProgress}. */
+  public void onProgress() {
+    waits.onProgress();
+  }
+
   /** The deadline of the calling thread's operation, or of one that begins now. */
   public long operationDeadlineNs() {
     return nowNs() + operationLeftNs();

@@ -20,6 +20,11 @@ public interface Waits {
     return operationNs;
   }
 
+  /**
+   * The operation of the calling thread has done one of many steps, and gets its whole time again.
+   */
+  default void onProgress() {}
+
   /** Parks the thread. An interrupt does not end the wait, and is kept for the caller. */
   Waits PARK =
       (future, timeoutNs) -> {
