@@ -30,13 +30,14 @@ public final class Backup {
   }
 
   /**
-   * Has the master take a checkpoint. Waits up to two minutes for a master that is behind.
+   * Has the master take a checkpoint. Waits until the master has made no progress for two minutes.
    *
    * @param minIndex the log entry that the backup must contain
    * @param takenNs the time now, since 1970
    */
   public static Backup open(Peer master, long cluster, long minIndex, long takenNs) throws Outcome {
     long startNs = System.nanoTime();
+    String progress = "";
     while (true) {
       try {
         CheckpointSource source = CheckpointSource.open(master, minIndex, REQUEST_NS);
@@ -51,6 +52,10 @@ public final class Backup {
                 .addAllFiles(source.manifest().getFilesList())
                 .build());
       } catch (Outcome e) {
+        if (!e.getMessage().equals(progress)) {
+          progress = e.getMessage();
+          startNs = System.nanoTime();
+        }
         if (e.code() != ErrorCode.BUSY || System.nanoTime() - startNs >= LATE_NS) {
           throw e;
         }

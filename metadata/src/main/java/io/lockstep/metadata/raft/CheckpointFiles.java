@@ -31,14 +31,17 @@ public final class CheckpointFiles {
   public static List<CheckpointFile> describe(Path checkpoint) throws IOException {
     List<CheckpointFile> files = new ArrayList<>();
     for (Path file : DurableFiles.list(checkpoint)) {
-      files.add(
-          CheckpointFile.newBuilder()
-              .setName(String.valueOf(file.getFileName()))
-              .setSize(Files.size(file))
-              .setCrc32C(checksum(file))
-              .build());
+      files.add(describeFile(file));
     }
     return files;
+  }
+
+  static CheckpointFile describeFile(Path file) throws IOException {
+    return CheckpointFile.newBuilder()
+        .setName(String.valueOf(file.getFileName()))
+        .setSize(Files.size(file))
+        .setCrc32C(checksum(file))
+        .build();
   }
 
   /** The CRC32C of the file's bytes. */

@@ -150,7 +150,7 @@ final class CheckpointInstall implements AutoCloseable {
       throw new IOException("the address of the leader is not known");
     }
     rules.onTransfer(live);
-    Path partial = partial();
+    Path partial = checkpoints.partial();
     OpenCheckpointReply manifest =
         new CheckpointPull(partial, peers.peer(address), progress, steps).run(minIndex);
     if (manifest == null) {
@@ -195,17 +195,23 @@ final class CheckpointInstall implements AutoCloseable {
     }
   }
 
+  /**
+   * This master has taken a checkpoint itself, so it no longer needs what a former run has copied.
+   */
+  void onCheckpoint() {
+    agent.schedule(0, this::forgetPartial);
+  }
+
+  long nowNs() {
+    return agent.clock().nowNs();
+  }
+
   private void forgetPartial() {
     try {
-      DurableFiles.deleteTree(partial());
+      DurableFiles.deleteTree(checkpoints.partial());
     } catch (IOException e) {
       LOG.warn("cannot delete a copy that is no longer needed: {}", IoReason.withFile(e));
     }
-  }
-
-  /** The copy that is not complete yet. It stays after a failure, for the next attempt. */
-  private Path partial() {
-    return checkpoints.temporary("install");
   }
 
   /** Ends an attempt at its next step. */

@@ -7,7 +7,6 @@ import io.lockstep.core.Limits;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.Responder;
-import io.lockstep.wire.message.OpenCheckpointReply;
 import io.lockstep.wire.message.ReadCheckpoint;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -24,6 +23,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.apache.ratis.server.protocol.TermIndex;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Lets other masters and backups copy the newest checkpoint of this master.
@@ -37,14 +37,20 @@ public final class CheckpointServer implements RequestHandler {
       Set.of(BodyCase.OPEN_CHECKPOINT, BodyCase.READ_CHECKPOINT);
 
   static final long PIN_NS = TimeUnit.MINUTES.toNanos(1);
+  private static final long STEP_PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(1);
 
   private final Checkpoints checkpoints;
   private final Supplier<CompletableFuture<?>> takeCheckpoint;
   private final Agent agent;
   private final Map<TermIndex, Agent.Timer> pins = new HashMap<>();
 
-  /** The checkpoint that was described last: all of its files had to be read. */
-  private OpenCheckpointReply described = OpenCheckpointReply.getDefaultInstance();
+  /** Of the checkpoint that was asked for last. */
+  private @Nullable CheckpointManifest manifest;
+
+  /**
+   * Whether a reader was told to ask again for that one. A newer checkpoint does not replace it.
+   */
+  private boolean awaited;
 
   /**
    * @param takeCheckpoint starts taking a checkpoint; its future completes when there is one
@@ -74,6 +80,12 @@ public final class CheckpointServer implements RequestHandler {
   }
 
   private void open(long minIndex, Responder responder) {
+    if (awaited
+        && has(manifest.checkpoint(), minIndex)
+        && pins.containsKey(manifest.checkpoint().termIndex())) {
+      describe(manifest.checkpoint(), responder);
+      return;
+    }
     Checkpoint newest = checkpoints.newest();
     if (minIndex == 0 || has(newest, minIndex)) {
       describe(newest, responder);
@@ -111,23 +123,34 @@ public final class CheckpointServer implements RequestHandler {
       responder.fail(ErrorCode.NOT_FOUND, "this master has no checkpoint");
       return;
     }
-    TermIndex at = newest.termIndex();
-    if (described.getFilesCount() == 0
-        || described.getTerm() != at.getTerm()
-        || described.getIndex() != at.getIndex()) {
-      try {
-        described =
-            OpenCheckpointReply.newBuilder()
-                .setTerm(at.getTerm())
-                .setIndex(at.getIndex())
-                .addAllFiles(CheckpointFiles.describe(newest.path()))
-                .build();
-      } catch (IOException e) {
-        responder.fail(ErrorCode.IO_ERROR, "cannot read a checkpoint: " + IoReason.withFile(e));
-        return;
+    try {
+      if (manifest == null || !manifest.checkpoint().equals(newest)) {
+        manifest = new CheckpointManifest(newest);
+        readOn(manifest);
       }
+      manifest.step();
+      awaited = !manifest.isWhole();
+      responder.reply(manifest.reply());
+    } catch (IOException e) {
+      awaited = false;
+      responder.fail(ErrorCode.IO_ERROR, "cannot read a checkpoint: " + IoReason.withFile(e));
     }
-    responder.reply(Reply.newBuilder().setOpenCheckpoint(described).build());
+  }
+
+  /** Does the steps in the background. Other requests are served between them. */
+  private void readOn(CheckpointManifest begun) {
+    agent.schedule(
+        STEP_PAUSE_NS,
+        () -> {
+          try {
+            if (manifest == begun && !begun.isWhole()) {
+              begun.step();
+              readOn(begun);
+            }
+          } catch (IOException e) {
+            // The next request repeats the step, and gets the reason.
+          }
+        });
   }
 
   private void read(ReadCheckpoint request, Responder responder) {

@@ -30,6 +30,7 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  * live/ or live-[number]/              the store that is read and written: see {@link LiveStores}
  * checkpoint-[term]-[index]/           complete copies (hard links), 16 hex digits each
+ * tmp-install/                         what an install has copied so far: the next start keeps it
  * tmp-.../                             unfinished or no longer needed: removed at the next start
  * </pre>
  *
@@ -58,7 +59,7 @@ final class Checkpoints implements StateMachineStorage {
     for (Path entry : DurableFiles.list(directory)) {
       String name = String.valueOf(entry.getFileName());
       Matcher checkpoint = NAME.matcher(name);
-      if (name.startsWith("tmp-")) {
+      if (name.startsWith("tmp-") && !entry.equals(partial())) {
         DurableFiles.deleteTree(entry);
       } else if (checkpoint.matches()) {
         long term = Long.parseLong(checkpoint.group(1), 16);
@@ -76,6 +77,11 @@ final class Checkpoints implements StateMachineStorage {
   /** A directory for unfinished work, which is deleted at the next start. */
   Path temporary(String name) {
     return directory.resolve("tmp-" + name);
+  }
+
+  /** The copy of another master's checkpoint. It stays after a failure, for the next attempt. */
+  Path partial() {
+    return temporary("install");
   }
 
   /** Takes a checkpoint of {@code store}, whose last executed entry is {@code applied}. */
@@ -121,6 +127,20 @@ final class Checkpoints implements StateMachineStorage {
       return last == null ? null : last.getValue();
     } finally {
       lock.unlock();
+    }
+  }
+
+  /** The size of the newest checkpoint; 0 if there is none, or it cannot be read. */
+  long newestBytes() {
+    Checkpoint newest = newest();
+    try {
+      return newest == null
+          ? 0
+          : DurableFiles.list(newest.path()).stream()
+              .mapToLong(file -> file.toFile().length())
+              .sum();
+    } catch (IOException e) {
+      return 0;
     }
   }
 

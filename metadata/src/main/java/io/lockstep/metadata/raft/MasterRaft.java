@@ -132,7 +132,13 @@ public final class MasterRaft implements ReplicatedLog {
             server,
             server.getDivision(group),
             transport,
-            new CheckpointServer(checkpoints, this::takeCheckpoint, copies),
+            new CheckpointServer(
+                checkpoints,
+                () -> {
+                  state.wantCheckpoint();
+                  return takeCheckpoint();
+                },
+                copies),
             install.progress(),
             directory.cluster());
     state.setMasters(all -> copies.schedule(0, () -> keepOthers(all)), transport::addressOf);

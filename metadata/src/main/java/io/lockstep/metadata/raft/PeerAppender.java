@@ -40,6 +40,10 @@ final class PeerAppender extends LogAppenderBase {
   private boolean reachable = true;
   private long refusedAt = -1;
   private int refusals;
+
+  /** Whether the other master has begun an install, and has not had all committed entries since. */
+  private boolean catchingUp;
+
   private volatile boolean superseded;
 
   /** The last entry of the checkpoint that the other master has reported. */
@@ -91,8 +95,12 @@ final class PeerAppender extends LogAppenderBase {
   /** Returns whether the next message can follow at once. */
   private boolean trySend() throws IOException {
     try {
+      long committed = getRaftLog().getLastCommittedIndex();
       TermIndex firstKept = shouldNotifyToInstallSnapshot();
       boolean moved = (firstKept == null || followsCheckpoint()) ? append() : install(firstKept);
+      if (catchingUp) {
+        retainLog(committed);
+      }
       if (!reachable) {
         LOG.info("master {} answers again", getFollowerId());
         reachable = true;
@@ -106,6 +114,16 @@ final class PeerAppender extends LogAppenderBase {
         reachable = false;
       }
       return false;
+    }
+  }
+
+  private void retainLog(long committed) {
+    ReplicatedState state = (ReplicatedState) getServer().getStateMachine();
+    catchingUp = getFollower().getMatchIndex() < committed;
+    if (catchingUp) {
+      state.onCatchingUp(getFollowerId().toString());
+    } else {
+      state.onCaughtUp(getFollowerId().toString());
     }
   }
 
@@ -193,6 +211,7 @@ final class PeerAppender extends LogAppenderBase {
 
   /** Asks the other master to install a checkpoint, or whether it has done so. */
   private boolean install(TermIndex firstKept) throws IOException {
+    catchingUp = true;
     getFollower().updateLastRpcSendTime(false);
     InstallSnapshotReplyProto reply =
         getServerRpc().installSnapshot(newInstallSnapshotNotificationRequest(firstKept));

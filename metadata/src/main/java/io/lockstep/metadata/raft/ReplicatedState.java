@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
@@ -60,6 +61,8 @@ final class ReplicatedState extends BaseStateMachine {
   private final Path log;
   private final RaftEvents events;
   private final CheckpointInstall install;
+  private final LogRetention retention = new LogRetention();
+  private final AtomicBoolean checkpointWanted = new AtomicBoolean();
   private long applied = -1;
   private boolean failed;
   private volatile boolean closing;
@@ -105,6 +108,22 @@ final class ReplicatedState extends BaseStateMachine {
     Stream.concat(next.getPeersList().stream(), next.getListenersList().stream())
         .forEach(peer -> all.put(peer.getId().toStringUtf8(), peer.getAddress()));
     masters.accept(all);
+  }
+
+  /**
+   * Another master has answered, and still installs a checkpoint or fetches the entries after it.
+   */
+  void onCatchingUp(String master) {
+    retention.onCatchingUp(master, install.nowNs());
+  }
+
+  void onCaughtUp(String master) {
+    retention.onCaughtUp(master);
+  }
+
+  /** A reader waits for the next checkpoint, so it is taken even while the log is kept. */
+  void wantCheckpoint() {
+    checkpointWanted.set(true);
   }
 
   /** The owner is closing the log: from now on, a stop of the Ratis server is not a failure. */
@@ -227,6 +246,7 @@ final class ReplicatedState extends BaseStateMachine {
     applied = raftEntry.getIndex();
     updateLastAppliedTermIndex(raftEntry.getTerm(), raftEntry.getIndex());
     install.onApplied(applied);
+    retention.onLogged(raftEntry.getSerializedSize());
     events.onApplied(entry, replies, applied);
     if (context instanceof Proposal proposal) {
       proposal.executed(replies);
@@ -281,13 +301,15 @@ final class ReplicatedState extends BaseStateMachine {
   /**
    * Takes a checkpoint. Called between two entries, so the store matches the last one.
    *
-   * @return its last entry; -1 if it failed. After an exception, Ratis would not answer those who
-   *     wait for the checkpoint
+   * @return up to which entry Ratis deletes the log; -1 if it failed, or the log is kept. After an
+   *     exception, Ratis would not answer those who wait for the checkpoint
    */
   @Override
   public long takeSnapshot() {
     TermIndex at = getLastAppliedTermIndex();
-    if (at.getIndex() < 0 || failed) {
+    boolean wanted = checkpointWanted.getAndSet(false);
+    boolean keepsLog = retention.keepsLog(install.nowNs(), checkpoints::newestBytes);
+    if (at.getIndex() < 0 || failed || (keepsLog && !wanted)) {
       return -1;
     }
     try {
@@ -297,6 +319,11 @@ final class ReplicatedState extends BaseStateMachine {
         batch.commit();
       }
       checkpoints.take(generations.writable(), at);
+      if (keepsLog) {
+        return -1;
+      }
+      retention.onPurged();
+      install.onCheckpoint();
       return at.getIndex();
     } catch (IOException e) {
       LOG.warn("cannot take a checkpoint: {}", IoReason.withFile(e));

@@ -22,6 +22,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetRecord;
 import java.util.ArrayDeque;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -54,6 +55,12 @@ final class RestoredSets implements ReplicaSets.SettleAll {
 
   /** Behind all inodes. */
   private static final long END = Long.MAX_VALUE;
+
+  /** The comparison of one member, which speaks for all if it is the first. Immutable. */
+  private record Pass(long set, int member, boolean first) {}
+
+  /** Up to which inode each pass has logged its findings. A set stays closed between two tries. */
+  private final Map<Pass, Long> compared = new HashMap<>();
 
   private final MasterContext ports;
   private final Namespace namespace;
@@ -209,6 +216,12 @@ final class RestoredSets implements ReplicaSets.SettleAll {
         settler.settle(config, members, then);
         return;
       }
+      cursor = compared.getOrDefault(pass(), 0L);
+      if (cursor == END) {
+        left.remove();
+        next();
+        return;
+      }
       Request list =
           Request.newBuilder()
               .setListObjects(
@@ -218,6 +231,15 @@ final class RestoredSets implements ReplicaSets.SettleAll {
                       .setEntriesMax(OBJECTS_PER_PAGE))
               .build();
       ports.ask(member.daemon(), list, ports.times().memberCallNs(), this::onPage);
+    }
+
+    private Pass pass() {
+      return new Pass(config.set(), left.element().id(), left.size() == members.size());
+    }
+
+    private void onCompared(long last) {
+      compared.merge(pass(), last, Math::max);
+      next();
     }
 
     private void onPage(Reply reply) {
@@ -235,19 +257,15 @@ final class RestoredSets implements ReplicaSets.SettleAll {
       ListSetInodesReply inodes = inodes(cursor);
       long last = Math.min(last(page), last(inodes));
       AdoptObjects adopt = compare(page.getObjectsList(), inodes.getRowsList(), last);
-      cursor = last == END ? 0 : last;
-      if (last == END) {
-        left.remove();
-      }
       if (adopt.getItemsCount() == 0) {
-        next();
+        onCompared(last);
         return;
       }
       ports.log(
           LogOperation.newBuilder().setAdoptObjects(adopt),
           logged -> {
             if (Replies.isOk(logged)) {
-              next();
+              onCompared(last);
             } else {
               then.accept(false);
             }
@@ -273,7 +291,7 @@ final class RestoredSets implements ReplicaSets.SettleAll {
           .forEach(object -> objects.put(object.getInode(), object));
       AdoptObjects.Builder adopt = AdoptObjects.newBuilder().setSet(config.set());
       // Clean copies are equal, and dirty ones will be settled: the first member speaks for all.
-      boolean first = left.size() == members.size();
+      boolean first = pass().first();
       for (ListSetInodesReply.Row row : rows) {
         long inode = row.getAttributes().getInode();
         if (inode > last) {

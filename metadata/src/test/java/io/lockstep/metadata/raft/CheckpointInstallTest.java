@@ -246,6 +246,11 @@ class CheckpointInstallTest {
         }
         alone.apply(1);
         alone.check();
+        if (each.getKey() == Step.PART) {
+          assertThat(alone.checkpoints.partial()).as("for the next attempt").isNotEmptyDirectory();
+        }
+        alone.takeCheckpoint();
+        alone.agent.advance(1);
       }
       assertThat(entries(each.getValue())).noneMatch(name -> name.startsWith("tmp-"));
     }

@@ -16,7 +16,9 @@ import io.lockstep.wire.message.ReadCheckpoint;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.statemachine.SnapshotRetentionPolicy;
 import org.junit.jupiter.api.AfterEach;
@@ -84,6 +86,45 @@ class CheckpointServerTest {
     assertThat(openCheckpoint(10).getOpenCheckpoint().getIndex()).isEqualTo(19);
     // The master cannot give what it has not executed.
     assertThat(Replies.code(openCheckpoint(20))).isEqualTo(ErrorCode.BUSY);
+  }
+
+  @Test
+  void largeCheckpointIsReadInStepsThatANewerOneDoesNotInterrupt() throws IOException {
+    master.takeCheckpoint();
+    for (String name : List.of("a", "b")) {
+      try (RandomAccessFile file =
+          new RandomAccessFile(master.checkpoints.newest().path().resolve(name).toFile(), "rw")) {
+        file.setLength(CheckpointManifest.STEP_BYTES);
+      }
+    }
+    assertThat(openCheckpoint(5).getMessage())
+        .matches("the master has read .* files of its checkpoint");
+    master.apply(10);
+    master.takeCheckpoint();
+    master.agent.advance(10);
+    assertThat(openCheckpoint(5).getOpenCheckpoint().getIndex()).isEqualTo(9);
+    assertThat(openCheckpoint(5).getOpenCheckpoint().getIndex()).isEqualTo(19);
+  }
+
+  @Test
+  void backupGetsItsCheckpointWhileTheLogIsKeptForAnotherMaster() {
+    master.state.onCatchingUp("m2");
+    assertThat(master.state.takeSnapshot()).isEqualTo(-1);
+    assertThat(master.checkpoints.newest()).isNull();
+    assertThat(master.takeCheckpoint().join()).as("the last entry to delete").isEqualTo(-1L);
+    assertThat(master.checkpoints.newest().getIndex()).isEqualTo(9);
+    master.agent.advance(11_000);
+    assertThat(master.state.takeSnapshot()).as("the other master is silent").isEqualTo(9);
+  }
+
+  @Test
+  void logIsKeptUntilItIsAsLargeAsTheCheckpoint() {
+    LogRetention retention = new LogRetention();
+    retention.onCatchingUp("m2", 0);
+    retention.onLogged(LogRetention.BYTES_MIN);
+    assertThat(retention.keepsLog(0, () -> 2 * LogRetention.BYTES_MIN)).isTrue();
+    retention.onLogged(LogRetention.BYTES_MIN);
+    assertThat(retention.keepsLog(0, () -> 2 * LogRetention.BYTES_MIN)).isFalse();
   }
 
   /** The caller would try again for two minutes if it were told that the master is busy. */

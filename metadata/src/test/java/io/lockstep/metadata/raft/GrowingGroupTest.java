@@ -15,6 +15,7 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.JoinMasters;
 import io.lockstep.wire.message.ListMasters;
 import io.lockstep.wire.message.LogEntry;
+import io.lockstep.wire.message.OpenCheckpoint;
 import io.lockstep.wire.message.RaftMessage;
 import io.lockstep.wire.message.RemoveMaster;
 import io.lockstep.wire.message.Reply;
@@ -29,6 +30,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.junit.jupiter.api.AfterEach;
@@ -50,6 +52,8 @@ class GrowingGroupTest {
   private final AtomicBoolean losesAnswer = new AtomicBoolean();
   private long snapshotEntries = RaftOptions.SNAPSHOT_ENTRIES;
   private MasterRaft first;
+  private volatile boolean refusesParts;
+  private final AtomicInteger refusedParts = new AtomicInteger();
 
   @BeforeEach
   void secondMasterFollowsWithoutAVote() throws IOException {
@@ -95,6 +99,53 @@ class GrowingGroupTest {
     assertThat(logStart()).isEqualTo(second.appliedIndex() + 1);
     isCut = () -> false;
     await().atMost(SOON).until(() -> second.appliedIndex() == first.appliedIndex());
+  }
+
+  @Test
+  void leaderKeepsItsLogUntilAnInstallHasEnded() throws Exception {
+    snapshotEntries = 1;
+    isCut = () -> true;
+    beginTerm();
+    beginTerm();
+    refusesParts = true;
+    isCut = () -> false;
+    await().atMost(SOON).until(() -> refusedParts.get() > 1);
+    long installed = newestCheckpoint();
+    logEntries();
+    assertThat(newestCheckpoint()).as("the log is deleted up to it").isEqualTo(installed);
+
+    refusesParts = false;
+    await().atMost(SOON).until(() -> masters.get("m2:1").appliedIndex() == first.appliedIndex());
+    await()
+        .atMost(SOON)
+        .until(
+            () -> {
+              logEntries();
+              return newestCheckpoint() > installed;
+            });
+  }
+
+  private long newestCheckpoint() throws Exception {
+    Request open =
+        Request.newBuilder().setOpenCheckpoint(OpenCheckpoint.getDefaultInstance()).build();
+    return ask(open).get().getOpenCheckpoint().getIndex();
+  }
+
+  /** Ratis takes the checkpoint of one entry before it executes the next. */
+  private void logEntries() {
+    for (int i = 0; i < 3; i++) {
+      long before = first.appliedIndex();
+      first.propose(
+          LogEntry.newBuilder().setVersion(1).build(),
+          new ReplicatedLog.Handler() {
+            @Override
+            public void onExecuted(List<Reply> replies) {}
+
+            @Override
+            public void onFailed(ErrorCode code, String message) {}
+          });
+      await().atMost(SOON).until(() -> first.appliedIndex() > before);
+    }
   }
 
   /** Starts the leader again, and waits until it has deleted the entries of former terms. */
@@ -240,7 +291,9 @@ class GrowingGroupTest {
             onReply.onReply(Replies.failure(ErrorCode.DISCONNECTED, "cut"), Payload.EMPTY);
           };
       MasterRaft called = masters.get(address);
-      if (isCut.getAsBoolean() || called == null) {
+      if ((refusesParts && request.hasReadCheckpoint() && refusedParts.incrementAndGet() > 0)
+          || isCut.getAsBoolean()
+          || called == null) {
         lost.onReply(Reply.getDefaultInstance(), payload);
         return;
       }
@@ -261,7 +314,7 @@ class GrowingGroupTest {
     }
   }
 
-  /** Notes that a master has stopped. Nobody proposes entries. */
+  /** Notes that a master has stopped. No entry has an operation. */
   private record Stops(String name, List<String> stopped) implements RaftEvents {
     @Override
     public List<Reply> apply(KvTransaction state, LogEntry entry, long index) {

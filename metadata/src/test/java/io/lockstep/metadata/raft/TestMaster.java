@@ -90,6 +90,7 @@ final class TestMaster implements AutoCloseable {
   }
 
   CompletableFuture<?> takeCheckpoint() {
+    state.wantCheckpoint();
     return CompletableFuture.completedFuture(state.takeSnapshot());
   }
 

@@ -246,6 +246,8 @@ final class FakeDaemon implements Peer {
         yield Replies.OK;
       }
       case LIST_MARKS -> listMarks(request.getListMarks());
+      case LIST_OBJECTS ->
+          Reply.newBuilder().setListMarks(ListMarksReply.newBuilder().setEnd(true)).build();
       case SEAL_OBJECT -> {
         ObjectState.Builder object =
             object(request.getSealObject().getSet(), request.getSealObject().getInode());
@@ -330,6 +332,11 @@ final class FakeDaemon implements Peer {
   }
 
   private Reply listMarks(ListMarks list) {
+    if (list.getEpoch() == 0 && configs.containsKey(list.getSet())) {
+      return Replies.failure(ErrorCode.STALE_EPOCH, "").toBuilder()
+          .setConfig(configs.get(list.getSet()))
+          .build();
+    }
     ListMarksReply.Builder marks = ListMarksReply.newBuilder().setEnd(true);
     replicas
         .getOrDefault(list.getSet(), new TreeMap<>())

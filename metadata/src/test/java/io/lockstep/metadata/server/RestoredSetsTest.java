@@ -1,0 +1,59 @@
+package io.lockstep.metadata.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.SystemClock;
+import io.lockstep.metadata.backup.Backup;
+import io.lockstep.metadata.backup.Restore;
+import io.lockstep.wire.Calls;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.LocalPeer;
+import io.lockstep.wire.Peer;
+import io.lockstep.wire.message.AdoptConfig;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetConfigMessage;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.concurrent.TimeUnit;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests how a restored master compares the objects of the members with its names. */
+class RestoredSetsTest {
+  @TempDir private Path directory;
+
+  @Test
+  void comparisonGoesOnWhereItHasFailed() throws Exception {
+    ByteArrayOutputStream backup = new ByteArrayOutputStream();
+    SetConfigMessage config;
+    try (MasterFixture master = new MasterFixture(directory.resolve("lost"), 3)) {
+      master.createVolume("demo", 3);
+      config = master.set("demo");
+      Peer peer = new LocalPeer(master.server);
+      Backup.open(peer, 7, 1, SystemClock.INSTANCE.wallTimeNs()).write(backup, bytes -> {});
+    }
+    Path data = directory.resolve("restored");
+    Restore.open(new ByteArrayInputStream(backup.toByteArray()))
+        .run(data, false, Instant.now().plusSeconds(60), bytes -> {});
+
+    try (MasterFixture master = new MasterFixture(data, 3)) {
+      Request adopt =
+          Request.newBuilder().setAdoptConfig(AdoptConfig.newBuilder().setConfig(config)).build();
+      master.daemons.forEach(
+          daemon -> daemon.refuseOne(Request.BodyCase.LIST_OBJECTS, ErrorCode.TIMED_OUT));
+      for (FakeDaemon daemon : master.daemons) {
+        Calls.await(daemon, adopt, MasterFixture.TIMES.memberCallNs());
+      }
+      Awaitility.await()
+          .atMost(60, TimeUnit.SECONDS)
+          .until(() -> Convert.config(master.set("demo")).open());
+      assertThat(master.daemons)
+          .extracting(daemon -> daemon.requests(Request.BodyCase.LIST_OBJECTS).size())
+          .containsOnly(2);
+    }
+  }
+}
