@@ -18,6 +18,7 @@ import io.lockstep.storage.store.BufferPool;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.Family;
 import io.lockstep.storage.store.LayerRules;
+import io.lockstep.storage.store.LayerSweep;
 import io.lockstep.storage.store.Layers;
 import io.lockstep.storage.store.Loan;
 import io.lockstep.storage.store.ObjectKey;
@@ -326,7 +327,7 @@ final class LayerCase {
 
   private void sweep() throws IOException {
     for (Family family : List.copyOf(released)) {
-      Sweep sweep = layers.sweep(family);
+      Sweep sweep = LayerSweep.of(layers, family);
       if (sweep.step() && !sweep.hasSpared()) {
         released.remove(family);
       }

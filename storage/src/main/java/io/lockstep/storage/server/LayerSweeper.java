@@ -2,6 +2,7 @@ package io.lockstep.storage.server;
 
 import io.lockstep.core.IoReason;
 import io.lockstep.storage.store.Family;
+import io.lockstep.storage.store.LayerSweep;
 import io.lockstep.storage.store.Sweep;
 import java.io.IOException;
 import java.util.ArrayDeque;
@@ -63,7 +64,7 @@ final class LayerSweeper {
 
   private void begin(Family family) {
     again.put(family, false);
-    turns.add(context.layers().sweep(family));
+    turns.add(LayerSweep.of(context.layers(), family));
     if (turns.size() == 1) {
       maybeStep();
     }

@@ -53,6 +53,13 @@ public final class LayerSweep implements Sweep {
     this.family = family;
   }
 
+  /** The sweep for what {@link Layers#whenReleased} has announced. */
+  public static Sweep of(Layers layers, Family family) {
+    return family.equals(Family.ROWS)
+        ? new RowSweep(layers.db().sharedRows(), layers.rules())
+        : new LayerSweep(layers, family);
+  }
+
   @Override
   public Family family() {
     return family;

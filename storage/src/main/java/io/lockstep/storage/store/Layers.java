@@ -70,12 +70,6 @@ public final class Layers {
     }
   }
 
-  public Sweep sweep(Family family) {
-    return family.equals(Family.ROWS)
-        ? new RowSweep(db.sharedRows(), rules)
-        : new LayerSweep(this, family);
-  }
-
   /** Takes a file or directory from its place, durably, and deletes it in the background. */
   public void discard(Path path) throws IOException {
     trash.take(path, newNumber());

@@ -1,5 +1,7 @@
 package io.lockstep.storage.store;
 
+import io.lockstep.core.Limits;
+import io.lockstep.wire.Convert;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -33,7 +35,7 @@ final class MapFormat {
   record Header(long family, long head, long frozen, long base, long baseBlocks, long sizeBytes) {
     /** The header of an object that has all its bytes in its own file. */
     static Header ofPlain(long family, long head, long sizeBytes) {
-      return new Header(family, head, 0, head, BlockSums.blocks(sizeBytes), sizeBytes);
+      return new Header(family, head, 0, head, blocks(sizeBytes), sizeBytes);
     }
 
     Header withHead(long next) {
@@ -41,12 +43,16 @@ final class MapFormat {
     }
 
     Header withSize(long bytes) {
-      long blocks = Math.min(baseBlocks, BlockSums.blocks(bytes));
+      long blocks = Math.min(baseBlocks, blocks(bytes));
       return new Header(family, head, frozen, base, blocks, bytes);
     }
   }
 
   private MapFormat() {}
+
+  private static long blocks(long bytes) {
+    return Convert.wholeBlocks(bytes) / Limits.BLOCK_BYTES;
+  }
 
   static byte[] encode(Header header) {
     ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES).put(VERSION);

@@ -14,13 +14,13 @@ import java.util.Set;
  * pages, and notes of the versions that it has dropped. Confined to the writing of one batch.
  */
 final class PageChanges {
-  private final SharedRows rows;
+  private final RowVersions rows;
   private final ObjectKey object;
   private final ObjectKey origin;
   private final RowStore.Batch batch;
   private boolean anyDropped;
 
-  PageChanges(SharedRows rows, ObjectKey object, ObjectKey origin, RowStore.Batch batch) {
+  PageChanges(RowVersions rows, ObjectKey object, ObjectKey origin, RowStore.Batch batch) {
     this.rows = rows;
     this.object = object;
     this.origin = origin;
@@ -28,9 +28,9 @@ final class PageChanges {
   }
 
   /** Fills the batch. Returns whether a version was dropped. */
-  boolean apply(List<SharedRows.Change> changes) throws IOException {
-    Map<PageId, List<SharedRows.Change>> byPage = new LinkedHashMap<>();
-    for (SharedRows.Change change : changes) {
+  boolean apply(List<RowChange> changes) throws IOException {
+    Map<PageId, List<RowChange>> byPage = new LinkedHashMap<>();
+    for (RowChange change : changes) {
       byte kind = change.key[0];
       int from = DbKeys.group(change.key);
       Set<PageId> touched = new LinkedHashSet<>(List.of(PageId.of(kind, from)));
@@ -49,7 +49,7 @@ final class PageChanges {
       touched.forEach(id -> byPage.computeIfAbsent(id, none -> new ArrayList<>()).add(change));
     }
     boolean emptied = true;
-    for (Map.Entry<PageId, List<SharedRows.Change>> each : byPage.entrySet()) {
+    for (Map.Entry<PageId, List<RowChange>> each : byPage.entrySet()) {
       emptied &= change(each.getKey(), each.getValue()).isEmpty();
     }
     if (emptied && !object.equals(origin) && hasOnly(byPage.keySet())) {
@@ -59,7 +59,7 @@ final class PageChanges {
     return anyDropped;
   }
 
-  private static int endGroup(SharedRows.Change change) {
+  private static int endGroup(RowChange change) {
     return change.end == null ? DbKeys.group(change.key) + 1 : DbKeys.endGroup(change.end);
   }
 
@@ -70,9 +70,9 @@ final class PageChanges {
   }
 
   /** Returns the page as it is afterwards. */
-  private RowPage change(PageId id, List<SharedRows.Change> changes) throws IOException {
-    SharedRows.Change[] last = new SharedRows.Change[RowPage.ROWS];
-    for (SharedRows.Change change : changes) {
+  private RowPage change(PageId id, List<RowChange> changes) throws IOException {
+    RowChange[] last = new RowChange[RowPage.ROWS];
+    for (RowChange change : changes) {
       int end = Math.min(RowPage.ROWS, endGroup(change) - id.first());
       for (int i = Math.max(0, DbKeys.group(change.key) - id.first()); i < end; i++) {
         last[i] = change;

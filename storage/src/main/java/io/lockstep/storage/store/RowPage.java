@@ -1,5 +1,6 @@
 package io.lockstep.storage.store;
 
+import io.lockstep.core.Outcome;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -43,11 +44,20 @@ final class RowPage {
     if (stored == null) {
       return ofAll(NONE);
     }
-    byte[] row = SharedRows.open(stored);
+    byte[] row = open(stored);
     int end = row.length - Long.BYTES;
     RowPage page = new RowPage(MapFormat.decodeGroup(Arrays.copyOf(row, end)));
     page.own = ByteBuffer.wrap(row).getLong(end);
     return page;
+  }
+
+  /** Checks a page, or another row of the index. */
+  static byte[] open(byte[] row) throws IOException {
+    try {
+      return Checksummed.open(row, "the index of shared rows");
+    } catch (Outcome e) {
+      throw new IOException(e.getMessage(), e);
+    }
   }
 
   byte[] encode() {

@@ -14,12 +14,12 @@ import java.util.List;
 final class RowSweep implements Sweep {
   private static final int NOTES_PER_STEP = 16;
 
-  private final SharedRows rows;
+  private final RowVersions rows;
   private final LayerRules rules;
   private byte[] from = DbKeys.first(DbKeys.DROPPED);
 
   RowSweep(SharedRows rows, LayerRules rules) {
-    this.rows = rows;
+    this.rows = rows.versions();
     this.rules = rules;
   }
 

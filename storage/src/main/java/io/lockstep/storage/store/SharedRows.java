@@ -2,13 +2,11 @@ package io.lockstep.storage.store;
 
 import io.lockstep.core.Outcome;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,12 +24,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A range of keys must not span the checksums or maps of several objects.
  *
- * <p>Guarded by its atomic and volatile fields. One thread at a time changes the rows of an object.
+ * <p>Guarded by its volatile field. One thread at a time changes the rows of an object.
  */
 final class SharedRows implements RowStore {
   private static final List<Byte> KINDS = List.of(DbKeys.MAP, DbKeys.SUMS);
-  private static final byte[] SERIES = DbKeys.ofSet(DbKeys.SERIES, 1);
-  private static final int SERIES_SHIFT = 40;
 
   /**
    * An origin gets its first pages in stretches of 4 GiB, so that it needs few seeks on the disk.
@@ -45,33 +41,10 @@ final class SharedRows implements RowStore {
     }
   }
 
-  /** Puts a row, deletes one (neither value nor end), or deletes up to an end. Immutable. */
-  static final class Change {
-    final byte[] key;
-    final byte @Nullable [] value;
-    final byte @Nullable [] end;
-
-    Change(byte[] key, byte @Nullable [] value, byte @Nullable [] end) {
-      this.key = key;
-      this.value = value;
-      this.end = end;
-    }
-
-    void applyTo(Batch rows) {
-      if (value != null) {
-        rows.put(key, value);
-      } else if (end != null) {
-        rows.deleteRange(key, end);
-      } else {
-        rows.delete(key);
-      }
-    }
-  }
-
   /** Holds the changes of checksums and maps back until they are written. Confined to its maker. */
   private static final class Deferring implements Batch {
     final Batch direct;
-    final Map<ObjectKey, List<Change>> changes = new LinkedHashMap<>();
+    final Map<ObjectKey, List<RowChange>> changes = new LinkedHashMap<>();
     final Map<ObjectKey, Lent> borrowed = new LinkedHashMap<>();
 
     Deferring(Batch direct) {
@@ -80,20 +53,20 @@ final class SharedRows implements RowStore {
 
     @Override
     public void put(byte[] key, byte[] value) {
-      add(new Change(key, value, null));
+      add(new RowChange(key, value, null));
     }
 
     @Override
     public void delete(byte[] key) {
-      add(new Change(key, null, null));
+      add(new RowChange(key, null, null));
     }
 
     @Override
     public void deleteRange(byte[] from, byte[] to) {
-      add(new Change(from, null, to));
+      add(new RowChange(from, null, to));
     }
 
-    private void add(Change change) {
+    private void add(RowChange change) {
       if (DbKeys.isOfGroup(change.key)) {
         changes.computeIfAbsent(DbKeys.object(change.key), object -> new ArrayList<>()).add(change);
       } else {
@@ -113,15 +86,16 @@ final class SharedRows implements RowStore {
   }
 
   private final RowStore stored;
-  private final Loans<ObjectKey> loans = new Loans<>();
-
-  /** The last number that this run has used; 0 = none. The upper bits count the runs. */
-  private final AtomicLong numbered = new AtomicLong();
-
+  private final RowVersions versions;
   private volatile Runnable whenDropped = () -> {};
 
   SharedRows(RowStore stored) {
     this.stored = stored;
+    this.versions = new RowVersions(stored);
+  }
+
+  RowVersions versions() {
+    return versions;
   }
 
   /** Sets who learns that a sweep has work. It is called on any thread. */
@@ -140,12 +114,13 @@ final class SharedRows implements RowStore {
   public void write(Batch batch, boolean sync) throws IOException {
     Deferring all = (Deferring) batch;
     boolean dropped = false;
-    for (Map.Entry<ObjectKey, List<Change>> each : all.changes.entrySet()) {
-      ObjectKey origin = origin(each.getKey());
+    for (Map.Entry<ObjectKey, List<RowChange>> each : all.changes.entrySet()) {
+      ObjectKey origin = versions.origin(each.getKey());
       if (origin == null) {
         each.getValue().forEach(change -> change.applyTo(all.direct));
       } else {
-        dropped |= new PageChanges(this, each.getKey(), origin, all.direct).apply(each.getValue());
+        dropped |=
+            new PageChanges(versions, each.getKey(), origin, all.direct).apply(each.getValue());
       }
     }
     all.borrowed.forEach((object, lent) -> putPages(object, lent, all.direct));
@@ -157,19 +132,19 @@ final class SharedRows implements RowStore {
 
   @Override
   public byte @Nullable [] get(byte[] key) throws IOException {
-    ObjectKey origin = DbKeys.isOfGroup(key) ? origin(DbKeys.object(key)) : null;
+    ObjectKey origin = DbKeys.isOfGroup(key) ? versions.origin(DbKeys.object(key)) : null;
     if (origin == null) {
       return stored.get(key);
     }
     PageId id = PageId.of(key[0], DbKeys.group(key));
     int index = DbKeys.group(key) - id.first();
-    long version = page(DbKeys.object(key), id).versions[index];
+    long version = versions.page(DbKeys.object(key), id).versions[index];
     return version == RowPage.NONE ? null : stored.get(id.rowKey(origin, version, index));
   }
 
   @Override
   public void scan(byte[] from, byte[] to, Visitor visitor) throws IOException, Outcome {
-    ObjectKey origin = DbKeys.isOfGroup(from) ? origin(DbKeys.object(from)) : null;
+    ObjectKey origin = DbKeys.isOfGroup(from) ? versions.origin(DbKeys.object(from)) : null;
     if (origin == null) {
       stored.scan(from, to, visitor);
       return;
@@ -182,13 +157,13 @@ final class SharedRows implements RowStore {
         (key, value) ->
             DbKeys.group(key) < end
                 && visitor.onRow(DbKeys.ofGroup(kind, object, DbKeys.group(key)), value);
-    scanPages(
+    versions.scanPages(
         object,
         kind,
         first,
         end,
         (key, value) ->
-            scanRows(origin, PageId.atEndOf(key), RowPage.decode(value), first, renaming));
+            versions.scanRows(origin, PageId.atEndOf(key), RowPage.decode(value), first, renaming));
   }
 
   @Override
@@ -200,7 +175,7 @@ final class SharedRows implements RowStore {
 
   /** Lends all rows of an object. No batch with changes of them may be open. */
   Lent lend(ObjectKey lender, LayerRules rules) throws IOException {
-    ObjectKey origin = origin(lender);
+    ObjectKey origin = versions.origin(lender);
     Lent lent = new Lent(origin == null ? lender : origin, new LinkedHashMap<>());
     try (Batch batch = stored.newBatch()) {
       for (byte kind : KINDS) {
@@ -208,7 +183,7 @@ final class SharedRows implements RowStore {
           addOriginalPages(lender, kind, lent.pages());
           continue;
         }
-        scanPages(
+        versions.scanPages(
             lender,
             kind,
             0,
@@ -229,7 +204,7 @@ final class SharedRows implements RowStore {
       }
       stored.write(batch, false);
     }
-    loans.begin(lent.origin());
+    versions.loans().begin(lent.origin());
     return lent;
   }
 
@@ -237,19 +212,19 @@ final class SharedRows implements RowStore {
       throws IOException {
     byte[] page = RowPage.ofAll(RowPage.ORIGINAL).encode();
     byte[] end = DbKeys.behindObject(kind, origin);
-    List<byte[]> next = keys(DbKeys.ofGroup(kind, origin, 0), end, 1);
+    List<byte[]> next = versions.keys(DbKeys.ofGroup(kind, origin, 0), end, 1);
     while (!next.isEmpty()) {
       int group = PageId.of(kind, DbKeys.group(next.get(0))).first();
       for (int i = 0; i < PAGES_PER_SEEK; i++, group += RowPage.ROWS) {
         pages.put(new PageId(kind, group), page);
       }
-      next = keys(DbKeys.ofGroup(kind, origin, group), end, 1);
+      next = versions.keys(DbKeys.ofGroup(kind, origin, group), end, 1);
     }
   }
 
   /** An origin cannot become the heir of another one. */
   boolean mayBorrow(ObjectKey borrower, Lent lent) throws IOException {
-    return borrower.equals(lent.origin()) || !borrower.equals(origin(borrower));
+    return borrower.equals(lent.origin()) || !borrower.equals(versions.origin(borrower));
   }
 
   /** Has the batch replace all rows of the borrower, after its other changes. */
@@ -259,7 +234,7 @@ final class SharedRows implements RowStore {
   }
 
   void endLoan(Lent lent) {
-    loans.end(lent.origin());
+    versions.loans().end(lent.origin());
   }
 
   private static void putPages(ObjectKey object, Lent lent, Batch batch) {
@@ -284,9 +259,9 @@ final class SharedRows implements RowStore {
   void removeSet(long set, Batch batch) throws IOException {
     byte[] end = DbKeys.behindSet(DbKeys.ORIGIN, set);
     List<ObjectKey> origins = new ArrayList<>();
-    for (byte[] key : keys(DbKeys.ofSet(DbKeys.ORIGIN, set), end, Integer.MAX_VALUE)) {
+    for (byte[] key : versions.keys(DbKeys.ofSet(DbKeys.ORIGIN, set), end, Integer.MAX_VALUE)) {
       ObjectKey object = DbKeys.object(key);
-      if (object.equals(origin(object))) {
+      if (object.equals(versions.origin(object))) {
         origins.add(object);
       }
       try (Batch one = newBatch()) {
@@ -301,87 +276,6 @@ final class SharedRows implements RowStore {
         from = DbKeys.behindObject(kind, origin);
       }
       batch.deleteRange(from, DbKeys.behindSet(kind, set));
-    }
-  }
-
-  // ---- the stored form
-
-  RowStore stored() {
-    return stored;
-  }
-
-  Loans<ObjectKey> loans() {
-    return loans;
-  }
-
-  /** Null if the object has its rows under their ordinary keys. */
-  private @Nullable ObjectKey origin(ObjectKey object) throws IOException {
-    byte[] row = stored.get(DbKeys.ofObject(DbKeys.ORIGIN, object));
-    return row == null ? null : DbKeys.object(open(row));
-  }
-
-  RowPage page(ObjectKey object, PageId id) throws IOException {
-    return RowPage.decode(stored.get(id.key(object)));
-  }
-
-  /** Visits the stored pages that cover any of the groups [from, to). */
-  void scanPages(ObjectKey object, byte kind, int from, int to, Visitor visitor)
-      throws IOException {
-    scanStored(PageId.of(kind, from).key(object), new PageId(kind, to).key(object), visitor);
-  }
-
-  /** Visits the rows that a page names, from a group on. Returns false if the visitor has. */
-  boolean scanRows(ObjectKey origin, PageId id, RowPage page, int from, Visitor visitor)
-      throws IOException {
-    boolean[] more = {true};
-    for (int i = Math.max(0, from - id.first());
-        more[0] && i < RowPage.ROWS;
-        i = page.endOfRun(i)) {
-      long version = page.versions[i];
-      if (version != RowPage.NONE) {
-        scanStored(
-            id.rowKey(origin, version, i),
-            id.rowKey(origin, version, page.endOfRun(i)),
-            (key, value) -> more[0] = visitor.onRow(key, value));
-      }
-    }
-    return more[0];
-  }
-
-  /** The first stored keys with {@code from <= key < to}. */
-  List<byte[]> keys(byte[] from, byte[] to, int countMax) throws IOException {
-    List<byte[]> keys = new ArrayList<>();
-    scanStored(from, to, (key, value) -> keys.add(key) && keys.size() < countMax);
-    return keys;
-  }
-
-  private void scanStored(byte[] from, byte[] to, Visitor visitor) throws IOException {
-    try {
-      stored.scan(from, to, visitor);
-    } catch (Outcome e) {
-      throw new IOException(e.getMessage(), e);
-    }
-  }
-
-  /** A number that no stored row has. It stays unique if the batch is the first to use it. */
-  long newNumber(Batch batch) throws IOException {
-    if (numbered.get() == 0) {
-      byte[] row = stored.get(SERIES);
-      long last = row == null ? 0 : ByteBuffer.wrap(open(row)).getLong();
-      numbered.compareAndSet(0, (last + 1) << SERIES_SHIFT);
-    }
-    long number = numbered.incrementAndGet();
-    batch.put(
-        SERIES,
-        Checksummed.seal(ByteBuffer.allocate(Long.BYTES).putLong(number >>> SERIES_SHIFT).array()));
-    return number;
-  }
-
-  static byte[] open(byte[] row) throws IOException {
-    try {
-      return Checksummed.open(row, "the index of shared rows");
-    } catch (Outcome e) {
-      throw new IOException(e.getMessage(), e);
     }
   }
 }

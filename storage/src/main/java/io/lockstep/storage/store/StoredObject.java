@@ -290,7 +290,12 @@ public final class StoredObject {
         checks.verifyBlock(open, newSize / BLOCK, backing.size());
       }
       boolean shrunk = newSize < backing.size();
+      open = null;
       backing.prepareCut(newSize);
+      if (!backing.exists()) {
+        // The bytes are gone, even if the disk has no room for the new file.
+        sums.cut(0);
+      }
       open = backing.bytes();
       backing.onChanged();
       open.truncate(newSize);

@@ -42,13 +42,21 @@ public final class Trash {
   }
 
   /**
-   * Takes a file from its place; durable on return.
+   * Takes a file from its place. That is durable before the file gets shorter.
    *
    * @param number was never used before
    */
   void take(Path file, long number) throws IOException {
     Path gone = directories.gone(number);
-    DurableFiles.move(file, gone);
+    try {
+      DurableFiles.move(file, gone);
+    } catch (IOException e) {
+      // A full disk may have no room for the new name.
+      if (!Files.deleteIfExists(file)) {
+        throw e;
+      }
+      return;
+    }
     files.add(gone);
     if (waiting.getAndIncrement() == 0) {
       steps.execute(this::step);

@@ -50,7 +50,7 @@ class SharedRowsFuzzTest {
         sweep();
       }
       assertThat(loans).isGreaterThan(50);
-      assertThat(rows.keys(new byte[] {0}, new byte[] {-1}, 1000))
+      assertThat(rows.versions().keys(new byte[] {0}, new byte[] {-1}, 1000))
           .extracting(key -> key[0])
           .containsOnly(DbKeys.ORIGIN, DbKeys.SERIES);
     }
