@@ -43,7 +43,7 @@ need_build_tools() { need has_javac "$any_jdk"; need has_mvn maven; }
 need_mount_tools() { need has_libfuse2 libfuse2; need has_fusermount fuse3; }
 need_test_tools() {
   need has_fio fio; need has_rsync rsync; need has_sqlite3 sqlite3; need has_setfattr attr; need has_git git
-  need has_filefrag e2fsprogs; need has_make make
+  need has_filefrag e2fsprogs; need has_make make; need "has xz" xz-utils; need "has python3" python3
   # Faults of real processes: networks that are cut, disks that lose power, errors of disks by a preloaded shim.
   need has_iptables iptables; need has_tc iproute2; need has_mkfs_xfs xfsprogs; need has_gcc gcc; need has_libc_headers libc6-dev
 }

@@ -33,7 +33,7 @@ final class TreeWork implements Application.Work {
     private record Doubt(Violation violation, BooleanSupplier excuse) {}
 
     private final long[] shared = new long[2];
-    private final List<Build> builds = new ArrayList<>();
+    private final List<TreeBuild> builds = new ArrayList<>();
     private final List<Doubt> doubts = new ArrayList<>();
     private int named;
 
@@ -95,7 +95,7 @@ final class TreeWork implements Application.Work {
 
   /** Looks at each tree, after the faults have ended. */
   void readAll() {
-    for (Build build : board.builds) {
+    for (TreeBuild build : board.builds) {
       try {
         look(build);
       } catch (Outcome e) {
@@ -133,11 +133,11 @@ final class TreeWork implements Application.Work {
     long session = app.mount.session();
     long parent = board.shared[app.chance.nextInt(board.shared.length)];
     long directory = vfs.makeDirectory(CALLER, parent, Application.bytes(name), 0755).getInode();
-    Build build = new Build(name, directory, app.mount, session, app.chance);
+    TreeBuild build = new TreeBuild(name, directory, app.mount, session, app.chance);
     board.builds.add(build);
     Files.Created open = null;
     try {
-      for (Build.Step step : build.steps) {
+      for (TreeBuild.Step step : build.steps) {
         build.begun++;
         open = take(step, directory, open);
         build.answered++;
@@ -157,12 +157,12 @@ final class TreeWork implements Application.Work {
 
   /** Returns the file that is open after the step. */
   private Files.@Nullable Created take(
-      Build.Step step, long directory, Files.@Nullable Created open) throws Outcome {
+      TreeBuild.Step step, long directory, Files.@Nullable Created open) throws Outcome {
     ByteString name = name(step.file());
     Attributes found = find(directory, name);
     switch (step.kind()) {
       case CREATE -> {
-        return vfs.files().create(CALLER, directory, name, Build.MODE_AT_FIRST, EXCLUSIVE);
+        return vfs.files().create(CALLER, directory, name, TreeBuild.MODE_AT_FIRST, EXCLUSIVE);
       }
       case WRITE -> {
         vfs.files().write(open.handle(), 0, Records.fill(step.file(), 1), false);
@@ -171,7 +171,9 @@ final class TreeWork implements Application.Work {
       }
       case CHMOD -> {
         vfs.setAttributes(
-            CALLER, open.attributes().getInode(), new AttributeChange().mode(Build.MODE_AT_LAST));
+            CALLER,
+            open.attributes().getInode(),
+            new AttributeChange().mode(TreeBuild.MODE_AT_LAST));
         vfs.files().release(open.handle());
       }
       case UNLINK -> {
@@ -187,13 +189,13 @@ final class TreeWork implements Application.Work {
   // ---- looking
 
   /** How far a build was when a look at it began. */
-  private record Start(Build build, int answered, int synced) {
-    Start(Build build) {
+  private record Start(TreeBuild build, int answered, int synced) {
+    Start(TreeBuild build) {
       this(build, build.answered, build.synced);
     }
   }
 
-  private void look(Build build) throws Outcome {
+  private void look(TreeBuild build) throws Outcome {
     Start start = new Start(build);
     Set<Integer> listed = list(build.directory);
     judge(start, "has the files " + listed, files -> files.keySet().equals(listed));
@@ -221,7 +223,7 @@ final class TreeWork implements Application.Work {
     return files;
   }
 
-  private void lookAtFile(Build build, int file) throws Outcome {
+  private void lookAtFile(TreeBuild build, int file) throws Outcome {
     Start start = new Start(build);
     Attributes found = find(build.directory, name(file));
     int mode = found == null ? 0 : found.getMode();
@@ -251,8 +253,8 @@ final class TreeWork implements Application.Work {
     }
   }
 
-  private void judge(Start start, String what, Predicate<Map<Integer, Build.State>> seen) {
-    Build build = start.build;
+  private void judge(Start start, String what, Predicate<Map<Integer, TreeBuild.State>> seen) {
+    TreeBuild build = start.build;
     if (!build.mayShow(start.synced, seen)) {
       doubt(build, what + ", as after none of its steps since the last fsync", () -> false);
     } else if (!build.mayShow(start.answered, seen)) {
@@ -260,7 +262,7 @@ final class TreeWork implements Application.Work {
     }
   }
 
-  private void doubt(Build build, String what, BooleanSupplier excuse) {
+  private void doubt(TreeBuild build, String what, BooleanSupplier excuse) {
     app.note(build.name + " " + what);
     board.doubts.add(
         new Board.Doubt(new Violation(build.name, app.client + " sees that it " + what), excuse));

@@ -4,12 +4,31 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import picocli.CommandLine;
 
 class ReproMainTest {
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "crash-loop --output --rounds --seed --variant",
+        "create-verify --output --seconds --threads --variant",
+        "eager-lock --delay --output --seconds --threads --variant",
+        "mount-storm --minutes --mounts --output --threads --variant",
+        "snapshot-apply --output --threads --variant"
+      })
+  void releasedOptionsAreStillThere(String line) {
+    List<String> words = List.of(line.split(" "));
+    CommandLine repro = ReproMain.commandLine("repro").getSubcommands().get("repro");
+    assertThat(repro.getSubcommands().get(words.get(0)).getCommandSpec().optionsMap().keySet())
+        .containsAll(words.subList(1, words.size()));
+  }
+
   private final StringWriter out = new StringWriter();
   private final StringWriter err = new StringWriter();
 

@@ -339,7 +339,7 @@ class BadInputIT extends ClusterCase {
     Path master = newDirectory("data").resolve("master");
     copyTree(cluster.directory().data(TestCluster.MASTER), master);
     String text = Files.readString(master.resolve("identity"));
-    Files.writeString(master.resolve("identity"), text.replaceFirst(" 1\n", " 9\n"));
+    Files.writeString(master.resolve("identity"), text.replaceFirst(" \\d\n", " 9\n"));
     String masterBefore = listing(master);
     refused(master(master), 1, master.toString(), "format 9", "newer");
     assertThat(listing(master)).isEqualTo(masterBefore);

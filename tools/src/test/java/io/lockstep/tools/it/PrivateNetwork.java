@@ -66,8 +66,17 @@ final class PrivateNetwork implements Closeable {
    * @param groups directory of the control groups
    */
   PrivateNetwork(ControlGroups groups) throws IOException, Posix.Failed {
+    this(groups.inHierarchy());
+  }
+
+  /** The same for a test that only needs all ports for itself, and cannot {@link #know} a role. */
+  PrivateNetwork() throws IOException, Posix.Failed {
+    this(Path.of(""));
+  }
+
+  private PrivateNetwork(Path groups) throws IOException, Posix.Failed {
     this.outside = Posix.open("/proc/thread-self/ns/net", Posix.O_RDONLY);
-    this.groups = groups.inHierarchy();
+    this.groups = groups;
     check("unshare", C.unshare(CLONE_NEWNET));
     TestCluster.shell("ip link set lo up; iptables -N FAULT; iptables -A OUTPUT -j FAULT");
   }

@@ -12,6 +12,7 @@ import io.lockstep.tools.config.SecretFile;
 import io.lockstep.tools.process.MountPoint;
 import io.lockstep.tools.quickstart.LocalCluster;
 import io.lockstep.tools.quickstart.Masters;
+import io.lockstep.tools.quickstart.Quickstart;
 import io.lockstep.tools.records.ProcessIdentity;
 import io.lockstep.tools.records.ReadyFile;
 import java.io.Closeable;
@@ -279,6 +280,15 @@ final class TestCluster implements AutoCloseable {
     for (String role : directory.masters()) {
       ready(role);
     }
+  }
+
+  /** Starts what {@code lockstep quickstart} would, and returns the mount point. */
+  Path quickstart() throws Exception {
+    Path mountPoint = top.resolve("mounted");
+    mountPoints.add(mountPoint);
+    new Quickstart(cluster, System.out::println).start(mountPoint, 1);
+    directory.forget();
+    return mountPoint;
   }
 
   /** Waits until a master leads, and returns its role. */

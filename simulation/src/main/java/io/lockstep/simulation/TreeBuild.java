@@ -15,7 +15,7 @@ import java.util.stream.IntStream;
  * some step that is not older than the last answered one (P18). Confined to the thread of the
  * simulation.
  */
-final class Build {
+final class TreeBuild {
   static final int MODE_AT_FIRST = 0600;
   static final int MODE_AT_LAST = 0644;
 
@@ -47,7 +47,7 @@ final class Build {
   int synced;
 
   /** Begins in a directory that the mount has made under this session. */
-  Build(String name, long directory, MountNode mount, long session, Random chance) {
+  TreeBuild(String name, long directory, MountNode mount, long session, Random chance) {
     this.name = name;
     this.directory = directory;
     this.mount = mount;

@@ -1,0 +1,91 @@
+package io.lockstep.tools;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.metadata.catalogue.MasterState;
+import io.lockstep.metadata.kv.KvReader;
+import io.lockstep.metadata.kv.KvStore;
+import io.lockstep.metadata.kv.MemoryKvStore;
+import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.raft.MasterRaft;
+import io.lockstep.metadata.store.RocksKvStore;
+import io.lockstep.wire.message.LogEntry;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.server.RaftServerConfigKeys.Log.CorruptionPolicy;
+import org.apache.ratis.server.raftlog.segmented.LogSegment;
+import org.apache.ratis.server.raftlog.segmented.LogSegmentPath;
+import org.apache.ratis.util.SizeInBytes;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * The log of the last release gives, byte for byte, the state that it gave there. Otherwise old and
+ * new masters would differ during an upgrade (P19).
+ */
+class StoredLogTest {
+  private static final String RELEASE = "src/test/releases/2944d894.tar.xz";
+
+  /** The key under which the log notes its last entry. */
+  private static final String LAST_ENTRY = "8f";
+
+  @TempDir Path top;
+
+  @Test
+  void replayGivesTheStoredCheckpoint() throws Exception {
+    assertThat(new ProcessBuilder("tar", "-xf", RELEASE, "-C", top.toString()).start().waitFor())
+        .isZero();
+    Path checkpoint = find(".*/master[^/]*/state/checkpoint-[^/]*").get(0);
+    try (RocksKvStore stored = RocksKvStore.open(checkpoint);
+        KvStore.Snapshot expected = stored.snapshot();
+        KvStore.Batch replayed = new MemoryKvStore().begin()) {
+      MasterState state = new MasterState(new Namespace());
+      for (LogEntryProto entry :
+          entries().headMap(MasterRaft.appliedIndex(expected) + 1).values()) {
+        byte[] bytes = entry.getStateMachineLogEntry().getLogData().toByteArray();
+        state.apply(replayed, LogEntry.parseFrom(bytes), entry.getIndex());
+      }
+      assertThat(rows(expected)).hasSizeGreaterThan(200);
+      assertThat(rows(replayed)).containsExactlyElementsOf(rows(expected));
+    }
+  }
+
+  private List<Path> find(String pattern) throws IOException {
+    try (Stream<Path> all = Files.walk(top)) {
+      return all.filter(path -> path.toString().matches(pattern)).toList();
+    }
+  }
+
+  private NavigableMap<Long, LogEntryProto> entries() throws IOException {
+    TreeMap<Long, LogEntryProto> entries = new TreeMap<>();
+    for (Path file : find(".*/master/raft/.*/log_.*")) {
+      LogSegment.readSegmentFile(
+          file.toFile(),
+          LogSegmentPath.matchLogSegment(file).getStartEnd(),
+          SizeInBytes.ONE_MB,
+          CorruptionPolicy.EXCEPTION,
+          null,
+          entry -> entries.put(entry.getIndex(), entry));
+    }
+    return entries;
+  }
+
+  private static List<String> rows(KvReader state) {
+    HexFormat hex = HexFormat.of();
+    List<String> rows = new ArrayList<>();
+    state.scan(
+        new byte[] {0},
+        null,
+        (key, value) -> rows.add(hex.formatHex(key) + " " + hex.formatHex(value)));
+    rows.removeIf(row -> row.startsWith(LAST_ENTRY + " "));
+    return rows;
+  }
+}

@@ -1,0 +1,182 @@
+package io.lockstep.tools.it;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.lockstep.core.Shell;
+import io.lockstep.tools.cluster.ClusterDirectory;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/**
+ * Upgrades three masters, three storage daemons and two mounts from the last release, in a random
+ * order, under programs that check their results (P19). The release is built from git, unless
+ * {@code -Drelease.tree} names a built one.
+ */
+@Tag("soak")
+class RollingUpgradeIT extends ClusterCase {
+  private static final String RELEASE = "2944d894";
+  private static final long SEED = Long.getLong("seed", 1);
+
+  private final Map<String, KeptMount> mounts = new TreeMap<>();
+
+  /** Scripts: one that runs the release, and a link to the one that starts the next process. */
+  private Path older;
+
+  private Path launcher;
+
+  private HandoverLoad load;
+  private int snapshots;
+
+  @Test
+  @Timeout(value = 30, unit = TimeUnit.MINUTES)
+  void programsNoticeNothing() throws Exception {
+    startRelease();
+    List<String> order = new ArrayList<>(cluster.directory().roles());
+    order.add("mount-2");
+    Collections.shuffle(order, new Random(SEED));
+    System.out.println("seed " + SEED + ": " + order);
+    Path scratch = Files.createDirectory(cluster.top().resolve("scratch"));
+    try (HandoverLoad programs =
+        new HandoverLoad(mounts.get("mount").point(), mounts.get("mount-2").point(), scratch)) {
+      load = programs;
+      for (String role : order) {
+        isPreventedBy("runs version 0.1.0");
+        replace(role, TestCluster.launcher());
+      }
+      for (String role : List.of("master-2", "storage-2")) {
+        // The way back is still open.
+        replace(role, older);
+        isPreventedBy("runs version 0.1.0");
+        replace(role, TestCluster.launcher());
+      }
+      assertThat(cluster.ask("cluster", "upgrade").out()).contains("now at feature level");
+      goesOn();
+      refusesTheRelease();
+      load.finish();
+      assertThat(load.errors()).isZero();
+    }
+    provesEqual();
+  }
+
+  private void startRelease() throws Exception {
+    Path tree = releaseTree();
+    Path top = TestCluster.runDirectory("rolling");
+    launcher = top.resolve("launcher");
+    older = top.resolve("older");
+    Files.writeString(
+        older,
+        "#!/bin/sh\nLOCKSTEP_DIST=%1$s/tools/target/dist exec %1$s/lockstep \"$@\"\n"
+            .formatted(Shell.quote(tree)));
+    TestCluster.shell("chmod +x \"$1\"", older);
+    choose(older);
+    cluster = TestCluster.empty(top, launcher, Map.of());
+    cluster.startMasters(3);
+    for (String role : ClusterDirectory.STORAGES) {
+      startProcess(role);
+    }
+    cluster.createVolume(VOLUME, 3);
+    for (String role : List.of("mount", "mount-2")) {
+      mounts.put(role, new KeptMount(cluster, role, "handover"));
+    }
+  }
+
+  private static Path releaseTree() throws IOException {
+    Path tree =
+        Path.of(System.getProperty("release.tree", "target/release-" + RELEASE)).toAbsolutePath();
+    if (!Files.exists(tree.resolve("tools/target/dist/complete"))) {
+      TestCluster.shell(
+          "mkdir -p \"$2\"; git -C .. archive $1 | tar -xC \"$2\"; LOCKSTEP_DIST= \"$2/lockstep\" -V",
+          RELEASE,
+          tree);
+    }
+    return tree;
+  }
+
+  private void choose(Path version) throws IOException {
+    Files.deleteIfExists(launcher);
+    Files.createSymbolicLink(launcher, version);
+  }
+
+  private void startProcess(String role) throws Exception {
+    if (role.startsWith(TestCluster.MASTER)) {
+      cluster.startMasters(3);
+    } else {
+      cluster.startStorage(ClusterDirectory.STORAGES.indexOf(role) + 1);
+      cluster.ready(role);
+    }
+  }
+
+  /** A master then leads, so that each version serves beside the other. */
+  private void replace(String role, Path version) throws Exception {
+    System.out.println(role + " gets " + version);
+    choose(version);
+    if (mounts.containsKey(role)) {
+      mounts.get(role).upgrade(load::progress);
+    } else {
+      cluster.stop(role);
+      cluster.eventually("programs go on without " + role, 60, load.progress());
+      startProcess(role);
+    }
+    if (role.startsWith(TestCluster.MASTER)) {
+      cluster.eventually(
+          role + " leads",
+          60,
+          () ->
+              cluster.leader().equals(role)
+                  || cluster.ask("master", "transfer", role).exitCode() == 0);
+    }
+    goesOn();
+  }
+
+  private void goesOn() {
+    cluster.eventually("all replicas are in step", 120, cluster::isClean);
+    TestCluster.Said said = cluster.ask("snapshot", "create", VOLUME, "s" + ++snapshots);
+    assertThat(said.exitCode()).as(said.err()).isZero();
+    cluster.eventually("all programs go on", 60, load.progress());
+  }
+
+  private static void isPreventedBy(String reason) {
+    TestCluster.Said said = cluster.ask("cluster", "upgrade");
+    System.out.print(said.err());
+    assertThat(said.exitCode()).isEqualTo(1);
+    assertThat(said.err()).contains(reason);
+  }
+
+  private void refusesTheRelease() throws Exception {
+    Path top = cluster.top();
+    String masters = cluster.directory().masterAddress();
+    String secret = "--secret-file=" + cluster.directory().secretFile();
+    isRefused(
+        "mount", "--dir=" + top, VOLUME, Files.createDirectory(top.resolve("old")).toString());
+    isRefused("metadata", "backup", "--dir=" + top, top + "/backup");
+    isRefused("storage", secret, "--masters=" + masters, "--data=" + top + "/storage-4");
+    isRefused("master", secret, "--join=" + masters, "--data=" + top + "/master-4");
+    for (String role : List.of("master-3", "storage-3")) {
+      cluster.stop(role);
+      choose(older);
+      assertThatThrownBy(() -> startProcess(role)).hasMessageContaining("use a newer");
+      replace(role, TestCluster.launcher());
+    }
+  }
+
+  private void isRefused(String... words) throws Exception {
+    List<String> command = new ArrayList<>(List.of(words));
+    command.add(0, older.toString());
+    TestCluster.Said said = TestCluster.runProgram(Map.of(), command);
+    System.out.print(said.err());
+    assertThat(said.exitCode()).isEqualTo(1);
+    assertThat(said.err()).contains("use a newer lockstep");
+  }
+}

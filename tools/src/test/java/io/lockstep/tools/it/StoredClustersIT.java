@@ -1,0 +1,190 @@
+package io.lockstep.tools.it;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.lockstep.metadata.backup.Restore;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/**
+ * What a release has stored opens whole, and answers with the JSON keys and metrics of that
+ * release. Each cluster was killed while one file was dirty, and one daemon had missed a write. The
+ * script {@code stored-cluster} has made them, and has put what that release showed into {@code
+ * expected}.
+ */
+class StoredClustersIT extends ClusterCase {
+  private static final Path RELEASES = Path.of("src/test/releases").toAbsolutePath();
+  private static final Path SCRIPT = RELEASES.resolve("stored-cluster");
+  private static final List<Integer> METRICS_PORTS = List.of(9400, 9401, 9404, 9405, 9406);
+  private static final Pattern LABEL = Pattern.compile("(\\w+)=\"");
+
+  private Path expected;
+
+  private void unpack(String release) throws Exception {
+    cluster = TestCluster.empty("stored");
+    // The masters need the ports that they had.
+    cluster.closes(new PrivateNetwork());
+    TestCluster.shell(
+        "tar -xf \"$1\" -C \"$2\"", RELEASES.resolve(release + ".tar.xz"), cluster.top());
+    expected = cluster.top().resolve("expected");
+  }
+
+  @AfterEach
+  void stop() throws Exception {
+    stopCluster();
+  }
+
+  @Test
+  void clusterWithOneMaster() throws Exception {
+    unpack("0864a65");
+    Path demo = opensWhole();
+    answersWhileWell(demo);
+    answersWithoutADaemon(demo);
+  }
+
+  @Test
+  void clusterWithThreeMastersSnapshotsAndAClone() throws Exception {
+    unpack("2944d894");
+    Path demo = opensWhole();
+    // It shares its blocks with the snapshots and the clone.
+    Files.write(demo.resolve("blocks"), new byte[10_000], StandardOpenOption.WRITE);
+    shows(demo.resolve(".snapshots/first"), "first");
+    shows(demo.resolve(".snapshots/second"), "second");
+    shows(cluster.mount("mount-2", "branch"), "branch");
+    answersWhileWell(demo);
+    hasTheMetrics();
+    answersWithoutADaemon(demo);
+  }
+
+  @Test
+  void backupInPlaceOfAllMasters() throws Exception {
+    unpack("2944d894");
+    TestCluster.shell("cd \"$1\"; rm -r master master-2* master-3*", cluster.top());
+    try (InputStream in = Files.newInputStream(cluster.top().resolve("backup"))) {
+      Restore restore = Restore.open(in);
+      restore.run(
+          cluster.directory().data(TestCluster.MASTER),
+          false,
+          restore.taken().plusSeconds(3600),
+          bytes -> {});
+    }
+    opensWhole();
+  }
+
+  private Path opensWhole() throws Exception {
+    Path demo = cluster.quickstart();
+    cluster.eventually("no mark is left", 60, cluster::hasNoMark);
+    TestCluster.Said check = cluster.ask("volume", "check", VOLUME);
+    assertThat(check.exitCode()).as(check.out() + check.err()).isZero();
+    shows(demo, VOLUME);
+    assertThat(cluster.ask("cluster", "upgrade").out()).contains("already");
+    return demo;
+  }
+
+  private void shows(Path tree, String name) throws IOException {
+    assertThat(TestCluster.shell("\"$1\" list \"$2\"", SCRIPT, tree).lines())
+        .as(name)
+        .containsExactlyElementsOf(Files.readAllLines(expected.resolve(name)));
+  }
+
+  private void answersWhileWell(Path demo) throws Exception {
+    Process holder =
+        new ProcessBuilder(SCRIPT.toString(), "hold", demo + "/late/held")
+            .redirectError(ProcessBuilder.Redirect.INHERIT)
+            .start();
+    try {
+      answers("well.json");
+    } finally {
+      holder.getOutputStream().close();
+      Uninterruptibles.waitFor(holder);
+    }
+  }
+
+  private void answersWithoutADaemon(Path demo) throws Exception {
+    cluster.kill(TestCluster.storage(3));
+    Files.writeString(demo.resolve("late/missed"), "again");
+    answers("ill.json");
+  }
+
+  /** Asks until the rows are there, too: those of locks and marks come a moment late. */
+  private void answers(String file) throws IOException {
+    for (Map.Entry<String, JsonNode> released :
+        new ObjectMapper().readTree(expected.resolve(file).toFile()).properties()) {
+      String[] words = (released.getKey() + " --output=json").split(" ");
+      boolean needsLauncher = Set.of("quickstart", "cluster", "doctor").contains(words[0]);
+      Awaitility.await()
+          .atMost(30, TimeUnit.SECONDS)
+          .pollDelay(Duration.ZERO)
+          .untilAsserted(
+              () -> {
+                TestCluster.Said said =
+                    needsLauncher ? cluster.lockstep(words) : cluster.ask(words);
+                Set<String> missing = keys("", released.getValue());
+                missing.removeAll(keys("", said.json()));
+                // A counter of lockd appears with its first event.
+                missing.removeIf(key -> key.startsWith(".counters."));
+                // The releases contradict each other here: the later one has names.
+                missing.remove("[].missedBy[] is NUMBER");
+                assertThat(missing).as("%s: %s", released.getKey(), said.err()).isEmpty();
+              });
+    }
+  }
+
+  /** The path of each value, and its type unless it is null. */
+  private static Set<String> keys(String path, JsonNode value) {
+    Set<String> keys = new TreeSet<>(Set.of(path));
+    if (!value.isNull()) {
+      keys.add(path + " is " + value.getNodeType());
+    }
+    if (value.isArray()) {
+      value.forEach(element -> keys.addAll(keys(path + "[]", element)));
+    }
+    value
+        .properties()
+        .forEach(each -> keys.addAll(keys(path + "." + each.getKey(), each.getValue())));
+    return keys;
+  }
+
+  private void hasTheMetrics() throws IOException {
+    StringBuilder pages = new StringBuilder();
+    for (int port : METRICS_PORTS) {
+      try (InputStream in =
+          URI.create("http://127.0.0.1:" + port + "/metrics").toURL().openStream()) {
+        pages.append(new String(in.readAllBytes(), StandardCharsets.UTF_8));
+      }
+    }
+    assertThat(metrics(pages.toString()))
+        .containsAll(metrics(Files.readString(expected.resolve("metrics"))));
+  }
+
+  /** The type of each metric, and the names of its labels. */
+  private static Set<String> metrics(String page) {
+    Set<String> found = new TreeSet<>();
+    for (String line : page.lines().toList()) {
+      if (line.startsWith("# TYPE lockstep_")) {
+        found.add(line);
+      } else if (line.startsWith("lockstep_")) {
+        String name = line.replaceFirst("[{ ].*", "");
+        LABEL.matcher(line).results().forEach(label -> found.add(name + " by " + label.group(1)));
+      }
+    }
+    return found;
+  }
+}
