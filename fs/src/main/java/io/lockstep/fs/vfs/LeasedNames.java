@@ -1,11 +1,14 @@
 package io.lockstep.fs.vfs;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
+import io.lockstep.core.Check;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.DirectoryEntry;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.ReadDirectoryReply;
 import io.lockstep.wire.message.ReleaseNames;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -17,7 +20,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Stores what this mount knows under directory leases: entries, absent names, attributes. When it
- * is full, it gives up the directory that was not used for the longest time.
+ * is full, it gives up the directory that was not used for the longest time. A directory of more
+ * than one page shrinks by degrees ({@link CachedEntries}), and never displaces all others.
  *
  * <p>A file belongs to the one directory that covers it and has an entry of it. Its attributes are
  * dropped together with that directory.
@@ -29,8 +33,10 @@ final class LeasedNames {
     final long inode;
     long lease;
 
-    /** Every entry is known: a name that is not among them does not exist. */
-    boolean complete;
+    CachedEntries entries;
+
+    /** Where the latest listing stopped; null = at the end. Misses continue it. */
+    LookupResults.@Nullable Listing unfinished;
 
     /** The whole listing, without attributes, as long as nothing in the directory has changed. */
     @Nullable ReadDirectoryReply listing;
@@ -47,21 +53,27 @@ final class LeasedNames {
     private int misses;
 
     private @Nullable Attributes own;
-    private final Map<ByteString, Long> entries = new HashMap<>();
 
-    private Directory(long inode) {
+    private Directory(long inode, CachedEntries entries) {
       this.inode = inode;
+      this.entries = entries;
     }
 
-    boolean isEmpty() {
-      return complete && entries.values().stream().allMatch(entry -> entry == ABSENT);
+    /** A miss was for an absent name. No listing spares those once the names do not all fit. */
+    void onAbsent() {
+      if (entries.evictedNames() > 0 && misses > 0) {
+        misses--;
+      }
     }
   }
 
-  /** A file below a directory. Its attributes are null if the master has to be asked. */
+  /** A file below a directory. Without attributes in either form, the master has to be asked. */
   private static final class FileNote {
     final Directory directory;
     @Nullable Attributes attributes;
+
+    /** The same attributes, serialized: a third of the memory. */
+    byte @Nullable [] packed;
 
     /**
      * This mount has dropped the attributes, so the master would tell new ones that may be kept.
@@ -73,19 +85,27 @@ final class LeasedNames {
     }
   }
 
-  /** In place of an inode: there is no such name. */
-  static final long ABSENT = 0;
-
-  /** A listing costs about as much as this many lookups, and one more for so many entries. */
+  /**
+   * A page of a listing costs about as much as this many lookups, and one more for so many entries.
+   */
   private static final int LISTING_MISSES = 2;
 
   private static final int ENTRIES_PER_MISS = 16;
 
   private static final int REMOVED_MAX = 64;
 
-  private final int entriesMax;
+  private static final int UNPACKED_MAX = 4096;
+
+  /** The largest directory leaves one part in so many to the others, such as those on its path. */
+  private static final int OTHERS_SHARE = 16;
+
+  private final long sizeBytesMax;
+  private final NameCacheRules rules;
   private final LinkedHashMap<Long, Directory> directories = new LinkedHashMap<>(16, 0.75f, true);
   private final Map<Long, FileNote> files = new HashMap<>();
+
+  /** The files whose attributes were stored or unpacked last. All others are only packed. */
+  private final ArrayDeque<FileNote> unpacked = new ArrayDeque<>();
 
   /**
    * By directory: the newest lease that was recalled or given up. The answer to an open question
@@ -96,19 +116,20 @@ final class LeasedNames {
   private final LentAttributes lent;
   private final List<ReleaseNames.Item> removed = new ArrayList<>();
   private List<ReleaseNames.Item> released = new ArrayList<>();
-  private int entries;
+  private long sizeBytes;
 
   /**
-   * @param entriesMax names and directories kept
+   * @param sizeBytesMax of heap
    * @param lent is told of all attributes that are forgotten or replaced
    */
-  LeasedNames(int entriesMax, LentAttributes lent) {
-    this.entriesMax = entriesMax;
+  LeasedNames(long sizeBytesMax, LentAttributes lent, NameCacheRules rules) {
+    this.sizeBytesMax = sizeBytesMax;
+    this.rules = rules;
     this.lent = lent;
   }
 
   int entries() {
-    return entries;
+    return directories.values().stream().mapToInt(each -> 1 + each.entries.count()).sum();
   }
 
   @Nullable Directory directory(long inode) {
@@ -123,12 +144,6 @@ final class LeasedNames {
   @Nullable Directory covering(long inode) {
     FileNote file = files.get(inode);
     return file == null ? directories.get(inode) : file.directory;
-  }
-
-  /** The inode of a name, {@link #ABSENT}, or null if it is not known. */
-  @Nullable Long entry(Directory directory, ByteString name) {
-    Long inode = directory.entries.get(name);
-    return inode == null && directory.complete ? Long.valueOf(ABSENT) : inode;
   }
 
   /**
@@ -157,15 +172,15 @@ final class LeasedNames {
     return file != null && file.dropped;
   }
 
-  /** Counts a lookup that has to go to the master. True if a listing is worth its cost now. */
+  /** Counts a lookup that has to go to the master. True if a page is worth its cost now. */
   boolean onMiss(Directory directory, ByteString name) {
-    Long inode = entry(directory, name);
-    FileNote file = inode == null ? null : files.get(inode);
-    if (inode != null && (file == null || !file.dropped)) {
+    CachedEntries entries = directory.entries;
+    if (entries.isDescribed(name) && !isDropped(entries.get(name))) {
       return false;
     }
     directory.misses++;
-    if (directory.misses <= LISTING_MISSES + directory.entries.size() / ENTRIES_PER_MISS) {
+    int pageEntries = Math.min(entries.count(), Lookups.ENTRIES_MAX);
+    if (directory.misses <= LISTING_MISSES + pageEntries / ENTRIES_PER_MISS) {
       return false;
     }
     directory.misses = 0;
@@ -197,16 +212,39 @@ final class LeasedNames {
       return directory.own;
     }
     FileNote file = files.get(inode);
-    return file == null ? null : file.attributes;
+    return file == null ? null : unpack(file);
+  }
+
+  private @Nullable Attributes unpack(FileNote file) {
+    if (file.attributes == null && file.packed != null) {
+      try {
+        keepUnpacked(file, Attributes.parseFrom(file.packed));
+      } catch (InvalidProtocolBufferException e) {
+        throw Check.unreachable("packed attributes do not parse: %s", e);
+      }
+    }
+    return file.attributes;
+  }
+
+  private void keepUnpacked(FileNote file, Attributes attributes) {
+    if (unpacked.size() == UNPACKED_MAX) {
+      FileNote oldest = unpacked.remove();
+      if (oldest.packed == null && oldest.attributes != null) {
+        oldest.packed = oldest.attributes.toByteArray();
+      }
+      oldest.attributes = null;
+    }
+    file.attributes = attributes;
+    unpacked.add(file);
   }
 
   /** The directory under this lease or a newer one. */
   Directory lease(long inode, long lease) {
     Directory directory = directories.get(inode);
     if (directory == null) {
-      directory = new Directory(inode);
+      directory = new Directory(inode, new CachedEntries(rules));
       directories.put(inode, directory);
-      entries++;
+      sizeBytes += directory.entries.sizeBytes();
     }
     directory.lease = Math.max(directory.lease, lease);
     return directory;
@@ -220,15 +258,30 @@ final class LeasedNames {
     if (!isLive(directory)) {
       return;
     }
+    sizeBytes -= directory.entries.sizeBytes();
     Long before = directory.entries.put(name, inode);
-    if (before == null) {
-      entries++;
-      while (entries > entriesMax && !directories.isEmpty()) {
-        letGo(directories.values().iterator().next());
-      }
-    } else if (before != inode) {
-      forgetFile(directory, before);
-      directory.subdirectories.remove(before);
+    sizeBytes += directory.entries.sizeBytes();
+    if (before != null && before != inode) {
+      forgetChild(directory, before);
+    }
+    while (sizeBytes > sizeBytesMax) {
+      boolean dominant =
+          isLive(directory)
+              && directory.entries.sizeBytes() > sizeBytesMax - sizeBytesMax / OTHERS_SHARE;
+      shrink(dominant ? directory : directories.values().iterator().next());
+    }
+  }
+
+  private void shrink(Directory directory) {
+    if (directory.entries.count() <= Lookups.ENTRIES_MAX) {
+      letGo(directory);
+      return;
+    }
+    sizeBytes -= directory.entries.sizeBytes();
+    Long evicted = directory.entries.evict();
+    sizeBytes += directory.entries.sizeBytes();
+    if (evicted != null) {
+      forgetChild(directory, evicted);
     }
   }
 
@@ -242,13 +295,14 @@ final class LeasedNames {
     if (file == null
         || file.directory != directory
         || !covered
-        || !attributes.equals(file.attributes)) {
+        || !attributes.equals(unpack(file))) {
       removeFile(attributes.getInode());
       file = new FileNote(directory);
       files.put(attributes.getInode(), file);
+      if (covered) {
+        keepUnpacked(file, attributes);
+      }
     }
-    file.attributes = covered ? attributes : null;
-    file.dropped = false;
   }
 
   /** Stores the attributes of a directory; null = the master has to be asked. */
@@ -270,6 +324,7 @@ final class LeasedNames {
     FileNote file = files.get(inode);
     if (file != null) {
       file.attributes = null;
+      file.packed = null;
       file.dropped = true;
       // The next listing brings them anew.
       file.directory.listing = null;
@@ -289,10 +344,10 @@ final class LeasedNames {
 
   void drop(Directory directory) {
     directories.remove(directory.inode);
-    directory.entries.values().forEach(inode -> forgetFile(directory, inode));
-    entries -= 1 + directory.entries.size();
-    directory.entries.clear();
-    directory.complete = false;
+    directory.entries.describedInodes().forEach(inode -> forgetChild(directory, inode));
+    sizeBytes -= directory.entries.sizeBytes();
+    // Open listings still refer to the directory, and must not keep its entries on the heap.
+    directory.entries = new CachedEntries(rules);
     directory.ownListing = null;
     directory.listing = null;
     noteOwn(directory, null);
@@ -325,7 +380,8 @@ final class LeasedNames {
         .build();
   }
 
-  private void forgetFile(Directory directory, long inode) {
+  private void forgetChild(Directory directory, long inode) {
+    directory.subdirectories.remove(inode);
     FileNote file = files.get(inode);
     if (file != null && file.directory == directory) {
       removeFile(inode);
@@ -371,12 +427,14 @@ final class LeasedNames {
   }
 
   void clear() {
+    directories.values().forEach(each -> each.entries = new CachedEntries(rules));
     directories.clear();
     files.clear();
     lent.onAllForgotten();
     released.clear();
     removed.clear();
     recalled.clear();
-    entries = 0;
+    unpacked.clear();
+    sizeBytes = 0;
   }
 }

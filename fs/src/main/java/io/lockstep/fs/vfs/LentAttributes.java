@@ -1,7 +1,7 @@
 package io.lockstep.fs.vfs;
 
 import java.util.HashMap;
-import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;
 
@@ -13,7 +13,11 @@ import java.util.Set;
  * <p>Confined to the lock of its {@link NameCache}.
  */
 final class LentAttributes {
-  private final Set<Long> lent = new HashSet<>();
+  /** Bounds the memory, and the notices to the kernel that one recall waits for. */
+  static final int LENT_MAX = 32_768;
+
+  /** The oldest loan is first. */
+  private final Set<Long> lent = new LinkedHashSet<>();
 
   /** By inode: a number that rises each time that any attributes become outdated. */
   private final Map<Long, Long> outdated = new HashMap<>();
@@ -21,7 +25,11 @@ final class LentAttributes {
   private long last;
 
   void lend(long inode) {
+    lent.remove(inode);
     lent.add(inode);
+    if (lent.size() > LENT_MAX) {
+      onForgotten(lent.iterator().next());
+    }
   }
 
   void onForgotten(long inode) {

@@ -23,8 +23,20 @@ final class LookupResults {
   static final class Listing {
     private final Directory directory;
 
-    private Listing(Directory directory) {
+    /** {@link CachedEntries#evictedNames} when it began. */
+    private final long evictedBefore;
+
+    /** Its next page follows this cursor. */
+    final long cursor;
+
+    private Listing(Directory directory, long evictedBefore, long cursor) {
       this.directory = directory;
+      this.evictedBefore = evictedBefore;
+      this.cursor = cursor;
+    }
+
+    static Listing atStart(Directory directory) {
+      return new Listing(directory, directory.entries.evictedNames(), 0);
     }
   }
 
@@ -70,9 +82,11 @@ final class LookupResults {
       noteDirectory(ask, found, grant);
     }
     if (parent != null && isQuiet(ask.directory, ask)) {
-      names.put(parent, name, found == null ? LeasedNames.ABSENT : found.getInode());
+      names.put(parent, name, found == null ? CachedEntries.ABSENT : found.getInode());
       if (found != null) {
         noteFile(ask, parent, found, grant.getHeldElsewhere());
+      } else {
+        parent.onAbsent();
       }
     }
     end(ask);
@@ -101,7 +115,10 @@ final class LookupResults {
     Directory directory = leased(ask, ask.directory, ask.lease, grant.getAsked());
     Listing listing = null;
     if (directory != null && isQuiet(ask.directory, ask)) {
+      Listing before = cursor == 0 ? Listing.atStart(directory) : soFar;
+      long next = cursor;
       for (DirectoryEntry entry : page.getEntriesList()) {
+        next = entry.getCursor();
         names.put(directory, entry.getName(), entry.getInode());
         if (entry.getType() == FileType.DIRECTORY) {
           directory.subdirectories.add(entry.getInode());
@@ -109,12 +126,13 @@ final class LookupResults {
           noteFile(ask, directory, entry.getAttributes(), false);
         }
       }
-      boolean first = cursor == 0;
-      boolean follows = soFar != null && soFar.directory == directory;
-      if (names.isLive(directory) && (first || follows)) {
-        listing = first ? new Listing(directory) : soFar;
-        directory.complete |= page.getEnd();
-        directory.listing = first && page.getEnd() ? withoutAttributes(page) : null;
+      if (names.isLive(directory) && before != null && before.directory == directory) {
+        listing = new Listing(directory, before.evictedBefore, next);
+        if (page.getEnd()) {
+          directory.entries.onAllStored(before.evictedBefore);
+        }
+        directory.unfinished = page.getEnd() ? null : listing;
+        directory.listing = cursor == 0 && page.getEnd() ? withoutAttributes(page) : null;
       }
     }
     end(ask);

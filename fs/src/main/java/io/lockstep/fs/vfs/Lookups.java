@@ -64,9 +64,10 @@ final class Lookups {
       return walk(parent, name);
     }
     Attributes shown = cached(parent, name);
-    if (shown == null && names.cache().onMiss(parent, name)) {
+    LookupResults.Listing listing = shown == null ? names.cache().onMiss(parent, name) : null;
+    if (listing != null) {
       // A program that has asked for some names will ask for more, as git status and make do.
-      list(parent, 0, null);
+      list(parent, listing.cursor, listing);
       shown = cached(parent, name);
     }
     return shown == null ? walk(parent, name) : shown;

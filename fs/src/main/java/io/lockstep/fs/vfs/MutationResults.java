@@ -82,7 +82,7 @@ final class MutationResults {
     // Not for a directory that the master has made: others may have used positions before its
     // lease.
     Directory directory = names.directory(made.getInode());
-    if (directory != null && directory.isEmpty()) {
+    if (directory != null && directory.entries.isEmpty()) {
       directory.ownListing = new OwnListing(parent);
     }
   }
@@ -93,7 +93,7 @@ final class MutationResults {
     touch(removed.getInode());
     Directory directory = changed(change, parent, alone);
     if (directory != null) {
-      names.put(directory, name, LeasedNames.ABSENT);
+      names.put(directory, name, CachedEntries.ABSENT);
       if (directory.ownListing != null) {
         directory.ownListing.remove(name);
       }
@@ -126,7 +126,7 @@ final class MutationResults {
     Attributes left = leftBehind(asked, renamed);
     Directory from = changed(change, asked.getParent(), alone);
     if (from != null) {
-      names.put(from, asked.getName(), left == null ? LeasedNames.ABSENT : left.getInode());
+      names.put(from, asked.getName(), left == null ? CachedEntries.ABSENT : left.getInode());
     }
     Directory to = changed(change, asked.getNewParent(), alone);
     if (to != null) {
@@ -242,7 +242,9 @@ final class MutationResults {
         lookups.leased(change.ask, made.getInode(), change.ask.foundLease, grant.getFound());
     if (directory != null) {
       names.noteOwn(directory, made);
-      directory.complete |= grant.getFoundEmpty();
+      if (grant.getFoundEmpty()) {
+        directory.entries.onAllStored(0);
+      }
     }
   }
 

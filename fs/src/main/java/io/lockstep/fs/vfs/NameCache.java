@@ -55,14 +55,14 @@ final class NameCache {
   private final MutationResults mutations;
 
   /**
-   * @param entriesMax names kept, of all directories together
+   * @param sizeBytesMax of heap, for all directories together
    */
-  NameCache(int entriesMax) {
-    this(entriesMax, NameCacheRules.PRODUCTION);
+  NameCache(long sizeBytesMax) {
+    this(sizeBytesMax, NameCacheRules.PRODUCTION);
   }
 
-  NameCache(int entriesMax, NameCacheRules rules) {
-    this.names = new LeasedNames(entriesMax, lent);
+  NameCache(long sizeBytesMax, NameCacheRules rules) {
+    this.names = new LeasedNames(sizeBytesMax, lent, rules);
     this.lookups = new LookupResults(names, changes, rules);
     this.mutations = new MutationResults(names, changes, lookups, rules);
     this.rules = rules;
@@ -79,7 +79,7 @@ final class NameCache {
     lock.lock();
     try {
       Directory directory = names.directory(parent);
-      return directory != null && Objects.equals(names.entry(directory, name), inode);
+      return directory != null && Objects.equals(directory.entries.get(name), inode);
     } finally {
       lock.unlock();
     }
@@ -90,11 +90,11 @@ final class NameCache {
     lock.lock();
     try {
       Directory directory = names.directory(parent);
-      Long inode = directory == null ? null : names.entry(directory, name);
+      Long inode = directory == null ? null : directory.entries.get(name);
       if (inode == null) {
         return null;
       }
-      if (inode == LeasedNames.ABSENT) {
+      if (inode == CachedEntries.ABSENT) {
         return new Found(null);
       }
       Attributes attributes = names.attributes(inode);
@@ -127,12 +127,20 @@ final class NameCache {
     }
   }
 
-  /** Counts a lookup that has to go to the master. True if a listing is worth its cost now. */
-  boolean onMiss(long parent, ByteString name) {
+  /**
+   * Counts a lookup that has to go to the master. Returns the listing to continue if its next page
+   * is worth the cost now, else null.
+   */
+  LookupResults.@Nullable Listing onMiss(long parent, ByteString name) {
     lock.lock();
     try {
       Directory directory = names.directory(parent);
-      return directory != null && names.onMiss(directory, name);
+      if (directory == null || !names.onMiss(directory, name)) {
+        return null;
+      }
+      return directory.unfinished == null
+          ? LookupResults.Listing.atStart(directory)
+          : directory.unfinished;
     } finally {
       lock.unlock();
     }
@@ -153,7 +161,7 @@ final class NameCache {
     lock.lock();
     try {
       Directory directory = names.directory(inode);
-      return directory != null && directory.isEmpty();
+      return directory != null && directory.entries.isEmpty();
     } finally {
       lock.unlock();
     }

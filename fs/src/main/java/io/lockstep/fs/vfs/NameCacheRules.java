@@ -22,6 +22,16 @@ class NameCacheRules {
     return true;
   }
 
+  /** Whether an evicted name is unknown, and not absent, in a directory that was known whole. */
+  boolean evictedNameIsUnknown() {
+    return true;
+  }
+
+  /** Whether a listing proves no name absent if names were evicted while it ran. */
+  boolean evictionVoidsListing() {
+    return true;
+  }
+
   /** Whether a thread tells the kernel of attributes that another one is about to tell it of. */
   boolean staysOutdatedUntilDropped() {
     return true;

@@ -33,7 +33,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Guarded by the lock of its {@link NameCache}, and volatile fields.
  */
 public final class Names implements SessionEvents {
-  private static final int ENTRIES_MAX = 65_536;
+  /** With the default heap, about 230,000 entries and their attributes. */
+  private static final long CACHE_BYTES = Runtime.getRuntime().maxMemory() / 5;
 
   /** How long the kernel keeps attributes: a mount that is stopped cannot take them back. */
   private static final long LENT_NS = TimeUnit.SECONDS.toNanos(1);
@@ -53,7 +54,7 @@ public final class Names implements SessionEvents {
    * @param queue takes the changes that the mount answers itself (P18); null = it answers none
    */
   public Names(Clock clock, Times times, Consumer<Request> tell, @Nullable ChangeQueue queue) {
-    this(clock, times, tell, queue, new NameCache(ENTRIES_MAX));
+    this(clock, times, tell, queue, new NameCache(CACHE_BYTES));
   }
 
   Names(
@@ -155,7 +156,12 @@ public final class Names implements SessionEvents {
 
   /** See {@link KernelLoans#lend}. */
   long lend(Attributes shown) {
-    return mayLend() && cache.tryLend(shown) ? Math.min(LENT_NS, holderLifeNs / 4) : 0;
+    if (!mayLend() || !cache.tryLend(shown)) {
+      return 0;
+    }
+    // The oldest loan may have had to make room.
+    cache.dropOutdated(kernel);
+    return Math.min(LENT_NS, holderLifeNs / 4);
   }
 
   /**

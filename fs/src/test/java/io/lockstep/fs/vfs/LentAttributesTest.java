@@ -19,6 +19,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 /** Tests that the kernel drops the attributes that it keeps, before their lease is released. */
@@ -53,7 +54,7 @@ class LentAttributesTest {
   }
 
   private void lendBoth() {
-    lendBoth(new NameCache(100));
+    lendBoth(new NameCache(1 << 20));
   }
 
   private void found(long directory, Attributes file) {
@@ -78,9 +79,19 @@ class LentAttributesTest {
 
   @Test
   void fullCacheDropsThemBeforeItReleasesTheirLease() {
-    lendBoth(new NameCache(3));
+    lendBoth(new NameCache(3 * CachedEntries.EMPTY_BYTES));
     found(11, attributes(21, FileType.REGULAR));
     assertThat(told).containsExactlyInAnyOrder(10L, 20L, RELEASE).endsWith(RELEASE);
+  }
+
+  @Test
+  void oldestLoanIsTakenBackWhenThereAreTooMany() {
+    LentAttributes lent = new LentAttributes();
+    LongStream.rangeClosed(1, LentAttributes.LENT_MAX).forEach(lent::lend);
+    lent.lend(1);
+    assertThat(lent.outdated()).isEmpty();
+    lent.lend(LentAttributes.LENT_MAX + 1);
+    assertThat(lent.outdated()).containsOnlyKeys(2L);
   }
 
   @Test
@@ -165,7 +176,7 @@ class LentAttributesTest {
   }
 
   private List<Object> toldWhenARecallOvertakes(NameCacheRules rules) {
-    lendBoth(new NameCache(100, rules));
+    lendBoth(new NameCache(1 << 20, rules));
     AtomicBoolean overtaken = new AtomicBoolean();
     names.onOutdated(
         inode -> {

@@ -78,7 +78,7 @@ class LentNamesTest {
   }
 
   private void start(NameCacheRules rules) {
-    names = new Names(time, Times.DEFAULT, request -> {}, null, new NameCache(100, rules));
+    names = new Names(time, Times.DEFAULT, request -> {}, null, new NameCache(1 << 20, rules));
     names.onRenewed(time.nowNs(), 1, List.of());
     Waits passing =
         (future, timeoutNs) -> {

@@ -29,7 +29,7 @@ class NameCacheTest {
 
   @BeforeEach
   void make() {
-    cache = new NameCache(100);
+    cache = new NameCache(1 << 20);
   }
 
   private static Attributes file(long inode, int mode) {
@@ -136,7 +136,7 @@ class NameCacheTest {
   }
 
   private boolean knowsAfterOvertakingRecall(NameCacheRules rules) {
-    cache = new NameCache(100, rules);
+    cache = new NameCache(1 << 20, rules);
     PendingLookup ask = cache.ask(D, true, true);
     cache.onRecall(D, ask.lease);
     // The name was absent when the master read it; another mount has made it since.
@@ -190,7 +190,7 @@ class NameCacheTest {
   void mutantThatKeepsAListingAfterAChangeIsCaught() {
     cache =
         new NameCache(
-            100,
+            1 << 20,
             new NameCacheRules() {
               @Override
               boolean changeEndsListing() {
@@ -278,7 +278,7 @@ class NameCacheTest {
   }
 
   private @Nullable ReadDirectoryReply ownListingAfterARename(NameCacheRules rules) {
-    cache = new NameCache(100, rules);
+    cache = new NameCache(1 << 20, rules);
     madeBehind();
     RenameEntryReply renamed = RenameEntryReply.newBuilder().setMoved(file(FILE, 1)).build();
     cache.onRenamed(cache.change(false, E), rename(E, X, E, Y), renamed, NOTHING);
@@ -419,7 +419,7 @@ class NameCacheTest {
 
   @Test
   void leastRecentlyUsedDirectoryIsLetGo() {
-    cache = new NameCache(4);
+    cache = new NameCache(3 * CachedEntries.EMPTY_BYTES);
     walked(D, X, null);
     walked(E, X, null);
     assertThat(cache.takeReleased()).isEmpty();

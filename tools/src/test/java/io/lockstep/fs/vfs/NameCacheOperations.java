@@ -19,7 +19,7 @@ public class NameCacheOperations {
   private static final Attributes FILE =
       Attributes.newBuilder().setInode(2).setType(FileType.REGULAR).setNlink(1).build();
 
-  private final NameCache cache = new NameCache(10);
+  private final NameCache cache = new NameCache(1 << 20);
 
   /** Asks the master, which always gives the same answer. */
   @Operation

@@ -1,0 +1,146 @@
+package io.lockstep.fs.vfs;
+
+import com.google.protobuf.ByteString;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The cached entries of one directory, and an estimate of their memory. A large directory shrinks
+ * one entry at a time, oldest first. It loses attributes before names: names are small, and while
+ * all are known, a new name needs no lookup at the master.
+ *
+ * <p>Confined to the lock of its {@link NameCache}.
+ */
+final class CachedEntries {
+  /** In place of an inode: there is no such name. */
+  static final long ABSENT = 0;
+
+  /** Heap for a directory without entries. */
+  static final int EMPTY_BYTES = 800;
+
+  /** Heap for a name, without its text. */
+  private static final int NAME_BYTES = 108;
+
+  private static final int ATTRIBUTES_BYTES = 200;
+
+  /** Heap for a slot in the hash tables, which never shrink. */
+  private static final int SLOT_BYTES = 12;
+
+  /** The same in the first page, whose listing may be kept as well. */
+  private static final int LISTED_SLOT_BYTES = 140;
+
+  /** One in so many entries keeps its attributes, even while names are evicted. */
+  private static final int DESCRIBED_SHARE = 8;
+
+  private final NameCacheRules rules;
+
+  /** Entries whose attributes may be cached. */
+  private final Map<ByteString, Long> described = new LinkedHashMap<>();
+
+  /** Entries whose attributes were evicted, and absent names. */
+  private final Map<ByteString, Long> bare = new LinkedHashMap<>();
+
+  /** Every entry is known: a name that is not among them does not exist. */
+  private boolean complete;
+
+  private long evictedNames;
+  private int slots;
+  private long sizeBytes = EMPTY_BYTES;
+
+  CachedEntries(NameCacheRules rules) {
+    this.rules = rules;
+  }
+
+  int count() {
+    return described.size() + bare.size();
+  }
+
+  long sizeBytes() {
+    return sizeBytes;
+  }
+
+  /** How many names of existing entries were evicted so far. */
+  long evictedNames() {
+    return evictedNames;
+  }
+
+  /** The inode of a name, {@link #ABSENT}, or null if it is not known. */
+  @Nullable Long get(ByteString name) {
+    Long inode = described.get(name);
+    inode = inode == null ? bare.get(name) : inode;
+    return inode == null && complete ? Long.valueOf(ABSENT) : inode;
+  }
+
+  boolean isDescribed(ByteString name) {
+    return described.containsKey(name);
+  }
+
+  Collection<Long> describedInodes() {
+    return described.values();
+  }
+
+  /** Whether the directory is known to have no entries. */
+  boolean isEmpty() {
+    return complete
+        && described.isEmpty()
+        && bare.values().stream().allMatch(inode -> inode == ABSENT);
+  }
+
+  /** Each entry of the directory was stored since {@link #evictedNames} had this value. */
+  void onAllStored(long evictedBefore) {
+    complete |= evictedNames == evictedBefore || !rules.evictionVoidsListing();
+  }
+
+  /** Stores an entry as the newest. Returns the inode whose attributes belonged to it, or null. */
+  @Nullable Long put(ByteString name, long inode) {
+    Long before = remove(name);
+    if (inode != ABSENT) {
+      described.put(name, inode);
+      sizeBytes += bytesOf(name) + ATTRIBUTES_BYTES;
+    } else if (!complete) {
+      putBare(name, inode);
+    }
+    if (count() > slots) {
+      slots++;
+      sizeBytes += slots <= Lookups.ENTRIES_MAX ? LISTED_SLOT_BYTES : SLOT_BYTES;
+    }
+    return before;
+  }
+
+  /** Evicts one name, and returns null; or returns the inode whose attributes the caller evicts. */
+  @Nullable Long evict() {
+    if (described.size() > count() / DESCRIBED_SHARE) {
+      ByteString name = described.keySet().iterator().next();
+      Long inode = remove(name);
+      putBare(name, inode);
+      return inode;
+    }
+    Map.Entry<ByteString, Long> oldest = bare.entrySet().iterator().next();
+    if (oldest.getValue() != ABSENT) {
+      evictedNames++;
+      complete &= !rules.evictedNameIsUnknown();
+    }
+    return remove(oldest.getKey());
+  }
+
+  private void putBare(ByteString name, long inode) {
+    bare.put(name, inode);
+    sizeBytes += bytesOf(name);
+  }
+
+  private @Nullable Long remove(ByteString name) {
+    Long inode = described.remove(name);
+    if (inode != null) {
+      sizeBytes -= bytesOf(name) + ATTRIBUTES_BYTES;
+    } else if (bare.remove(name) != null) {
+      sizeBytes -= bytesOf(name);
+    }
+    return inode;
+  }
+
+  private static int bytesOf(ByteString name) {
+    return NAME_BYTES + name.size();
+  }
+}
