@@ -20,6 +20,7 @@ import org.rocksdb.Cache;
 import org.rocksdb.Checkpoint;
 import org.rocksdb.CompressionType;
 import org.rocksdb.FlushOptions;
+import org.rocksdb.IndexType;
 import org.rocksdb.InfoLogLevel;
 import org.rocksdb.LRUCache;
 import org.rocksdb.Options;
@@ -28,6 +29,7 @@ import org.rocksdb.RocksDB;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.RocksIterator;
 import org.rocksdb.Slice;
+import org.rocksdb.TablePropertiesCollectorFactory;
 import org.rocksdb.WriteBatch;
 import org.rocksdb.WriteOptions;
 import org.slf4j.Logger;
@@ -52,6 +54,13 @@ public final class RocksKvStore implements KvStore {
   private static final long MEMTABLE_BYTES = 8L << 20;
   private static final int OPEN_FILES_MAX = 256;
   private static final int BLOOM_BITS_PER_KEY = 10;
+
+  /**
+   * A file with so many tombstones among twice as many keys is compacted at once. Otherwise each
+   * scan of an emptied queue or directory would step over them, for as long as nothing else is
+   * written.
+   */
+  private static final long TOMBSTONES_MAX = 16_384;
 
   /** The directories of the stores whose native handles are open in this process. */
   private static final Set<Path> OPEN = ConcurrentHashMap.newKeySet();
@@ -133,6 +142,9 @@ public final class RocksKvStore implements KvStore {
             .setBlockCache(cache)
             .setCacheIndexAndFilterBlocks(true)
             .setPinL0FilterAndIndexBlocksInCache(true)
+            // Whole filters and indexes have megabytes each, and would evict each other.
+            .setIndexType(IndexType.kTwoLevelIndexSearch)
+            .setPartitionFilters(true)
             .setFilterPolicy(bloom);
     Options options =
         new Options()
@@ -149,7 +161,12 @@ public final class RocksKvStore implements KvStore {
             .setMaxLogFileSize(1L << 20)
             .setInfoLogLevel(InfoLogLevel.WARN_LEVEL)
             .setStatsDumpPeriodSec(0);
+    TablePropertiesCollectorFactory tombstones =
+        TablePropertiesCollectorFactory.NewCompactOnDeletionCollectorFactory(
+            2 * TOMBSTONES_MAX, TOMBSTONES_MAX, 0);
+    options.setTablePropertiesCollectorFactory(List.of(tombstones));
     natives.add(options);
+    natives.add(tombstones);
     natives.add(bloom);
     natives.add(cache);
     return options;
