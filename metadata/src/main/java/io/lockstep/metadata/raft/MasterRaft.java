@@ -142,6 +142,7 @@ public final class MasterRaft implements ReplicatedLog {
             install.progress(),
             directory.cluster());
     state.setMasters(all -> copies.schedule(0, () -> keepOthers(all)), transport::addressOf);
+    state.limitLog(options.snapshotBytes(), () -> copies.schedule(0, this::shortenLog));
   }
 
   /** Remembers the other masters for the next start. On the agent that copies checkpoints. */
@@ -272,6 +273,11 @@ public final class MasterRaft implements ReplicatedLog {
   /** How far this master is with the install of another master's checkpoint. */
   public InstallProgress installProgress() {
     return install.progress();
+  }
+
+  private void shortenLog() {
+    // After a failure, the log grows until the next request.
+    CompletableFuture<?> unused = takeCheckpoint();
   }
 
   private CompletableFuture<?> takeCheckpoint() {

@@ -28,4 +28,9 @@ public record RaftOptions(
   public RaftOptions(long snapshotEntries, boolean joins) {
     this(snapshotEntries, joins, InstallRules.PRODUCTION);
   }
+
+  /** A checkpoint is also taken after this many bytes of entries. */
+  long snapshotBytes() {
+    return Math.min(snapshotEntries, Integer.MAX_VALUE) << 10;
+  }
 }

@@ -69,6 +69,11 @@ final class ReplicatedState extends BaseStateMachine {
   private volatile Consumer<Map<String, String>> masters = all -> {};
   private volatile UnaryOperator<String> addresses = master -> "";
   private volatile LevelRecord levelRecord = level -> {};
+  private volatile long logBytesMax = Long.MAX_VALUE;
+  private volatile Runnable askForCheckpoint = () -> {};
+
+  /** Of the entries since the last checkpoint, or the last request for one. */
+  private long logBytes;
 
   /**
    * @param log the directory of the log, for error messages
@@ -100,6 +105,17 @@ final class ReplicatedState extends BaseStateMachine {
   /** Called before the start. */
   void setLevelRecord(LevelRecord record) {
     levelRecord = record;
+  }
+
+  /**
+   * Limits the log by bytes, because a start reads all of it. Ratis counts only entries, and one
+   * entry may hold hundreds of changes. Called before the start.
+   *
+   * @param ask requests a checkpoint, and does not wait
+   */
+  void limitLog(long bytesMax, Runnable ask) {
+    logBytesMax = bytesMax;
+    askForCheckpoint = ask;
   }
 
   @Override
@@ -211,6 +227,7 @@ final class ReplicatedState extends BaseStateMachine {
   public CompletableFuture<Message> applyTransaction(TransactionContext transaction) {
     LogEntryProto raftEntry = transaction.getLogEntry();
     long index = raftEntry.getIndex();
+    logBytes += raftEntry.getStateMachineLogEntry().getLogData().size();
     if (index <= applied) {
       return CompletableFuture.completedFuture(Message.EMPTY);
     }
@@ -250,6 +267,10 @@ final class ReplicatedState extends BaseStateMachine {
     events.onApplied(entry, replies, applied);
     if (context instanceof Proposal proposal) {
       proposal.executed(replies);
+    }
+    if (logBytes >= logBytesMax) {
+      logBytes = 0;
+      askForCheckpoint.run();
     }
   }
 
@@ -324,6 +345,7 @@ final class ReplicatedState extends BaseStateMachine {
       }
       retention.onPurged();
       install.onCheckpoint();
+      logBytes = 0;
       return at.getIndex();
     } catch (IOException e) {
       LOG.warn("cannot take a checkpoint: {}", IoReason.withFile(e));

@@ -2,6 +2,7 @@ package io.lockstep.metadata.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.SystemClock;
 import io.lockstep.metadata.kv.KvTransaction;
@@ -17,7 +18,11 @@ import io.lockstep.wire.message.RemoveMaster;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.nio.file.Path;
+import java.nio.file.StandardWatchEventKinds;
+import java.nio.file.WatchKey;
+import java.nio.file.WatchService;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -33,7 +38,7 @@ class RunningMasterCheckpointTest {
   private final class Events implements RaftEvents {
     @Override
     public List<Reply> apply(KvTransaction state, LogEntry entry, long index) {
-      return List.of();
+      return Collections.nCopies(entry.getOperationsCount(), Replies.OK);
     }
 
     @Override
@@ -86,6 +91,34 @@ class RunningMasterCheckpointTest {
       assertThat(reply.getOpenCheckpoint().getIndex()).isPositive();
       assertThat(reply.getOpenCheckpoint().getFilesList()).isNotEmpty();
       assertThat(raft.installProgress().view().state()).isEqualTo(State.SERVING);
+    }
+  }
+
+  @Test
+  void oneLargeEntryCausesACheckpoint() throws Exception {
+    MasterDirectory data =
+        MasterDirectory.open(directory.resolve("master"), 7, MasterDirectory.FIRST);
+    RaftOptions options = new RaftOptions(100, false);
+    try (MasterRaft raft =
+            MasterRaft.open(data, options, address -> null, SystemClock.INSTANCE, new Events());
+        WatchService watch = data.state().getFileSystem().newWatchService()) {
+      raft.start();
+      leading.get(30, TimeUnit.SECONDS);
+      data.state().register(watch, StandardWatchEventKinds.ENTRY_CREATE);
+      LogEntry.Builder entry = LogEntry.newBuilder().setVersion(1);
+      entry
+          .addOperationsBuilder()
+          .getMutationBuilder()
+          .getSetXattrBuilder()
+          .setValue(ByteString.copyFrom(new byte[100 << 10]));
+      raft.propose(entry.build(), new Executed(new CompletableFuture<>()));
+      WatchKey created;
+      do {
+        created = watch.poll(30, TimeUnit.SECONDS);
+        assertThat(created).as("a checkpoint is taken").isNotNull();
+      } while (created.pollEvents().stream()
+              .noneMatch(event -> event.context().toString().startsWith("checkpoint-"))
+          && created.reset());
     }
   }
 

@@ -32,8 +32,8 @@ final class MasterOptions {
       names = "--log-entries",
       paramLabel = "N",
       description = {
-        "delete older log entries after so many new ones (default: 50000). A master that was away "
-            + "for longer copies all names from another one."
+        "delete older log entries after so many new ones, or KiB (default: 50000). A master that "
+            + "was away for longer copies all names from another one."
       })
   private Integer logEntries;
 
