@@ -78,7 +78,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
   private final Scrubber scrubber;
   private final QuarantineKeeper quarantine;
   private final Census census;
-  private final Leftovers leftovers;
+  private final LeftoverSweeper leftovers;
   private final Map<Long, HealRunner> heals = new HashMap<>();
   private final Set<Long> inStep = new HashSet<>();
   private Registration registration;
@@ -104,7 +104,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     this.scrubber = new Scrubber(context, listings);
     context.layers().trash().runOn(context::onIo);
     LayerSweeper sweeper = new LayerSweeper(context);
-    this.leftovers = new Leftovers(context, quarantine, sweeper);
+    this.leftovers = new LeftoverSweeper(context, quarantine, sweeper);
     context.disks().forEach(disk -> disk.table().whenForeign(quarantine::takeObject));
     context.layers().whenReleased(family -> context.toControl(() -> sweeper.onReleased(family)));
     context

@@ -18,8 +18,8 @@ import org.slf4j.LoggerFactory;
  * program has left. Only space depends on it: an object that is used earlier is put right when it
  * is loaded. Confined to the control agent, which lends the walk to an I/O thread for each page.
  */
-final class Leftovers {
-  private static final Logger LOG = LoggerFactory.getLogger(Leftovers.class);
+final class LeftoverSweeper {
+  private static final Logger LOG = LoggerFactory.getLogger(LeftoverSweeper.class);
 
   /** After a page, the disk is left to others for this many times as long. */
   private static final int PAUSE_FACTOR = 19;
@@ -36,7 +36,7 @@ final class Leftovers {
   private final LayerSweeper sweeper;
   private final ArrayDeque<Job> jobs = new ArrayDeque<>();
 
-  Leftovers(DaemonContext context, QuarantineKeeper quarantine, LayerSweeper sweeper) {
+  LeftoverSweeper(DaemonContext context, QuarantineKeeper quarantine, LayerSweeper sweeper) {
     this.context = context;
     this.quarantine = quarantine;
     this.sweeper = sweeper;
