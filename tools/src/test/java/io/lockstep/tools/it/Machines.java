@@ -48,6 +48,19 @@ final class Machines implements AutoCloseable {
     return path;
   }
 
+  Operator operator(int number) throws IOException {
+    return new Operator(home(number, ""), on(number));
+  }
+
+  /** Gives a machine another address. Its processes go on. */
+  void move(int number, String address) throws Exception {
+    operator(number)
+        .types(
+            "PATH=$PATH:/usr/sbin; ip -4 address flush dev eth0 && ip address add "
+                + address
+                + "/24 dev eth0");
+  }
+
   /** Runs {@code ./lockstep} with these words on a machine. */
   Said lockstep(int number, String... words) throws Exception {
     List<String> command = new ArrayList<>(List.of(TestCluster.launcher().toString()));
@@ -115,7 +128,7 @@ final class Machines implements AutoCloseable {
     };
   }
 
-  private void iptables(int number, String words) throws Exception {
+  void iptables(int number, String words) throws Exception {
     List<String> command = new ArrayList<>(List.of("iptables"));
     command.addAll(List.of(words.split(" ")));
     Said said = run(number, command);

@@ -2,6 +2,7 @@ package io.lockstep.tools.it;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.lockstep.tools.it.TestCluster.Said;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -18,9 +19,14 @@ import org.awaitility.core.ThrowingRunnable;
  * Reads what {@code doctor} prints, and types the commands in it into a shell. Immutable.
  *
  * @param home that of the user, whose only quickstart is the cluster
+ * @param machine the words before a command that runs on the machine of the user
  */
-record Operator(Path home) {
+record Operator(Path home, List<String> machine) {
   private static final Pattern FINDING = Pattern.compile("(.*)\n  why:  (.*)\n  next: (.*)\n");
+
+  Operator(Path home) {
+    this(home, List.of());
+  }
 
   Map<String, String> environment() {
     return Map.of(
@@ -31,7 +37,8 @@ record Operator(Path home) {
   }
 
   Said tries(String line) throws Exception {
-    return TestCluster.runProgram(environment(), List.of("bash", "-c", line));
+    return TestCluster.runProgram(
+        environment(), Stream.concat(machine.stream(), Stream.of("bash", "-c", line)).toList());
   }
 
   /** Returns the output of a command that has to succeed. */
@@ -77,6 +84,21 @@ record Operator(Path home) {
     findsNothing();
   }
 
+  /** The masters, all of which have to answer. */
+  JsonNode masters() throws Exception {
+    return types("lockstep master list --output json").json();
+  }
+
+  String leader() throws Exception {
+    return masters()
+        .valueStream()
+        .filter(row -> row.path("role").asText().equals("leads"))
+        .findFirst()
+        .orElseThrow()
+        .path("master")
+        .asText();
+  }
+
   void findsNothing() {
     await(
         () -> {
@@ -85,7 +107,7 @@ record Operator(Path home) {
         });
   }
 
-  private static void await(ThrowingRunnable assertion) {
+  static void await(ThrowingRunnable assertion) {
     Awaitility.await()
         .atMost(60, TimeUnit.SECONDS)
         .pollDelay(0, TimeUnit.SECONDS)
