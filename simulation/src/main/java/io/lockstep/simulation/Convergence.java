@@ -14,6 +14,8 @@ import io.lockstep.wire.message.ListObjects;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.ScrubReplicas;
+import io.lockstep.wire.message.ScrubRow;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -28,6 +30,7 @@ final class Convergence {
   private static final long REST_SECONDS = 120;
 
   private static final int BLOCKS = 4096;
+  private static final long SCRUB_POLL_NS = 100_000_000;
 
   private final Cluster cluster;
   private final List<String> problems = new ArrayList<>();
@@ -58,6 +61,29 @@ final class Convergence {
           return false;
         });
     return problems;
+  }
+
+  /** Scrubs all replicas. Unless a bit has flipped, no daemon may have found a wrong checksum. */
+  List<String> wrongChecksums() {
+    List<String> wrong = new ArrayList<>();
+    for (StorageNode node : cluster.storages()) {
+      scrub(node, true);
+      cluster.await(
+          "a scrub to end",
+          REST_SECONDS,
+          () -> scrub(node, false).stream().noneMatch(ScrubRow::getRunning));
+      scrub(node, false).stream()
+          .filter(row -> row.getWrongBlocks() > 0)
+          .forEach(row -> wrong.add("wrong checksums on " + node.host().name() + ": " + row));
+    }
+    return wrong;
+  }
+
+  private List<ScrubRow> scrub(StorageNode node, boolean start) {
+    cluster.time().runUntil(cluster.time().nowNs() + SCRUB_POLL_NS);
+    Request scrub =
+        Request.newBuilder().setScrubReplicas(ScrubReplicas.newBuilder().setStart(start)).build();
+    return ask(node.address(), scrub).getScrubReplicas().getRowsList();
   }
 
   private long restEndNs = Long.MAX_VALUE;

@@ -25,6 +25,9 @@ final class Faults {
   private static final long SECOND_NS = 1_000_000_000L;
   private static final long LOOK_NS = SECOND_NS / 20;
 
+  /** A slow disk moves so many bytes in the time of a sync. */
+  private static final int BYTES_PER_SYNC = 256 << 10;
+
   private final Cluster cluster;
   private final VirtualTime time;
   private final Random random;
@@ -450,7 +453,13 @@ final class Faults {
     long syncNs = uptoNs(random.nextInt(3) == 0 ? 6 : 0.5);
     time.note(node.host().name(), "its disk takes " + syncNs / 1_000_000 + " ms for a sync");
     node.disk().syncNs(syncNs + 1);
-    later(SECOND_NS + uptoNs(10), () -> node.disk().syncNs(300_000));
+    node.disk().byteNs(syncNs / BYTES_PER_SYNC);
+    later(
+        SECOND_NS + uptoNs(10),
+        () -> {
+          node.disk().syncNs(300_000);
+          node.disk().byteNs(0);
+        });
   }
 
   /** Equal disks fill up at about the same time. */

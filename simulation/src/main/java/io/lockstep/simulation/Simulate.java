@@ -40,6 +40,7 @@ public final class Simulate {
           "  --all           all of the faults named, not some of them",
           "  --snapshots     some applications make snapshots",
           "  --trees         the applications build trees, and the mounts write names behind",
+          "  --images        the applications scatter small writes over large files",
           "  --keep-going    do not stop at the first violation",
           "  --trace         tell everything that happens",
           "",
@@ -63,6 +64,7 @@ public final class Simulate {
   private boolean all;
   private boolean snapshots;
   private boolean trees;
+  private boolean images;
   private long minutes;
   private final List<Long> violated = new ArrayList<>();
   private Set<Fault> possible = Fault.usual();
@@ -130,6 +132,9 @@ public final class Simulate {
             : new Simulation(seed, operations, Variants.production(), possible);
     if (trees) {
       simulation.withTrees();
+    }
+    if (images) {
+      simulation.withImages();
     }
     return snapshots ? simulation.withSnapshots() : simulation;
   }
@@ -212,6 +217,7 @@ public final class Simulate {
         case "--all" -> all = true;
         case "--snapshots" -> snapshots = true;
         case "--trees" -> trees = true;
+        case "--images" -> images = true;
         case "--minutes" -> minutes = number(args, ++i);
         case "--keep-going" -> keepGoing = true;
         case "--seeds" -> seeds = (int) number(args, ++i);

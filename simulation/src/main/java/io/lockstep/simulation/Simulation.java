@@ -60,6 +60,7 @@ public final class Simulation {
   private final DelegationWatch delegations = new DelegationWatch();
   private boolean snapshots;
   private boolean trees;
+  private boolean images;
   private Workload workload;
   private Faults faults;
 
@@ -109,6 +110,12 @@ public final class Simulation {
     return this;
   }
 
+  /** The applications scatter small writes over large files instead of their usual work. */
+  public Simulation withImages() {
+    images = true;
+    return this;
+  }
+
   /** How many changes the mounts have answered themselves. */
   public int changesBehind() {
     return delegations.changes();
@@ -133,7 +140,11 @@ public final class Simulation {
       violations.addAll(delegations.violations());
       violations.addAll(workload.violations());
       violations.forEach(violation -> problems.add(violation.toString()));
-      problems.addAll(new Convergence(cluster).problems());
+      Convergence rest = new Convergence(cluster);
+      problems.addAll(rest.problems());
+      if (!kinds.contains(Fault.BIT_FLIP)) {
+        problems.addAll(rest.wrongChecksums());
+      }
     } catch (RuntimeException | Error e) {
       problems.add(describe(e));
     } finally {
@@ -161,6 +172,9 @@ public final class Simulation {
     }
     if (trees) {
       workload.buildTrees();
+    }
+    if (images) {
+      workload.writeImages();
     }
     workload.prepare(cluster);
     faults = new Faults(cluster, new Random(random.nextLong()), history, workload, kinds);

@@ -26,6 +26,7 @@ final class Workload {
   /** Null = the applications do their usual work. */
   private TreeWork.@Nullable Board trees;
 
+  private boolean images;
   private int running;
   private int applications;
 
@@ -38,6 +39,10 @@ final class Workload {
   /** Lets one more application on each mount make snapshots. */
   void makeSnapshots(Cluster cluster) {
     snapshots = new SnapshotWork.Board(cluster);
+  }
+
+  void writeImages() {
+    images = true;
   }
 
   void buildTrees() {
@@ -114,6 +119,9 @@ final class Workload {
   }
 
   private Application.Work[] works(Application app) {
+    if (images) {
+      return new Application.Work[] {new ImageWork(app)};
+    }
     if (trees != null) {
       return new Application.Work[] {new TreeWork(app, trees)};
     }

@@ -188,6 +188,16 @@ public final class Mutants {
   static final List<ByTest> BY_TEST =
       List.of(
           new ByTest(
+              "I13",
+              "a write does not wait until its region is durable",
+              "simulation/src/test/java/io/lockstep/simulation/cluster/RegionMutantsTest.java",
+              "writingBeforeTheIntentIsDurableIsCaught"),
+          new ByTest(
+              "P1",
+              "each try of settling begins again at 0",
+              "simulation/src/test/java/io/lockstep/simulation/cluster/RecoveryTest.java",
+              "beginningAgainAtZeroIsCaught"),
+          new ByTest(
               "P18",
               "a query is answered while another session holds its directory",
               "simulation/src/test/java/io/lockstep/simulation/TreesTest.java",

@@ -66,6 +66,25 @@ class SimulationTest {
   }
 
   @Test
+  void scatteredWritesEndEqualOnSlowDisks() {
+    Set<Fault> faults =
+        EnumSet.of(
+            Fault.STORAGE_POWER,
+            Fault.BLACKOUT,
+            Fault.MOUNT_KILL,
+            Fault.MASTER_KILL,
+            Fault.SLOW_DISK);
+    for (long seed = 1; seed <= 2; seed++) {
+      Simulation.Result result =
+          new Simulation(seed, OPERATIONS, Variants.production(), Set.of(), faults)
+              .withImages()
+              .run(note -> {});
+      assertThat(result.problems()).as("seed %d", seed).isEmpty();
+      assertThat(result.faultsHappened()).isPositive();
+    }
+  }
+
+  @Test
   void theSameSeedGivesTheSameTrace() {
     for (long seed = 300; seed < 304; seed++) {
       Simulation.Result once = run(seed);

@@ -58,6 +58,7 @@ final class InodeLeases {
   private static final class Settle {
     final long set;
     final Repeat repeat;
+    final long beganNs;
     Token token;
     boolean asked = true;
     boolean failed;
@@ -65,6 +66,7 @@ final class InodeLeases {
     Settle(long set, Token token, LeaseLimits limits, long nowNs) {
       this.set = set;
       this.token = token;
+      this.beganNs = nowNs;
       this.repeat = new Repeat(limits.settlePauseNs(), limits.settlePauseMaxNs(), nowNs);
     }
   }
@@ -121,9 +123,11 @@ final class InodeLeases {
     return settle.token;
   }
 
-  /** Whether a settle is under way that has not failed yet. A sweep waits for it. */
-  boolean isSettlingFirst() {
-    return settle != null && !settle.failed;
+  /** Whether a settle has just begun, and has not failed. A sweep waits for it. */
+  boolean isSettlingFirst(long nowNs) {
+    return settle != null
+        && !settle.failed
+        && nowNs - settle.beganNs < book.limits.settlePauseMaxNs();
   }
 
   /** Whether something may change here when time passes. */
@@ -152,6 +156,10 @@ final class InodeLeases {
   boolean isForgettable() {
     boolean settled = state == State.FREE || state == State.CONDEMNED;
     return settled && holders.isEmpty() && !isRestless();
+  }
+
+  boolean isInUse() {
+    return !holders.isEmpty() || !untold.isEmpty();
   }
 
   boolean isHeldBy(long session, long lease) {
@@ -319,6 +327,15 @@ final class InodeLeases {
       tainted = true;
     } else if (state == State.FREE || state == State.SHARED) {
       startSettle(set, reason, nowNs);
+    }
+  }
+
+  void onUnsettled(long set, boolean force, long nowNs) {
+    if ((state == State.FREE || state == State.SHARED) && book.rules.holdsBackUnsettled()) {
+      startSettle(set, "its copies may differ", nowNs);
+    }
+    if (force) {
+      onClear(0, 0, held -> {}, nowNs);
     }
   }
 

@@ -21,6 +21,11 @@ public class LeaseRules {
     return unswept.contains(set);
   }
 
+  /** P1: whether a file that the master has not settled in time is withheld. */
+  boolean holdsBackUnsettled() {
+    return true;
+  }
+
   /** P4: whether this lease id, or a higher one, has already ended. */
   boolean isEnded(long lease, long lastEnded) {
     return lease <= lastEnded;

@@ -297,6 +297,26 @@ public final class LeaseTable {
     return finish(nowNs);
   }
 
+  /**
+   * The master has not settled these files in time. Each is settled before it is granted again.
+   *
+   * @param force whether their leases end by force
+   */
+  public List<LeaseEffect> onUnsettled(
+      long set, Collection<Long> files, boolean force, long nowNs) {
+    requireStarted();
+    for (long inode : files) {
+      on(inode, leases -> leases.onUnsettled(set, force, nowNs));
+    }
+    return finish(nowNs);
+  }
+
+  /** Whether a session holds a lease on the inode, or may still believe so. */
+  public boolean isInUse(long inode) {
+    InodeLeases leases = inodes.get(inode);
+    return leases != null && leases.isInUse();
+  }
+
   private void onSwept(Set<Long> unswept, long nowNs) {
     if (phase == TermPhase.SWEEPING) {
       book.setUnswept(unswept);
@@ -536,7 +556,7 @@ public final class LeaseTable {
       return;
     }
     for (InodeLeases leases : restless) {
-      if (leases.isSettlingFirst()) {
+      if (leases.isSettlingFirst(nowNs)) {
         return;
       }
     }

@@ -9,6 +9,7 @@ import io.lockstep.lockd.lease.LeaseRequest;
 import io.lockstep.lockd.lease.LeaseTable;
 import io.lockstep.lockd.lease.LeaseView;
 import io.lockstep.lockd.lease.ReclaimedLease;
+import io.lockstep.lockd.lease.TermPhase;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.Responder;
@@ -225,6 +226,16 @@ final class LeaseService {
 
   void thaw(Collection<Long> sets, long snapshot) {
     outbox.run(table.onThaw(sets, snapshot, nowNs()));
+  }
+
+  /** Returns the answer of {@link Lockd#holdBack}. */
+  ErrorCode holdBack(long set, Collection<Long> inodes, boolean force) {
+    if (table.phase() == TermPhase.GRACE) {
+      // The holders are not known yet.
+      return ErrorCode.IN_GRACE;
+    }
+    outbox.run(table.onUnsettled(set, inodes, force, nowNs()));
+    return inodes.stream().anyMatch(table::isInUse) ? ErrorCode.CONFLICT : ErrorCode.OK;
   }
 
   private long nextRequest(BiConsumer<ErrorCode, Token> then) {

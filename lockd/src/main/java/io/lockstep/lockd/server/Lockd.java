@@ -109,6 +109,19 @@ public interface Lockd {
    */
   void condemn(long inode, long set, long timeoutNs, Consumer<Token> then);
 
+  /**
+   * Grants these files to nobody until {@link Master#settle} has settled each, so that the other
+   * files of their set need not wait for them (P1). A file with an exclusive holder is left to it.
+   *
+   * @param force whether the leases on these files are cleared by force
+   * @param then gets OK if no session can use any of the files, CONFLICT if one still relies on its
+   *     lease, and another code if nothing was done
+   */
+  default void holdBack(
+      long set, Collection<Long> inodes, boolean force, Consumer<ErrorCode> then) {
+    then.accept(ErrorCode.BUSY);
+  }
+
   // ---- snapshots
 
   /**

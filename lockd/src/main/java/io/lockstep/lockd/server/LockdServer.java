@@ -229,6 +229,11 @@ public final class LockdServer implements Lockd, RequestHandler, AutoCloseable {
   }
 
   @Override
+  public void holdBack(long set, Collection<Long> inodes, boolean force, Consumer<ErrorCode> then) {
+    inTerm(() -> then.accept(leases.holdBack(set, inodes, force)), then);
+  }
+
+  @Override
   public void freeze(Collection<Long> sets, long timeoutNs, Consumer<Frozen> then) {
     long deadlineNs = nowNs() + timeoutNs;
     inTerm(

@@ -63,7 +63,8 @@ public interface Master {
   void keep(long inode, Token token, Token seal, Consumer<ErrorCode> then);
 
   /**
-   * Settles every dirty object except those of {@code leased}.
+   * Settles every dirty object except those of {@code leased}. Those that take long, or fail, go to
+   * {@link Lockd#holdBack} before the answer.
    *
    * @param seal the token to seal with; lockd grants only newer ones
    * @param then gets the sets that could not be examined because members are away; null = try again

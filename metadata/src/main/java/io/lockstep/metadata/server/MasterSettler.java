@@ -1,10 +1,13 @@
 package io.lockstep.metadata.server;
 
+import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
+import io.lockstep.lockd.server.Lockd;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ListMarks;
@@ -13,11 +16,13 @@ import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayDeque;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import org.slf4j.Logger;
@@ -25,7 +30,10 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Settles objects after unclean ends (P1): one object when lockd asks for it, all dirty objects of
- * a closed set, and dirty objects that no lease covers. Confined to the master agent.
+ * a closed set, and dirty objects that no lease covers. An object that takes long, or fails, holds
+ * up only itself: lockd withholds it, and the others go on.
+ *
+ * <p>Confined to the master agent.
  */
 final class MasterSettler {
   private static final Logger LOG = LoggerFactory.getLogger(MasterSettler.class);
@@ -34,7 +42,20 @@ final class MasterSettler {
   private static final int MARKS_PER_PAGE = 512;
   private static final long RETRY_NS = TimeUnit.MILLISECONDS.toNanos(200);
 
+  private static final long RETRY_MAX_NS = TimeUnit.SECONDS.toNanos(5);
+
+  /** How long a new lockd, or a closed set, waits for dirty objects. */
+  private static final long WAIT_NS = TimeUnit.SECONDS.toNanos(1);
+
+  /** The same for later sweeps, which hold up nobody. */
+  private static final long LATER_WAIT_NS = TimeUnit.SECONDS.toNanos(10);
+
+  /** Since when a closed set has been settling at this epoch. */
+  private record Closed(long epoch, long sinceNs) {}
+
   private final MasterContext ports;
+  private final Lockd lockd;
+  private final Map<Long, Closed> closed = new HashMap<>();
   private final Namespace namespace;
   private final ArrayDeque<Runnable> waiting = new ArrayDeque<>();
   private final long patienceNs;
@@ -43,11 +64,13 @@ final class MasterSettler {
   private LongConsumer onHalfCopy = copy -> {};
   private int running;
   private long beginNs;
+  private boolean swept;
 
   /**
    * @param patienceNs how long a new leader waits before it reports members as failed
    */
-  MasterSettler(MasterContext ports, Namespace namespace, long patienceNs) {
+  MasterSettler(MasterContext ports, Namespace namespace, Lockd lockd, long patienceNs) {
+    this.lockd = lockd;
     this.ports = ports;
     this.namespace = namespace;
     this.patienceNs = patienceNs;
@@ -56,6 +79,8 @@ final class MasterSettler {
   /** Called when this master begins to lead. */
   void begin() {
     beginNs = ports.nowNs();
+    swept = false;
+    closed.clear();
   }
 
   /** Connects the replica sets, which call {@link #settleAll} for closed sets. */
@@ -84,66 +109,155 @@ final class MasterSettler {
    * changes. A member that does not answer is reported as failed.
    */
   void settleInode(long inode, long set, Token token, long deadlineNs, Consumer<Reply> then) {
-    SetConfig config = board.config(set);
-    if (config == null || ports.read(state -> namespace.attributes(state, inode)) == null) {
-      then.accept(Replies.OK);
-    } else if (isHalfCopy(inode)) {
-      then.accept(Replies.OK);
-    } else if (!config.open()) {
-      retryInode(inode, set, token, deadlineNs, ErrorCode.SET_CLOSED, then);
-    } else {
-      enqueue(
+    new Sealed(inode, set, token, deadlineNs, then).next();
+  }
+
+  /** All tries to settle one object under one token. Confined to the master agent. */
+  private final class Sealed {
+    private final long inode;
+    private final long set;
+    private final Token token;
+    private final long deadlineNs;
+    private final Consumer<Reply> then;
+    private int failures;
+
+    Sealed(long inode, long set, Token token, long deadlineNs, Consumer<Reply> then) {
+      this.inode = inode;
+      this.set = set;
+      this.token = token;
+      this.deadlineNs = deadlineNs;
+      this.then = then;
+    }
+
+    void next() {
+      SetConfig config = board.config(set);
+      if (config == null
+          || ports.read(state -> namespace.attributes(state, inode)) == null
+          || isHalfCopy(inode)) {
+        ports.stalls().onAdvanced(set, inode);
+        then.accept(Replies.OK);
+      } else if (!config.open()) {
+        retry(ErrorCode.SET_CLOSED, RETRY_NS);
+      } else {
+        new Try(config, inode, result -> onResult(config, result))
+            .enqueue(config.writers(), token, this::isInTime);
+      }
+    }
+
+    private void onResult(SetConfig config, ObjectSettling.Result result) {
+      ErrorCode code = result.code();
+      if (code.isOk()) {
+        then.accept(Replies.OK);
+      } else if (code == ErrorCode.STALE_TOKEN) {
+        then.accept(Replies.failure(code, "inode " + inode + " has a newer token than " + token));
+      } else {
+        // The first pauses are short: most failures end with the next configuration.
+        long pauseNs = Math.min(RETRY_MAX_NS, RETRY_NS << Math.min(failures++ / 4, 5));
+        if (result.failed() == null) {
+          retry(code, pauseNs);
+        } else {
+          blame(config, result.failed(), code, reply -> retry(code, pauseNs));
+        }
+      }
+    }
+
+    private void retry(ErrorCode code, long pauseNs) {
+      if (isInTime()) {
+        ports.after(pauseNs, this::next);
+      } else {
+        then.accept(Replies.failure(code, "inode " + inode + " is not settled yet"));
+      }
+    }
+
+    private boolean isInTime() {
+      return ports.nowNs() - deadlineNs < 0;
+    }
+  }
+
+  /**
+   * One try in the queue. If it takes long, it gives its place to the next. Confined to the master
+   * agent.
+   */
+  private final class Try implements ObjectSettling.Listener {
+    private final SetConfig config;
+    private final long inode;
+    private final Consumer<ObjectSettling.Result> then;
+    private boolean hasPlace = true;
+    private long leftBytes;
+
+    Try(SetConfig config, long inode, Consumer<ObjectSettling.Result> then) {
+      this.config = config;
+      this.inode = inode;
+      this.then = then;
+    }
+
+    void enqueue(List<Member> members, Token token, BooleanSupplier wanted) {
+      Runnable refuse =
           () ->
-              new ObjectSettling(
-                      ports,
-                      namespace,
-                      config,
-                      config.writers(),
-                      inode,
-                      token,
-                      result -> {
-                        leave();
-                        onResult(inode, config, token, deadlineNs, result, then);
-                      })
-                  .start(),
-          then);
+              then.accept(new ObjectSettling.Result(ErrorCode.BUSY, null, "too many objects wait"));
+      Runnable start =
+          () -> {
+            if (wanted.getAsBoolean()) {
+              new ObjectSettling(ports, namespace, config, members, inode, token, this).start();
+            } else {
+              ports.enter(this::maybeLeave);
+              refuse.run();
+            }
+          };
+      if (running < AT_ONCE_MAX) {
+        running++;
+        start.run();
+      } else if (waiting.size() < WAITING_MAX) {
+        waiting.add(start);
+      } else {
+        refuse.run();
+      }
+    }
+
+    @Override
+    public void onProgress(long nowLeftBytes) {
+      if (hasPlace) {
+        LOG.info("inode {} is being settled: {} bytes left to compare", inode, nowLeftBytes);
+      }
+      if (nowLeftBytes < leftBytes) {
+        ports.stalls().onAdvanced(config.set(), inode);
+      }
+      leftBytes = nowLeftBytes;
+      maybeLeave();
+    }
+
+    @Override
+    public void onEnded(ObjectSettling.Result result) {
+      maybeLeave();
+      if (result.code().isOk()) {
+        ports.stalls().onAdvanced(config.set(), inode);
+      } else if (result.code() != ErrorCode.STALE_TOKEN) {
+        LOG.debug("inode {} is not settled: {}", inode, result.cause());
+        info("set " + config.set() + ": an object is not settled: " + result.code());
+        ports.stalls().onFailed(config.set(), inode, result.cause(), ports.nowNs());
+      }
+      then.accept(result);
+    }
+
+    private void maybeLeave() {
+      if (!hasPlace) {
+        return;
+      }
+      hasPlace = false;
+      Runnable next = waiting.poll();
+      if (next == null) {
+        running--;
+      } else {
+        next.run();
+      }
     }
   }
 
-  private void onResult(
-      long inode,
-      SetConfig config,
-      Token token,
-      long deadlineNs,
-      ObjectSettling.Result result,
-      Consumer<Reply> then) {
-    if (result.code().isOk()) {
-      then.accept(Replies.OK);
-    } else if (result.code() == ErrorCode.STALE_TOKEN) {
-      then.accept(
-          Replies.failure(
-              ErrorCode.STALE_TOKEN, "inode " + inode + " has a newer token than " + token));
-    } else if (result.failed() == null) {
-      retryInode(inode, config.set(), token, deadlineNs, result.code(), then);
-    } else {
-      blame(
-          config,
-          result.failed(),
-          result.code(),
-          reply -> retryInode(inode, config.set(), token, deadlineNs, result.code(), then));
-    }
-  }
-
-  private void retryInode(
-      long inode, long set, Token token, long deadlineNs, ErrorCode code, Consumer<Reply> then) {
-    if (ports.nowNs() - deadlineNs >= 0) {
-      then.accept(Replies.failure(code, "inode " + inode + " is not settled yet"));
-    } else {
-      ports.after(RETRY_NS, () -> settleInode(inode, set, token, deadlineNs, then));
-    }
-  }
-
-  /** Settles every object of a closed set that is dirty on one of {@code members} (P3). */
+  /**
+   * Settles every object of a closed set that is dirty on one of {@code members} (P3).
+   *
+   * @param then gets true if the set may open: each object is settled, or no session can use it
+   */
   void settleAll(SetConfig config, List<Member> members, Consumer<Boolean> then) {
     listDirty(
         config,
@@ -153,137 +267,146 @@ final class MasterSettler {
             then.accept(false);
             return;
           }
-          Set<Long> dirty = listed.inodes();
+          listed.inodes().removeIf(this::isHalfCopy);
           info(
               String.format(
-                  "set %d: %d objects to settle before it opens", config.set(), dirty.size()));
-          settleEach(config, members, dirty, then);
+                  "set %d: %d objects to settle before it opens",
+                  config.set(), listed.inodes().size()));
+          SettleRound round =
+              new SettleRound(
+                  ports, WAIT_NS, (left, taken) -> holdBackClosed(config, left, taken), then);
+          round.start(
+              listed.inodes(),
+              (inode, done) ->
+                  new Try(config, inode, result -> done.accept(result.code().isOk()))
+                      .enqueue(members, Token.NONE, () -> isCurrent(config)));
         });
   }
 
-  private void settleEach(
-      SetConfig config, List<Member> members, Set<Long> dirty, Consumer<Boolean> then) {
-    if (dirty.isEmpty()) {
-      then.accept(true);
+  private boolean isCurrent(SetConfig config) {
+    return board.epoch(config.set()) == config.epoch();
+  }
+
+  /** Mounts that hold these files keep their leases for a while: settling may end before. */
+  private void holdBackClosed(SetConfig config, List<Long> inodes, Consumer<Boolean> then) {
+    // An older daemon would let a late post-op clear the marks of an unsettled object.
+    if (ports.level() < FeatureLevel.SECOND || !isCurrent(config)) {
+      then.accept(false);
       return;
     }
-    int[] left = {dirty.size()};
-    boolean[] complete = {true};
-    Consumer<Boolean> one =
-        settled -> {
-          complete[0] &= settled;
-          left[0]--;
-          if (left[0] == 0) {
-            then.accept(complete[0]);
-          }
-        };
-    for (long inode : dirty) {
-      if (isHalfCopy(inode)) {
-        one.accept(true);
-        continue;
-      }
-      enqueue(
-          () ->
-              new ObjectSettling(
-                      ports,
-                      namespace,
-                      config,
-                      members,
-                      inode,
-                      Token.NONE,
-                      result -> {
-                        leave();
-                        if (!result.code().isOk()) {
-                          LOG.debug("inode {} is not settled: {}", inode, result);
-                          info("set " + config.set() + ": an object is not settled: " + result);
-                        }
-                        one.accept(result.code().isOk());
-                      })
-                  .start(),
-          reply -> one.accept(false));
-    }
+    Closed since =
+        closed.merge(
+            config.set(),
+            new Closed(config.epoch(), ports.nowNs()),
+            (known, now) -> known.epoch() == now.epoch() ? known : now);
+    boolean force = ports.nowNs() - since.sinceNs() >= ports.times().operationNs() / 2;
+    lockd.holdBack(config.set(), inodes, force, code -> then.accept(code.isOk()));
   }
 
   /**
-   * Settles every dirty object that no lease covers, set after set.
+   * Settles every dirty object that no lease covers, or has lockd withhold it.
    *
-   * @param then gets the sets that could not be examined; null if something was not settled in time
+   * @param then gets the sets that could not be examined in time
    */
   void settleOrphans(Set<Long> leased, Token seal, long deadlineNs, Consumer<Set<Long>> then) {
-    ArrayDeque<Long> sets = new ArrayDeque<>();
-    board.configs().forEach(config -> sets.add(config.set()));
-    new Sweep(sets, leased, seal, deadlineNs, then).next();
+    Sweep sweep = new Sweep(leased, seal, swept ? LATER_WAIT_NS : WAIT_NS, then);
+    // lockd grants nothing before the end of its first sweep.
+    sweep.start(swept ? deadlineNs - ports.nowNs() : 2 * WAIT_NS);
+    swept = true;
   }
 
-  /** One sweep over all sets. Confined to the master agent. */
+  /** One sweep over all sets at once. Confined to the master agent. */
   private final class Sweep {
-    private final ArrayDeque<Long> sets;
     private final Set<Long> leased;
     private final Token seal;
-    private final long deadlineNs;
+    private final long waitNs;
     private final Consumer<Set<Long>> then;
-    private final Set<Long> unswept = new HashSet<>();
-    private boolean complete = true;
+    private final Set<Long> awaited = new TreeSet<>();
+    private final Set<Long> unswept = new TreeSet<>();
+    private Agent.Timer timer;
 
-    Sweep(
-        ArrayDeque<Long> sets,
-        Set<Long> leased,
-        Token seal,
-        long deadlineNs,
-        Consumer<Set<Long>> then) {
-      this.sets = sets;
+    Sweep(Set<Long> leased, Token seal, long waitNs, Consumer<Set<Long>> then) {
       this.leased = leased;
       this.seal = seal;
-      this.deadlineNs = deadlineNs;
+      this.waitNs = waitNs;
       this.then = then;
     }
 
-    void next() {
-      Long set = sets.peek();
-      SetConfig config = set == null ? null : board.config(set);
-      if (set == null) {
-        then.accept(complete ? unswept : null);
-      } else if (config == null) {
-        sets.remove();
-        next();
-      } else if (!config.open()) {
-        // A closed set is settled as a whole before it opens.
-        skip(set);
-      } else {
+    void start(long timeoutNs) {
+      List<Long> sets = board.configs().stream().map(SetConfig::set).toList();
+      if (sets.isEmpty()) {
+        then.accept(unswept);
+        return;
+      }
+      awaited.addAll(sets);
+      timer = ports.after(timeoutNs, () -> sets.forEach(set -> end(set, false)));
+      sets.forEach(this::list);
+    }
+
+    private void list(long set) {
+      SetConfig config = board.config(set);
+      if (config != null && config.open()) {
         listDirty(config, config.writers(), listed -> onListed(config, listed));
+      } else {
+        // A closed set is settled before it opens.
+        end(set, config == null);
       }
     }
 
-    private void skip(long set) {
-      unswept.add(set);
-      sets.remove();
-      next();
-    }
-
     private void onListed(SetConfig config, Listed listed) {
+      long set = config.set();
       Member failed = listed.failed();
+      if (!awaited.contains(set)) {
+        return;
+      }
       if (failed == null) {
-        sets.remove();
         listed.inodes().removeAll(leased);
-        settleOrphansOf(
-            config.set(),
-            listed.inodes(),
-            seal,
-            deadlineNs,
-            settled -> {
-              complete &= settled;
-              next();
-            });
+        settle(set, listed.inodes());
       } else if (config.readers().size() == 1 && failed.mode() == MemberMode.RW) {
         // The last member in step failed, so this set cannot be read or written. It closes when
         // that member starts again.
-        skip(config.set());
-      } else if (ports.nowNs() - deadlineNs >= 0) {
-        sets.remove();
-        complete = false;
-        next();
+        end(set, false);
       } else {
-        blame(config, failed, listed.code(), reply -> ports.after(RETRY_NS, this::next));
+        blame(config, failed, listed.code(), reply -> ports.after(RETRY_NS, () -> list(set)));
+      }
+    }
+
+    /** A lease that was granted meanwhile is no obstacle: its holder will clear the mark. */
+    private void settle(long set, Set<Long> dirty) {
+      if (!dirty.isEmpty()) {
+        LOG.info("set {}: {} objects with marks of ended leases to settle", set, dirty.size());
+      }
+      long deadlineNs = ports.nowNs() + waitNs;
+      SettleRound.Step<List<Long>> holdBack =
+          (left, taken) ->
+              lockd.holdBack(
+                  set,
+                  left,
+                  false,
+                  code -> taken.accept(code.isOk() || code == ErrorCode.CONFLICT));
+      SettleRound.Step<Long> settle =
+          (inode, done) ->
+              settleInode(
+                  inode,
+                  set,
+                  seal,
+                  deadlineNs,
+                  reply ->
+                      done.accept(
+                          Replies.isOk(reply) || Replies.code(reply) == ErrorCode.STALE_TOKEN));
+      new SettleRound(ports, waitNs, holdBack, complete -> end(set, complete)).start(dirty, settle);
+    }
+
+    private void end(long set, boolean complete) {
+      if (!awaited.remove(set)) {
+        return;
+      }
+      if (!complete) {
+        unswept.add(set);
+      }
+      if (awaited.isEmpty()) {
+        timer.cancel();
+        then.accept(unswept);
       }
     }
   }
@@ -297,35 +420,6 @@ final class MasterSettler {
       then.accept(Replies.OK);
     } else {
       board.onReport(config.set(), config.epoch(), failed.id(), failed.incarnation(), code, then);
-    }
-  }
-
-  private void settleOrphansOf(
-      long set, Set<Long> dirty, Token seal, long deadlineNs, Consumer<Boolean> then) {
-    if (dirty.isEmpty()) {
-      then.accept(true);
-      return;
-    }
-    LOG.info("set {}: {} objects with marks of ended leases to settle", set, dirty.size());
-    int[] left = {dirty.size()};
-    boolean[] complete = {true};
-    for (long inode : dirty) {
-      settleInode(
-          inode,
-          set,
-          seal,
-          deadlineNs,
-          reply -> {
-            // A newer token means that the lease has a new holder, which will clear the mark.
-            if (!Replies.isOk(reply) && Replies.code(reply) != ErrorCode.STALE_TOKEN) {
-              info("set " + set + ": an object is not settled: " + Replies.code(reply));
-              complete[0] = false;
-            }
-            left[0]--;
-            if (left[0] == 0) {
-              then.accept(complete[0]);
-            }
-          });
     }
   }
 
@@ -353,6 +447,9 @@ final class MasterSettler {
             }
             left[0]--;
             if (left[0] == 0) {
+              if (failure[0] == null) {
+                ports.stalls().onAdvanced(config.set(), 0);
+              }
               then.accept(failure[0] == null ? new Listed(dirty, null, code) : failure[0]);
             }
           });
@@ -376,10 +473,12 @@ final class MasterSettler {
         ports.times().memberCallNs(),
         reply -> {
           if (!Replies.isOk(reply)) {
-            info(
+            String cause =
                 String.format(
-                    "set %d: member %d lists no marks: %s %s",
-                    config.set(), member.id(), Replies.code(reply), reply.getMessage()));
+                    "member %d lists no marks: %s %s",
+                    member.id(), Replies.code(reply), reply.getMessage());
+            info("set " + config.set() + ": " + cause);
+            ports.stalls().onFailed(config.set(), 0, cause, ports.nowNs());
             then.accept(Replies.code(reply));
             return;
           }
@@ -403,26 +502,6 @@ final class MasterSettler {
     String next = lines.next(line, ports.nowNs());
     if (next != null) {
       LOG.info("{}", next);
-    }
-  }
-
-  private void enqueue(Runnable start, Consumer<Reply> onFull) {
-    if (running < AT_ONCE_MAX) {
-      running++;
-      start.run();
-    } else if (waiting.size() < WAITING_MAX) {
-      waiting.add(start);
-    } else {
-      onFull.accept(Replies.failure(ErrorCode.BUSY, "too many objects wait to be settled"));
-    }
-  }
-
-  private void leave() {
-    Runnable next = waiting.poll();
-    if (next == null) {
-      running--;
-    } else {
-      next.run();
     }
   }
 }

@@ -221,7 +221,8 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
     Check.that(control == null, "started twice");
     MasterContext ports =
         new MasterContext(agent, options.times(), raft, commit, peers, daemons::address);
-    MasterSettler settler = new MasterSettler(ports, namespace, options.keeperTimes().heardNs());
+    MasterSettler settler =
+        new MasterSettler(ports, namespace, lockd, options.keeperTimes().heardNs());
     ReplicaSets board =
         new ReplicaSets(
             ports,

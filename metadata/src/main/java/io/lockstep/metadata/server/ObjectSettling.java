@@ -1,6 +1,7 @@
 package io.lockstep.metadata.server;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
@@ -23,9 +24,10 @@ import io.lockstep.wire.message.StatObject;
 import io.lockstep.wire.message.SyncObjects;
 import java.util.Comparator;
 import java.util.List;
+import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.function.Consumer;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Tries once to make the copies of one object equal after an unclean end (P1), at one epoch:
@@ -38,21 +40,33 @@ import java.util.function.Consumer;
  * </pre>
  *
  * <p>Every step may be repeated. A try that ends early leaves the marks, so the next try continues.
+ * A member that copies for long reports what is left, and is asked again as long as that shrinks.
  *
  * <p>Confined to the master agent.
  */
 final class ObjectSettling {
-  /** A member may copy a large object, so it gets the time of this many calls. */
+  /** A member that copies must get further within the time of this many calls. */
   private static final int PULL_CALLS = 15;
+
+  private static final int REPORT_MS = 1000;
+
+  /** Hears how a try goes. */
+  interface Listener {
+    /** The members are still copying. The slowest has so many bytes left to compare. */
+    void onProgress(long leftBytes);
+
+    void onEnded(Result result);
+  }
 
   /**
    * How a try ended.
    *
    * @param code OK = the object is settled, or needed no settling
    * @param failed the member that did not do its part, or null
+   * @param cause of a failure, for people
    */
-  record Result(ErrorCode code, Member failed) {
-    static final Result SETTLED = new Result(ErrorCode.OK, null);
+  record Result(ErrorCode code, Member failed, String cause) {
+    static final Result SETTLED = new Result(ErrorCode.OK, null, "");
   }
 
   private final MasterContext ports;
@@ -61,9 +75,11 @@ final class ObjectSettling {
   private final List<Member> members;
   private final long inode;
   private final boolean seal;
-  private final Consumer<Result> then;
+  private final Listener then;
   private final Map<Integer, ObjectState> states = new TreeMap<>();
   private Token token;
+  private long leftBytes = Long.MAX_VALUE;
+  private long advancedNs;
 
   /**
    * @param members that take part, RW ones among them
@@ -76,7 +92,7 @@ final class ObjectSettling {
       List<Member> members,
       long inode,
       Token token,
-      Consumer<Result> then) {
+      Listener then) {
     this.ports = ports;
     this.namespace = namespace;
     this.config = config;
@@ -116,7 +132,7 @@ final class ObjectSettling {
     }
     replies.forEach((member, reply) -> states.put(member, reply.getObjectState()));
     if (states.values().stream().anyMatch(ObjectState::getTombstone)) {
-      then.accept(Result.SETTLED);
+      then.onEnded(Result.SETTLED);
       return;
     }
     if (members.stream().allMatch(this::isSettled)) {
@@ -134,7 +150,7 @@ final class ObjectSettling {
     if (states.get(source.id()).getHalfRepaired()) {
       ports.askAll(
           List.of(source),
-          member -> settleRequest(source),
+          member -> settleRequest(source, 0),
           ports.times().memberCallNs(),
           kept -> onKept(source, kept));
     } else {
@@ -159,7 +175,7 @@ final class ObjectSettling {
     }
   }
 
-  private Request settleRequest(Member source) {
+  private Request settleRequest(Member source, int reportMs) {
     return Request.newBuilder()
         .setSettleObject(
             SettleObject.newBuilder()
@@ -167,19 +183,25 @@ final class ObjectSettling {
                 .setEpoch(config.epoch())
                 .setInode(inode)
                 .setToken(Convert.message(token))
+                .setReportAfterMs(reportMs)
                 .setSource(source.id())
                 .setSourceAddress(ports.address(source.daemon())))
         .build();
   }
 
   private void pull(Member source) {
-    List<Member> others = members.stream().filter(m -> m.id() != source.id()).toList();
-    Request pull = settleRequest(source);
+    pull(source, members.stream().filter(member -> member.id() != source.id()).toList());
+  }
+
+  private void pull(Member source, List<Member> copying) {
+    Request pull = settleRequest(source, REPORT_MS);
+    // Older daemons answer only at the end.
+    int calls = ports.level() >= FeatureLevel.SECOND ? 1 : PULL_CALLS;
     ports.askAll(
-        others,
+        copying,
         member -> pull,
-        PULL_CALLS * ports.times().memberCallNs(),
-        pulled -> onPulled(source, pulled));
+        TimeUnit.MILLISECONDS.toNanos(REPORT_MS) + calls * ports.times().memberCallNs(),
+        pulled -> onPulled(source, copying, pulled));
   }
 
   /**
@@ -199,10 +221,10 @@ final class ObjectSettling {
             && readers.stream().mapToLong(ObjectState::getSize).distinct().count() == 1;
     Attributes known = ports.read(state -> namespace.attributes(state, inode));
     if (seal && equal && known != null && known.getSize() != readers.get(0).getSize()) {
-      refresh(readers.get(0), () -> then.accept(Result.SETTLED));
+      refresh(readers.get(0), () -> then.onEnded(Result.SETTLED));
     } else {
       // The master keeps its times: an application may have set them, and members know only writes.
-      then.accept(Result.SETTLED);
+      then.onEnded(Result.SETTLED);
     }
   }
 
@@ -226,12 +248,16 @@ final class ObjectSettling {
     return state.getDirty() ? Convert.token(state.getDirtyToken()) : Token.NONE;
   }
 
-  private void onPulled(Member source, Map<Integer, Reply> replies) {
-    for (Reply reply : replies.values()) {
+  private void onPulled(Member source, List<Member> copying, Map<Integer, Reply> replies) {
+    for (Member member : copying) {
+      Reply reply = replies.get(member.id());
       ErrorCode code = Replies.code(reply);
       if (!code.isOk() && code != ErrorCode.IO_ERROR && code != ErrorCode.NO_SPACE) {
         // The source itself may have failed. The seal of the next try shows which member it is.
-        then.accept(code == ErrorCode.OBJECT_DELETED ? Result.SETTLED : new Result(code, null));
+        then.onEnded(
+            code == ErrorCode.OBJECT_DELETED
+                ? Result.SETTLED
+                : new Result(code, null, cause(member, reply)));
         return;
       }
     }
@@ -239,6 +265,34 @@ final class ObjectSettling {
       return;
     }
     replies.forEach((member, reply) -> states.put(member, reply.getObjectState()));
+    List<Member> busy =
+        copying.stream().filter(member -> states.get(member.id()).hasLeftBytes()).toList();
+    if (busy.isEmpty()) {
+      sync(source);
+    } else {
+      onBusy(source, busy);
+    }
+  }
+
+  private void onBusy(Member source, List<Member> busy) {
+    LongSummaryStatistics left =
+        busy.stream()
+            .mapToLong(member -> states.get(member.id()).getLeftBytes())
+            .summaryStatistics();
+    if (left.getSum() != leftBytes) {
+      leftBytes = left.getSum();
+      advancedNs = ports.nowNs();
+    }
+    if (ports.nowNs() - advancedNs > PULL_CALLS * ports.times().memberCallNs()) {
+      then.onEnded(
+          new Result(ErrorCode.TIMED_OUT, null, name(busy.get(0)) + " does not get further"));
+    } else {
+      then.onProgress(left.getMax());
+      pull(source, busy);
+    }
+  }
+
+  private void sync(Member source) {
     Request sync =
         Request.newBuilder()
             .setSyncObjects(
@@ -261,7 +315,8 @@ final class ObjectSettling {
     Reply reply = replies.get(source.id());
     if (reply.getSyncObjects().getFailuresCount() > 0) {
       int code = reply.getSyncObjects().getFailures(0).getCode();
-      then.accept(new Result(ErrorCode.ofNumber(code), source));
+      then.onEnded(
+          new Result(ErrorCode.ofNumber(code), source, name(source) + " cannot sync its copy"));
       return;
     }
     refresh(states.get(source.id()), this::standForAbsent);
@@ -276,7 +331,7 @@ final class ObjectSettling {
     Attributes now = ports.read(state -> namespace.attributes(state, inode));
     if (now == null) {
       // The inode was deleted meanwhile. Its object will be deleted, too.
-      then.accept(Result.SETTLED);
+      then.onEnded(Result.SETTLED);
       return;
     }
     // A chmod or rename raises the ctime alone, and an application may choose a future mtime.
@@ -308,7 +363,9 @@ final class ObjectSettling {
           if (Replies.isOk(reply)) {
             next.run();
           } else {
-            then.accept(new Result(Replies.code(reply), null));
+            then.onEnded(
+                new Result(
+                    Replies.code(reply), null, "the size is not logged: " + reply.getMessage()));
           }
         });
   }
@@ -411,9 +468,17 @@ final class ObjectSettling {
         ports.times().memberCallNs(),
         replies -> {
           if (!endedByFailure(replies)) {
-            then.accept(Result.SETTLED);
+            then.onEnded(Result.SETTLED);
           }
         });
+  }
+
+  private String name(Member member) {
+    return "the daemon at " + ports.address(member.daemon());
+  }
+
+  private String cause(Member member, Reply reply) {
+    return name(member) + " answers " + Replies.code(reply) + ": " + reply.getMessage();
   }
 
   private boolean endedByFailure(Map<Integer, Reply> replies) {
@@ -424,9 +489,10 @@ final class ObjectSettling {
       }
       ErrorCode code = Replies.code(reply);
       switch (code) {
-        case OBJECT_DELETED -> then.accept(Result.SETTLED);
-        case STALE_TOKEN, STALE_EPOCH, BUSY, SET_CLOSED -> then.accept(new Result(code, null));
-        default -> then.accept(new Result(code, member));
+        case OBJECT_DELETED -> then.onEnded(Result.SETTLED);
+        case STALE_TOKEN, STALE_EPOCH, BUSY, SET_CLOSED ->
+            then.onEnded(new Result(code, null, cause(member, reply)));
+        default -> then.onEnded(new Result(code, member, cause(member, reply)));
       }
       return true;
     }

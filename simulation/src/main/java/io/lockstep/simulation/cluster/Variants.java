@@ -10,6 +10,7 @@ import io.lockstep.lockd.server.LockdServer;
 import io.lockstep.metadata.catalogue.KeeperRules;
 import io.lockstep.metadata.raft.ReplicatedLog;
 import io.lockstep.replication.leases.EagerLockHooks;
+import io.lockstep.simulation.disk.SimMarkRules;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.MarkRules;
@@ -32,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * is built with it.
  */
 public final class Variants {
-  MarkRules markRules = MarkRules.DEFAULT;
+  MarkRules markRules = new SimMarkRules();
   HealRules healRules = HealRules.DEFAULT;
   KeeperRules keeperRules = KeeperRules.PRODUCTION;
   LockdMaker lockd = LockdServer::new;

@@ -34,6 +34,8 @@ public final class SimDisk {
   private long allocationsToFull = -1;
 
   private Runnable fill = () -> {};
+  private long byteNs;
+  private long bytesRead;
   private int syncFailures;
   private int rowFailures;
   private long operationsToCut = -1;
@@ -74,6 +76,16 @@ public final class SimDisk {
 
   public long syncNs() {
     return syncNs;
+  }
+
+  /** How long each byte takes that is read from a file, or written to one, from now on. */
+  public void byteNs(long durationNs) {
+    byteNs = durationNs;
+  }
+
+  /** The bytes that were read from files so far. */
+  public long bytesRead() {
+    return bytesRead;
   }
 
   /** The next {@code count} syncs of files fail. Their pages are marked clean and lost (ATC'20). */
@@ -121,6 +133,7 @@ public final class SimDisk {
 
   /** Cancels all faults of this disk. */
   public void heal() {
+    byteNs = 0;
     syncFailures = 0;
     rowFailures = 0;
     operationsToCut = -1;
@@ -153,6 +166,15 @@ public final class SimDisk {
       operationsToCut = -1;
       throw new PowerCut(host);
     }
+  }
+
+  void onRead(int bytes) {
+    bytesRead += bytes;
+    spend(bytes * byteNs);
+  }
+
+  void onWrite(int bytes) {
+    spend(bytes * byteNs);
   }
 
   void onSync() throws IOException {

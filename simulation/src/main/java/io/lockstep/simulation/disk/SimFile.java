@@ -63,6 +63,7 @@ final class SimFile implements SimFileSystem.Node {
     byte[] bytes = new byte[source.remaining()];
     disk.take(Math.max(0, offset + bytes.length - current.length));
     source.get(bytes);
+    disk.onWrite(bytes.length);
     Change change = new Change(offset, bytes);
     current = apply(current, change, offset, offset + bytes.length);
     unsynced.add(change);
@@ -90,6 +91,7 @@ final class SimFile implements SimFileSystem.Node {
     }
     int count = (int) Math.min(target.remaining(), current.length - offset);
     target.put(current, (int) offset, count);
+    disk.onRead(count);
     return count;
   }
 

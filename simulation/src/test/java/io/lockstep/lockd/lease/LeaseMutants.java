@@ -16,6 +16,16 @@ public final class LeaseMutants {
     };
   }
 
+  /** P1 changed: grants a file that the master has not settled in time. */
+  public static LeaseRules grantsUnsettled() {
+    return new LeaseRules() {
+      @Override
+      boolean holdsBackUnsettled() {
+        return false;
+      }
+    };
+  }
+
   /** P5 changed: grants in the grace period. */
   public static LeaseRules grantsInGrace() {
     return new LeaseRules() {

@@ -23,7 +23,7 @@ public sealed interface HealEffect {
   /**
    * Begins the local repair: durably marks the object as being healed, and takes over the source's
    * token and its pending marks about members out of step. Then sets the source's size, as far as
-   * the rules allow: {@code onDone}.
+   * the rules allow: {@code onBegun}.
    *
    * @param sourceDirty a dirty mark of a source. This copy gets it too, unless it was cleared
    *     already

@@ -2,6 +2,8 @@ package io.lockstep.storage.heal;
 
 import io.lockstep.core.Range;
 import io.lockstep.core.Token;
+import io.lockstep.storage.marks.MarkedRegions;
+import io.lockstep.storage.marks.Regions;
 import java.util.List;
 
 /**
@@ -46,6 +48,21 @@ public class HealRules {
    */
   public boolean comparesAll(boolean whole) {
     return !whole;
+  }
+
+  /**
+   * I13: the bytes that a repair compares.
+   *
+   * @param inStep whether this member has missed nothing but the writes of an unclean end
+   */
+  public Regions scope(MarkedRegions own, SourceState source, boolean inStep) {
+    Regions unsettled = own.unsettled().union(source.unsettled());
+    return inStep ? unsettled : unsettled.union(own.missed()).union(source.missed());
+  }
+
+  /** Whether a repair goes on where the last try stopped. */
+  public boolean keepsPosition() {
+    return true;
   }
 
   /** P10: whether heal leaves alone what clients wrote. */

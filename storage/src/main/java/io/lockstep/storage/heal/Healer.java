@@ -3,6 +3,7 @@ package io.lockstep.storage.heal;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.storage.marks.DirtyMark;
+import io.lockstep.storage.marks.Regions;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -17,10 +18,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>It sweeps over the objects by inode. The first sweep repairs objects that are dirty, here or
  * on an RW member, or have a pending mark about this member (P2). If the replica was never whole,
- * it repairs all objects. Later sweeps repair what still has a pending mark. Failed objects and
- * renewed marks cause another sweep. A sweep that finds nothing ends with a report. Each window of
- * a sweep is one page from every RW member and the local replica, up to the lowest inode at which a
- * page ends.
+ * it repairs all objects. Later sweeps repair only what has failed, or still has a pending mark.
+ * Failed objects and renewed marks cause another sweep. A sweep that finds nothing ends with a
+ * report. Each window of a sweep is one page from every RW member and the local replica, up to the
+ * lowest inode at which a page ends.
  *
  * <p>A comparison of all objects goes on where the last one was interrupted. What this member has
  * missed of the earlier objects since then is marked, as with a replica that was whole.
@@ -33,6 +34,11 @@ public final class Healer {
 
   /** Above every inode: all objects were compared. */
   public static final long ALL = -1;
+
+  /** After so many failures the member itself is at fault, so the sweep ends early. */
+  private static final int FAILURES_IN_A_ROW_MAX = 64;
+
+  private static final int FAILED_MAX = 4096;
 
   private static final long PAUSE_MIN_NS = 100_000_000L;
   private static final long PAUSE_MAX_NS = 5_000_000_000L;
@@ -69,6 +75,9 @@ public final class Healer {
   private boolean firstSweep = true;
   private boolean foundInSweep;
   private boolean failedInSweep;
+  private int failuresInARow;
+  private boolean abandoned;
+  private boolean listsAll;
   private int pagesAwaited;
   private boolean pageFailed;
   private boolean moreToList;
@@ -81,6 +90,9 @@ public final class Healer {
   private final TreeMap<Long, Item> window = new TreeMap<>();
   private final ArrayDeque<Map.Entry<Long, Item>> waiting = new ArrayDeque<>();
   private final Map<Long, ObjectRepair> repairs = new HashMap<>();
+
+  /** The objects whose last repair failed, and whether it had to compare all their bytes. */
+  private final Map<Long, Boolean> failed = new HashMap<>();
 
   /**
    * @param sources ids of the RW members
@@ -119,7 +131,8 @@ public final class Healer {
     }
     if (code.isOk()) {
       for (Found found : page) {
-        boolean wanted = found.pendingVersion() != 0 || firstSweep;
+        boolean wanted =
+            found.pendingVersion() != 0 || firstSweep || failed.containsKey(found.inode());
         if (wanted) {
           Item item = window.computeIfAbsent(found.inode(), i -> new Item());
           item.sourceDirty = DirtyMark.newer(item.sourceDirty, found.dirty());
@@ -138,7 +151,7 @@ public final class Healer {
       return List.of();
     }
     for (Found found : page) {
-      if (firstSweep) {
+      if (firstSweep || failed.containsKey(found.inode())) {
         Item item = window.computeIfAbsent(found.inode(), i -> new Item());
         item.ownDirty = found.dirty();
       }
@@ -149,6 +162,12 @@ public final class Healer {
   public List<HealEffect> onStat(long task, ErrorCode code, SourceState found) {
     ObjectRepair repair = repairs.get(task);
     return repair == null ? List.of() : onStep(repair, repair.onStat(code, found));
+  }
+
+  /** {@code scope} are the bytes to compare, in whole blocks. */
+  public List<HealEffect> onBegun(long task, ErrorCode code, Regions scope) {
+    ObjectRepair repair = repairs.get(task);
+    return repair == null ? List.of() : onStep(repair, repair.onBegun(code, scope));
   }
 
   public List<HealEffect> onCompared(long task, ErrorCode code, byte[] source, byte[] local) {
@@ -184,6 +203,8 @@ public final class Healer {
     cursor = 0;
     foundInSweep = false;
     failedInSweep = false;
+    failuresInARow = 0;
+    abandoned = false;
     return listWindow();
   }
 
@@ -191,19 +212,24 @@ public final class Healer {
     state = State.LISTING;
     sweep++;
     window.clear();
+    for (long inode : failed.keySet()) {
+      if (Long.compareUnsigned(inode, cursor) > 0) {
+        window.put(inode, new Item());
+      }
+    }
     windowEnd = 0;
     moreToList = false;
     pageFailed = false;
     pagesAwaited = sources.size() + 1;
-    boolean all = firstSweep && Long.compareUnsigned(cursor, compared) >= 0;
-    if (firstSweep && !all && compared != ALL) {
+    listsAll = firstSweep && Long.compareUnsigned(cursor, compared) >= 0;
+    if (firstSweep && !listsAll && compared != ALL) {
       // Behind this inode, the sources have to list their unmarked objects, too.
       windowEnd = compared;
       moreToList = true;
     }
     List<HealEffect> effects = new ArrayList<>();
     for (int member : sources) {
-      effects.add(new HealEffect.ListSource(sweep, member, cursor, all));
+      effects.add(new HealEffect.ListSource(sweep, member, cursor, listsAll));
     }
     effects.add(new HealEffect.ListOwn(sweep, cursor));
     return effects;
@@ -260,6 +286,9 @@ public final class Healer {
               item.pendingVersions,
               item.ownDirty,
               item.sourceDirty);
+      if (listsAll || failed.getOrDefault(repair.inode(), false)) {
+        repair.compareAll();
+      }
       repairs.put(task, repair);
       effects.add(repair.start());
     }
@@ -283,14 +312,25 @@ public final class Healer {
     repairs.remove(repair.task());
     if (repair.state() == ObjectRepair.State.DONE) {
       objectsDone++;
+      failuresInARow = 0;
+      failed.remove(repair.inode());
       pauseNs = PAUSE_MIN_NS;
     } else {
       failedInSweep = true;
+      failuresInARow++;
+      failed.put(repair.inode(), repair.comparesAll());
+      if (failuresInARow >= FAILURES_IN_A_ROW_MAX || failed.size() >= FAILED_MAX) {
+        abandoned = true;
+        waiting.clear();
+      }
     }
     return fill(new ArrayList<>());
   }
 
   private List<HealEffect> onWindowDone() {
+    if (abandoned) {
+      return pause();
+    }
     List<HealEffect> effects = new ArrayList<>();
     if (firstSweep && !failedInSweep) {
       onCompared(moreToList ? windowEnd : ALL, effects);
@@ -299,6 +339,7 @@ public final class Healer {
       cursor = windowEnd;
       effects.addAll(listWindow());
     } else if (failedInSweep) {
+      firstSweep = false;
       effects.addAll(pause());
     } else {
       firstSweep = false;

@@ -14,6 +14,7 @@ import io.lockstep.storage.heal.HealEffect.Share;
 import io.lockstep.storage.heal.HealEffect.StatSource;
 import io.lockstep.storage.heal.HealEffect.SyncLocal;
 import io.lockstep.storage.marks.DirtyMark;
+import io.lockstep.storage.marks.Regions;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.List;
@@ -23,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Makes the local copy of one object equal to a source. Steps: get the source's state, begin,
- * compare and copy range by range, sync, clear the pending marks, finish. One request is
+ * compare and copy the marked regions, sync, clear the pending marks, finish. One request is
  * outstanding at a time. The caller drops replies to other tasks.
  *
  * <p>Bytes are durable before any mark is cleared (I5). If a source fails, the next one is used. If
@@ -83,7 +84,13 @@ final class ObjectRepair {
   private int source;
   private long sourceSize;
   private Range range = Range.ALL;
+
+  /** The bytes that may differ, in whole blocks. Those before {@link #offset} are done. */
+  private Regions scope = Regions.ALL;
+
   private long offset;
+  private int blocksAsked;
+  private boolean whole;
   private boolean sharing;
   private boolean deleted;
   private ErrorCode failure = ErrorCode.OK;
@@ -120,6 +127,20 @@ final class ObjectRepair {
   void limitTo(Range part) {
     range = part;
     offset = part.offset();
+  }
+
+  /** Compares all bytes, because marks say nothing about a member that was never in step (P9). */
+  void compareAll() {
+    whole = true;
+  }
+
+  boolean comparesAll() {
+    return whole;
+  }
+
+  /** The bytes that are still to be compared. */
+  long leftBytes() {
+    return scope.narrowedTo(Regions.of(offset, sourceSize)).bytes();
   }
 
   /** The source is another object of this member, so its blocks are shared where possible. */
@@ -160,7 +181,8 @@ final class ObjectRepair {
     }
     sourceSize = found.sizeBytes();
     state = State.BEGIN;
-    return new Begin(inode, task, found, sourceDirty, range.offset() > 0);
+    return new Begin(
+        inode, task, whole ? found.withoutRegions() : found, sourceDirty, range.offset() > 0);
   }
 
   @Nullable HealEffect onCompared(ErrorCode code, byte[] source, byte[] local) {
@@ -168,7 +190,7 @@ final class ObjectRepair {
     if (!code.isOk()) {
       return nextSource(code);
     }
-    int blocks = Math.min(COMPARE_BLOCKS, source.length / CRC_BYTES);
+    int blocks = Math.min(blocksAsked, source.length / CRC_BYTES);
     long from = -1;
     for (int i = 0; i <= blocks; i++) {
       boolean differs = i < blocks && !sameBlock(source, local, i);
@@ -180,8 +202,8 @@ final class ObjectRepair {
       }
     }
     // A short answer means that a client has truncated the object meanwhile, there and here.
-    offset += (long) COMPARE_BLOCKS * Limits.BLOCK_BYTES;
-    if (blocks < COMPARE_BLOCKS) {
+    offset += (long) blocksAsked * Limits.BLOCK_BYTES;
+    if (blocks < blocksAsked) {
       offset = Math.max(offset, sourceSize);
     }
     return copyOrCompare();
@@ -205,7 +227,7 @@ final class ObjectRepair {
   /** Takes the answer to every other request. */
   @Nullable HealEffect onDone(ErrorCode code) {
     return switch (state) {
-      case BEGIN -> onBegun(code);
+      case BEGIN -> onBegun(code, Regions.ALL);
       case COPY -> code.isOk() ? copyOrCompare() : nextSource(code);
       case SYNC, DELETE -> code.isOk() ? beginClearing() : fail(code);
       case CLEAR_PENDING -> code.isOk() ? clearNext() : fail(code);
@@ -219,7 +241,9 @@ final class ObjectRepair {
    * An object that is deleted here stays deleted, whether the sources know it or have forgotten it.
    * So no member misses anything, and the pending marks are cleared.
    */
-  private @Nullable HealEffect onBegun(ErrorCode code) {
+  @Nullable HealEffect onBegun(ErrorCode code, Regions toCompare) {
+    Check.that(state == State.BEGIN, "object %x was begun in %s", inode, state);
+    scope = toCompare;
     if (code == ErrorCode.OBJECT_DELETED) {
       deleted = true;
       return beginClearing();
@@ -256,9 +280,12 @@ final class ObjectRepair {
       state = State.SHARE;
       return new Share(inode, task, new Range(offset, Math.min(end, offset + SHARE_BYTES_MAX)));
     }
+    Range region = scope.next(offset);
+    offset = Math.max(offset, region == null ? end : region.offset());
     if (offset < end) {
       state = State.COMPARE;
-      return new Compare(inode, task, member(), offset, COMPARE_BLOCKS);
+      blocksAsked = (int) Math.min(COMPARE_BLOCKS, (region.end() - offset) / Limits.BLOCK_BYTES);
+      return new Compare(inode, task, member(), offset, blocksAsked);
     }
     state = State.SYNC;
     return new SyncLocal(inode, task);

@@ -3,6 +3,7 @@ package io.lockstep.storage.heal;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Range;
 import io.lockstep.core.Token;
+import io.lockstep.storage.marks.Regions;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -59,6 +60,11 @@ public final class Settler {
     return effects(repair.onStat(usable, bytes));
   }
 
+  /** {@code scope} are the bytes to compare, in whole blocks. */
+  public List<HealEffect> onBegun(ErrorCode code, Regions scope) {
+    return effects(repair.onBegun(code, scope));
+  }
+
   public List<HealEffect> onCompared(ErrorCode code, byte[] source, byte[] local) {
     return effects(repair.onCompared(code, source, local));
   }
@@ -70,6 +76,11 @@ public final class Settler {
 
   public List<HealEffect> onDone(ErrorCode code) {
     return effects(repair.onDone(code));
+  }
+
+  /** The bytes that are still to be compared. */
+  public long leftBytes() {
+    return repair.leftBytes();
   }
 
   public boolean isEnded() {

@@ -11,8 +11,8 @@ public sealed interface Decision {
    * The request may go on.
    *
    * @param marks the object's marks from now on
-   * @param persist whether the marks have changed. They must then be durable before the request is
-   *     executed or answered
+   * @param persist whether the stored marks have changed. They must then be durable before the
+   *     request is executed or answered
    */
   record Admit(ObjectMarks marks, boolean persist) implements Decision {}
 }

@@ -25,12 +25,20 @@ public class MarkRules {
 
   protected MarkRules() {}
 
+  /** As the other {@code onWrite}, for a change that may touch any byte. */
+  public final Decision onWrite(ObjectMarks marks, WriteContext context, boolean data) {
+    return onWrite(marks, context, data, Regions.ALL, 0);
+  }
+
   /**
    * A write, truncate, allocate, or a pre-op alone.
    *
    * @param data whether bytes will be touched: the object then exists
+   * @param bytes those that may change; not the zeros by which the object grows
+   * @param sizeBytes of the object before the change
    */
-  public final Decision onWrite(ObjectMarks marks, WriteContext context, boolean data) {
+  public final Decision onWrite(
+      ObjectMarks marks, WriteContext context, boolean data, Regions bytes, long sizeBytes) {
     if (marks.tombstone()) {
       return new Refuse(ErrorCode.OBJECT_DELETED);
     }
@@ -45,10 +53,11 @@ public class MarkRules {
         marks.dirty() == null || marks.dirty().isOlderThan(context.token(), context.cycle());
     boolean pendingStand = renew ? context.absent().isEmpty() : allStand(marks, context);
     boolean present = marks.present() || data;
+    MarkedRegions regions = renew && marks.dirty() != null ? afterRenewal(marks) : marks.regions();
+    ObjectMarks next = marks.withRegions(regions.onWrite(bytes, sizeBytes, regionBytes()));
     if (!renew && pendingStand && present == marks.present()) {
-      return new Admit(marks, false);
+      return new Admit(next, widensIntent(marks, next));
     }
-    ObjectMarks next = marks;
     if (marks.newest().isOlderThan(context.token())) {
       next = next.withNewest(context.token());
     }
@@ -63,19 +72,40 @@ public class MarkRules {
 
   /**
    * Removes the dirty mark if it has this token and cycle (P7), and a pending mark exists for each
-   * member of {@code absent} (P2). Another dirty mark, or none, is left alone and is no error.
+   * member of {@code absent} (P2). Another dirty mark, or none, is left alone and is no error. If
+   * the named mark was replaced, only its regions are removed: a file that is written all the time
+   * is never without a mark.
    */
   public final Decision onClearDirty(
       ObjectMarks marks, Token token, long cycle, Collection<Integer> absent) {
-    if (marks.dirty() == null || !isTheMark(marks.dirty(), token, cycle)) {
-      return new Admit(marks, false);
+    boolean told = absent.stream().allMatch(member -> stands(marks, member));
+    if (marks.dirty() != null && isTheMark(marks.dirty(), token, cycle)) {
+      return told
+          ? new Admit(maybeClearRegions(marks.withDirty(null)), true)
+          : new Refuse(ErrorCode.CONFLICT);
     }
-    for (int member : absent) {
-      if (!stands(marks, member)) {
-        return new Refuse(ErrorCode.CONFLICT);
-      }
+
+    if (told && !marks.healing() && marks.regions().shrinksBy(token, cycle)) {
+      return new Admit(marks.withRegions(marks.regions().onEarlierCleared(regionBytes())), true);
     }
-    return new Admit(marks.withDirty(null), true);
+    return new Admit(marks, false);
+  }
+
+  /** The copy has missed nothing. Only pending marks about others still need the missed regions. */
+  public final ObjectMarks onInStep(ObjectMarks marks) {
+    return keepsMissed(marks) ? marks : marks.withRegions(marks.regions().withoutMissed());
+  }
+
+  /**
+   * A heal, or a copy of another object, has ended. Settling keeps its regions, because other
+   * members may not have followed yet.
+   */
+  public final ObjectMarks onHealed(ObjectMarks marks) {
+    return onInStep(maybeClearRegions(marks));
+  }
+
+  private static ObjectMarks maybeClearRegions(ObjectMarks marks) {
+    return marks.isSettled() ? marks.withRegions(marks.regions().onCleared()) : marks;
   }
 
   /** The member has healed the object. Removes this version of its pending mark (P10). */
@@ -128,6 +158,16 @@ public class MarkRules {
         true);
   }
 
+  /** As the other {@code onRepairBegin}, for the whole object. */
+  public final Decision onRepairBegin(
+      ObjectMarks marks,
+      Token newest,
+      @Nullable DirtyMark sourceDirty,
+      Collection<Integer> missedBy,
+      long epoch) {
+    return onRepairBegin(marks, newest, sourceDirty, missedBy, epoch, Regions.ALL);
+  }
+
   /**
    * The bytes of the object are about to be replaced from a source whose newest token is {@code
    * newest}.
@@ -136,17 +176,19 @@ public class MarkRules {
    *     gets it too
    * @param missedBy members out of step that the source has a pending mark about. They also miss
    *     what this copy gets, and may have to heal from it alone (P2)
+   * @param scope the bytes that may be replaced
    */
   public final Decision onRepairBegin(
       ObjectMarks marks,
       Token newest,
       @Nullable DirtyMark sourceDirty,
       Collection<Integer> missedBy,
-      long epoch) {
+      long epoch,
+      Regions scope) {
     if (marks.tombstone()) {
       return new Refuse(ErrorCode.OBJECT_DELETED);
     }
-    ObjectMarks next = marks;
+    ObjectMarks next = withRepaired(marks, scope);
     if (marks.newest().isOlderThan(newest)) {
       next = next.withNewest(newest);
     }
@@ -173,14 +215,51 @@ public class MarkRules {
 
   /** The bytes are about to be deleted. The copy is not whole until a heal has ended. */
   public final Admit onRenewal(ObjectMarks marks) {
-    boolean whole = !marks.tombstone() && marks.copy() == Copy.WHOLE;
-    return new Admit(whole ? marks.withCopy(Copy.HALF) : marks, whole);
+    if (marks.tombstone()) {
+      return new Admit(marks, false);
+    }
+    ObjectMarks next =
+        withRepaired(marks.healing() ? marks : marks.withCopy(Copy.HALF), Regions.ALL);
+    return new Admit(next, !next.equals(marks));
   }
 
   /** A sync of the bytes failed. Neither this run nor a later one may trust them. */
   public final Decision onSyncFailed(ObjectMarks marks) {
     ObjectMarks next = marks.tombstone() ? marks : marks.withCopy(afterFailedSync(marks));
     return new Admit(next, !next.equals(marks));
+  }
+
+  /** The unit in which marks name bytes: a multiple of the block size. */
+  protected long regionBytes() {
+    return 1 << 20;
+  }
+
+  /** I13: whether a write must wait until a wider intent is durable. */
+  protected boolean widensIntent(ObjectMarks before, ObjectMarks after) {
+    return !after.regions().intent().equals(before.regions().intent());
+  }
+
+  /** I13: the regions of a dirty mark outlive it if a newer one takes its place. */
+  protected MarkedRegions afterRenewal(ObjectMarks marks) {
+    return marks.regions().onReplaced(marks.dirty());
+  }
+
+  /** I13: what a repair changes is marked like a write. */
+  protected ObjectMarks withRepaired(ObjectMarks marks, Regions scope) {
+    return marks.withRegions(marks.regions().onRepair(scope));
+  }
+
+  /** I13: whether another member still needs to know what it has missed. */
+  protected boolean keepsMissed(ObjectMarks marks) {
+    return !marks.pending().isEmpty();
+  }
+
+  /**
+   * I13: whether a mount may clear a mark that an earlier run has left. That run may have lost
+   * writes.
+   */
+  public boolean letsMountClearResidue() {
+    return false;
   }
 
   /** The state of the copy after a failed sync. */

@@ -12,18 +12,23 @@ import java.util.TreeMap;
  * Encodes and decodes {@link ObjectMarks} as stored, big-endian. The store appends a checksum.
  *
  * <pre>
- * u8  version = 1
+ * u8  version: 1, or 2 if regions follow (from feature level 2 on)
  * u8  flags: 1 tombstone, 2 present, 4 healing, 8 dirty, 16 lost (beside healing)
  * u64 newest.term   u64 newest.sequence
  * u64 versions      u64 size
  * if dirty:  u64 token.term  u64 token.sequence  u64 cycle  u32 layer
  * u8  count of pending marks, each:  u32 member  u64 version  u64 epoch
+ * if version 2, the regions of the intent, and then the missed ones:
+ *   u16 count of ranges, each:  u32 first block  u32 block behind the last (2^32 - 1 = no end)
  * </pre>
+ *
+ * <p>The marks of version 1 speak of the whole object.
  *
  * <p>Immutable.
  */
 public final class MarksFormat {
-  private static final int VERSION = 1;
+  private static final int PLAIN = 1;
+  private static final int WITH_REGIONS = 2;
   private static final int TOMBSTONE = 1;
   private static final int PRESENT = 2;
   private static final int HEALING = 4;
@@ -40,18 +45,20 @@ public final class MarksFormat {
 
   public static byte[] encode(ObjectMarks marks) {
     DirtyMark dirty = marks.dirty();
+    byte[] regions = regions(marks);
     ByteBuffer bytes =
         ByteBuffer.allocate(
             FIXED_BYTES
                 + (dirty == null ? 0 : DIRTY_BYTES)
-                + marks.pending().size() * PENDING_BYTES);
+                + marks.pending().size() * PENDING_BYTES
+                + regions.length);
     int flags =
         (marks.tombstone() ? TOMBSTONE : 0)
             | (marks.present() ? PRESENT : 0)
             | (marks.healing() ? HEALING : 0)
             | (marks.copy() == Copy.LOST ? LOST : 0)
             | (dirty != null ? DIRTY : 0);
-    bytes.put((byte) VERSION).put((byte) flags);
+    bytes.put((byte) (regions.length == 0 ? PLAIN : WITH_REGIONS)).put((byte) flags);
     putToken(bytes, marks.newest());
     bytes.putLong(marks.versions()).putLong(marks.size());
     if (dirty != null) {
@@ -63,7 +70,18 @@ public final class MarksFormat {
         .pending()
         .forEach(
             (member, mark) -> bytes.putInt(member).putLong(mark.version()).putLong(mark.epoch()));
-    return bytes.array();
+    return bytes.put(regions).array();
+  }
+
+  /** Empty if version 1 says the same. */
+  private static byte[] regions(ObjectMarks marks) {
+    MarkedRegions stored = MarkedRegions.stored(marks.regions().intent(), marks.regions().missed());
+    if (stored.equals(marks.withoutRegions().regions())) {
+      return new byte[0];
+    }
+    byte[] intent = stored.intent().encode();
+    byte[] missed = stored.missed().encode();
+    return ByteBuffer.allocate(intent.length + missed.length).put(intent).put(missed).array();
   }
 
   /** Decodes stored marks; CORRUPT or WRONG_VERSION if {@code stored} is invalid. */
@@ -73,10 +91,10 @@ public final class MarksFormat {
     }
     ByteBuffer bytes = ByteBuffer.wrap(stored);
     int version = bytes.get();
-    if (version != VERSION) {
+    if (version != PLAIN && version != WITH_REGIONS) {
       throw new Outcome(
           ErrorCode.WRONG_VERSION,
-          "a record of marks has format " + version + ", known is " + VERSION);
+          "a record of marks has format " + version + ", known are up to " + WITH_REGIONS);
     }
     int flags = bytes.get();
     Token newest = token(bytes);
@@ -89,22 +107,31 @@ public final class MarksFormat {
     DirtyMark dirty =
         dirtyBytes == 0 ? null : new DirtyMark(token(bytes), bytes.getLong(), bytes.getInt());
     int count = bytes.get() & 0xff;
-    if (count > PENDING_MAX || bytes.remaining() != count * PENDING_BYTES) {
+    if (count > PENDING_MAX || bytes.remaining() < count * PENDING_BYTES) {
       throw new Outcome(ErrorCode.CORRUPT, "a record of marks says " + count + " pending marks");
     }
     SortedMap<Integer, Pending> pending = new TreeMap<>();
     for (int i = 0; i < count; i++) {
       pending.put(bytes.getInt(), new Pending(bytes.getLong(), bytes.getLong()));
     }
-    return new ObjectMarks(
-        newest,
-        dirty,
-        pending,
-        versions,
-        (flags & TOMBSTONE) != 0,
-        copy(flags),
-        (flags & PRESENT) != 0,
-        size);
+    ObjectMarks marks =
+        new ObjectMarks(
+            newest,
+            dirty,
+            pending,
+            versions,
+            (flags & TOMBSTONE) != 0,
+            copy(flags),
+            (flags & PRESENT) != 0,
+            size);
+    if (version == WITH_REGIONS) {
+      marks = marks.withRegions(MarkedRegions.stored(Regions.decode(bytes), Regions.decode(bytes)));
+    }
+    if (bytes.hasRemaining()) {
+      throw new Outcome(
+          ErrorCode.CORRUPT, "a record of marks has " + bytes.remaining() + " bytes too many");
+    }
+    return marks;
   }
 
   private static Copy copy(int flags) {

@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param copy whether the bytes and their stored checksums can be trusted after a crash
  * @param present whether a file with the object's bytes belongs to this record
  * @param size of that file when the last mark was cleared; valid only if the object is settled
+ * @param regions the bytes that the marks speak of
  */
 public record ObjectMarks(
     Token newest,
@@ -26,7 +27,8 @@ public record ObjectMarks(
     boolean tombstone,
     Copy copy,
     boolean present,
-    long size) {
+    long size,
+    MarkedRegions regions) {
   /** The marks of an object that was never written. */
   public static final ObjectMarks NONE =
       new ObjectMarks(
@@ -39,6 +41,28 @@ public record ObjectMarks(
 
   public ObjectMarks {
     pending = Collections.unmodifiableSortedMap(pending);
+  }
+
+  /** Marks that speak of the whole object. */
+  public ObjectMarks(
+      Token newest,
+      @Nullable DirtyMark dirty,
+      SortedMap<Integer, Pending> pending,
+      long versions,
+      boolean tombstone,
+      Copy copy,
+      boolean present,
+      long size) {
+    this(
+        newest,
+        dirty,
+        pending,
+        versions,
+        tombstone,
+        copy,
+        present,
+        size,
+        MarkedRegions.whole(dirty != null || copy != Copy.WHOLE, !pending.isEmpty()));
   }
 
   /** Whether the bytes are not whole, so that no client may read them. */
@@ -61,15 +85,18 @@ public record ObjectMarks(
   }
 
   ObjectMarks withNewest(Token token) {
-    return new ObjectMarks(token, dirty, pending, versions, tombstone, copy, present, size);
+    return new ObjectMarks(
+        token, dirty, pending, versions, tombstone, copy, present, size, regions);
   }
 
   ObjectMarks withDirty(@Nullable DirtyMark mark) {
-    return new ObjectMarks(newest, mark, pending, versions, tombstone, copy, present, size);
+    return new ObjectMarks(
+        newest, mark, pending, versions, tombstone, copy, present, size, regions);
   }
 
   ObjectMarks withPending(SortedMap<Integer, Pending> marks, long lastVersion) {
-    return new ObjectMarks(newest, dirty, marks, lastVersion, tombstone, copy, present, size);
+    return new ObjectMarks(
+        newest, dirty, marks, lastVersion, tombstone, copy, present, size, regions);
   }
 
   ObjectMarks withoutPending(int member) {
@@ -78,17 +105,32 @@ public record ObjectMarks(
     return withPending(rest, versions);
   }
 
+  ObjectMarks withRegions(MarkedRegions now) {
+    return now.equals(regions)
+        ? this
+        : new ObjectMarks(newest, dirty, pending, versions, tombstone, copy, present, size, now);
+  }
+
+  /** The same marks, about the whole object. */
+  public ObjectMarks withoutRegions() {
+    return new ObjectMarks(newest, dirty, pending, versions, tombstone, copy, present, size);
+  }
+
+  /** A lost copy may differ anywhere. */
   ObjectMarks withCopy(Copy now) {
-    return new ObjectMarks(newest, dirty, pending, versions, tombstone, now, present, size);
+    MarkedRegions where = now == Copy.LOST ? regions.onRepair(Regions.ALL) : regions;
+    return new ObjectMarks(newest, dirty, pending, versions, tombstone, now, present, size, where);
   }
 
   /** The same marks, with or without a file on the disk. */
   public ObjectMarks withPresent(boolean nowPresent) {
-    return new ObjectMarks(newest, dirty, pending, versions, tombstone, copy, nowPresent, size);
+    return new ObjectMarks(
+        newest, dirty, pending, versions, tombstone, copy, nowPresent, size, regions);
   }
 
   /** The same marks, with the size of the file now that no write or repair is in flight. */
   public ObjectMarks withSize(long sizeBytes) {
-    return new ObjectMarks(newest, dirty, pending, versions, tombstone, copy, present, sizeBytes);
+    return new ObjectMarks(
+        newest, dirty, pending, versions, tombstone, copy, present, sizeBytes, regions);
   }
 }

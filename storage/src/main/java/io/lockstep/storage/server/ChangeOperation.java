@@ -7,6 +7,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Token;
 import io.lockstep.storage.heal.TakenRanges;
 import io.lockstep.storage.marks.Decision;
+import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.marks.WriteContext;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.StoredObject;
@@ -36,6 +37,9 @@ abstract class ChangeOperation extends RequestOperation {
 
   /** Whether the change touches bytes, not only marks. */
   abstract boolean touchesData();
+
+  /** The bytes that may change (I13). The zeros by which the object grows do not count. */
+  abstract Regions changedBytes(StoredObject target);
 
   /** How many more bytes the change may need on the disk; never negative. */
   abstract long bytesNeeded(StoredObject target);
@@ -84,7 +88,9 @@ abstract class ChangeOperation extends RequestOperation {
                 object.marks(),
                 new WriteContext(
                     token, context.getCycle(), 0, view.epoch(), context.getAbsentList()),
-                touchesData());
+                touchesData(),
+                changedBytes(object),
+                object.sizeBytes());
     if (decision instanceof Decision.Refuse refuse) {
       onRefused(agent, token, refuse.code());
     }
@@ -92,6 +98,8 @@ abstract class ChangeOperation extends RequestOperation {
     Decision.Admit admit = (Decision.Admit) decision;
     if (admit.persist()) {
       agent.putMarks(replica(), object, admit.marks(), batch, true);
+    } else {
+      object.setMarks(admit.marks());
     }
     object.admit();
     return true;

@@ -3,6 +3,7 @@ package io.lockstep.storage.server;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.server.RequestOperation.Call;
 import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.WrittenRanges;
@@ -28,6 +29,11 @@ final class Changes {
       @Override
       boolean touchesData() {
         return length > 0;
+      }
+
+      @Override
+      Regions changedBytes(StoredObject target) {
+        return Regions.of(ranges);
       }
 
       @Override
@@ -84,6 +90,11 @@ final class Changes {
       }
 
       @Override
+      Regions changedBytes(StoredObject target) {
+        return Regions.NONE;
+      }
+
+      @Override
       long bytesNeeded(StoredObject target) {
         return 0;
       }
@@ -116,6 +127,13 @@ final class Changes {
       @Override
       boolean wantsSyncFirst(StoredObject target) throws IOException {
         return target.wantsSyncBeforeCut(request.getSize());
+      }
+
+      @Override
+      Regions changedBytes(StoredObject target) {
+        // An admitted change may still make the object longer.
+        return Regions.of(
+            request.getSize(), target.hasAdmitted() ? Long.MAX_VALUE : target.sizeBytes());
       }
 
       @Override
@@ -153,6 +171,13 @@ final class Changes {
         if (request.getLength() == 0) {
           throw new Outcome(ErrorCode.INVALID_ARGUMENT, "nothing to allocate");
         }
+      }
+
+      @Override
+      Regions changedBytes(StoredObject target) {
+        return zeroes
+            ? Regions.of(request.getOffset(), request.getOffset() + request.getLength())
+            : Regions.NONE;
       }
 
       @Override

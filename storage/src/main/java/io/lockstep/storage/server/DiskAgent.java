@@ -4,7 +4,9 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Agent;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.IoReason;
+import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.Decision;
@@ -189,9 +191,20 @@ final class DiskAgent {
       ObjectMarks marks,
       DbBatch batch,
       boolean mustBeDurable) {
-    batch.putMarks(object.key(), marks, mustBeDurable);
-    replica.onMarks(object.marks(), marks);
-    object.setMarks(marks);
+    ObjectMarks next = marks;
+    if (!marksRegions()) {
+      next = marks.withoutRegions();
+    } else if (replica.view().mode() == MemberMode.RW) {
+      next = markRules().onInStep(marks);
+    }
+    batch.putMarks(object.key(), next, mustBeDurable);
+    replica.onMarks(object.marks(), next);
+    object.setMarks(next);
+  }
+
+  /** Whether marks name regions. If not, each mark means the whole object. */
+  boolean marksRegions() {
+    return tools.data().level() >= FeatureLevel.SECOND;
   }
 
   private List<DiskOperation> take() {

@@ -9,6 +9,7 @@ import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.heal.Healer;
 import io.lockstep.storage.heal.SourceState;
 import io.lockstep.storage.marks.DirtyMark;
+import io.lockstep.storage.marks.Regions;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
@@ -23,7 +24,9 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetConfigMessage;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -46,6 +49,10 @@ final class HealRunner implements RepairSteps.Machine {
   private final Healer healer;
   private final RepairSteps steps;
   private final long beganNs;
+
+  /** The highest offset that any try has reached in each unfinished object. */
+  private final Map<Long, Long> reached = new HashMap<>();
+
   private boolean stopped;
   private long counted;
 
@@ -102,6 +109,9 @@ final class HealRunner implements RepairSteps.Machine {
   }
 
   private void run(List<HealEffect> effects) {
+    if (healer.state() == Healer.State.REPAIRING || healer.state() == Healer.State.REPORTING) {
+      replica.stalls.onAdvanced(replica.set, 0);
+    }
     context.counters().healedObjects.add(healer.objectsDone() - counted);
     counted = healer.objectsDone();
     for (HealEffect effect : effects) {
@@ -118,24 +128,32 @@ final class HealRunner implements RepairSteps.Machine {
             .control()
             .schedule(
                 pause.delayNs(), () -> ifRunning(() -> run(healer.onPauseOver(pause.sweep()))));
-      } else if (effect instanceof HealEffect.Compare) {
-        inTurn(effect, 0);
-      } else if (effect instanceof HealEffect.Copy copy) {
-        inTurn(effect, copy.length());
+      } else if (effect instanceof HealEffect.Compare compare) {
+        onReached(compare.inode(), compare.offset());
+        inTurn(effect);
+      } else if (effect instanceof HealEffect.Copy) {
+        inTurn(effect);
       } else {
+        if (effect instanceof HealEffect.Finish finish) {
+          reached.remove(finish.inode());
+          replica.stalls.onAdvanced(replica.set, finish.inode());
+        }
         steps.run(effect);
       }
     }
   }
 
+  private void onReached(long inode, long offset) {
+    if (offset > reached.getOrDefault(inode, -1L)) {
+      reached.put(inode, offset);
+      replica.stalls.onAdvanced(replica.set, inode);
+    }
+  }
+
   /** Runs a step that reads or copies bytes when the rate of the daemon allows it. */
-  private void inTurn(HealEffect effect, long bytes) {
+  private void inTurn(HealEffect effect) {
     long delayNs = context.healRate().delayNs(context.nowNs());
-    Runnable step =
-        () -> {
-          context.healRate().onUsed(bytes, context.nowNs());
-          steps.run(effect);
-        };
+    Runnable step = () -> steps.run(effect);
     if (delayNs == 0) {
       step.run();
     } else {
@@ -191,8 +209,9 @@ final class HealRunner implements RepairSteps.Machine {
   private void onListed(HealEffect.ListSource effect, Reply reply) {
     ErrorCode code = Replies.code(reply);
     if (!code.isOk()) {
-      replica.note(
-          "heal: member "
+      onFailure(
+          0,
+          "member "
               + effect.member()
               + " does not list its marks: "
               + code
@@ -282,14 +301,14 @@ final class HealRunner implements RepairSteps.Machine {
 
   @Override
   public void onStat(long task, ErrorCode code, SourceState found) {
-    noteFailure("state", code);
+
     ifRunning(() -> run(healer.onStat(task, code, found)));
   }
 
   @Override
   public void onCompared(long task, ErrorCode code, byte[] source, byte[] local) {
-    noteFailure("compare", code);
-    // Only the answer says how much there was to read.
+
+    // Only the answer says how much there was to read. Copying the same bytes does not count again.
     long blocks = source.length / Integer.BYTES;
     context.healRate().onUsed(blocks * Limits.BLOCK_BYTES, context.nowNs());
     ifRunning(() -> run(healer.onCompared(task, code, source, local)));
@@ -297,13 +316,20 @@ final class HealRunner implements RepairSteps.Machine {
 
   @Override
   public void onDone(long task, ErrorCode code) {
-    noteFailure("copy", code);
+
     ifRunning(() -> run(healer.onDone(task, code)));
   }
 
-  private void noteFailure(String step, ErrorCode code) {
-    if (!code.isOk()) {
-      replica.note("heal: " + step + " failed: " + code);
+  @Override
+  public void onBegun(long task, ErrorCode code, Regions scope) {
+    ifRunning(() -> run(healer.onBegun(task, code, scope)));
+  }
+
+  @Override
+  public void onFailure(long inode, String cause) {
+    if (!stopped) {
+      replica.note("heal: " + cause);
+      replica.stalls.onFailed(replica.set, inode, cause, context.nowNs());
     }
   }
 }

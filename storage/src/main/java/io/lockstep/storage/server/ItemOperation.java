@@ -8,10 +8,11 @@ import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.StoredObject;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.message.ClearDirty;
 import io.lockstep.wire.message.SyncObjects;
 import java.io.IOException;
 import java.util.LinkedHashSet;
-import java.util.List;
 import java.util.Set;
 
 /**
@@ -92,17 +93,17 @@ abstract class ItemOperation extends DiskOperation {
   /** Removes this dirty mark, once the data is durable and all absent have pending marks. */
   static DiskOperation clearDirty(
       Replica replica,
-      long epoch,
-      long inode,
-      Token token,
-      long cycle,
-      List<Integer> absent,
+      ClearDirty request,
+      ClearDirty.Item item,
+      boolean byMount,
       BatchReply gather) {
-    return new ItemOperation(replica, inode, gather) {
+    Token token = Convert.token(item.getToken());
+    long cycle = item.getCycle();
+    return new ItemOperation(replica, item.getInode(), gather) {
       @Override
       boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
-        Replica.View view = replica.checkEpoch(epoch);
-        Set<Integer> missed = new LinkedHashSet<>(absent);
+        Replica.View view = replica.checkEpoch(request.getEpoch());
+        Set<Integer> missed = new LinkedHashSet<>(request.getAbsentList());
         missed.addAll(view.config().absent());
         StoredObject object = object(agent);
         if (ObjectReset.holds(agent, replica, object, this)) {
@@ -115,10 +116,21 @@ abstract class ItemOperation extends DiskOperation {
         }
         object.repair().noteCleared(token, cycle);
         Decision.Admit admit = (Decision.Admit) decision;
-        if (!admit.persist()) {
+        boolean stays =
+            byMount
+                && view.config().open()
+                && object.repair().hasResidue()
+                && !agent.markRules().letsMountClearResidue();
+        if (!admit.persist() || stays) {
           return true;
         }
         checkUsable(object);
+        if (admit.marks().dirty() != null) {
+          // Only the regions of an earlier cycle go. The sender has had their bytes synced.
+          object.storeSums();
+          agent.putMarks(replica, object, admit.marks(), batch, false);
+          return true;
+        }
         if (object.hasAdmitted()) {
           agent.resume(this);
           return false;
@@ -148,6 +160,7 @@ abstract class ItemOperation extends DiskOperation {
     if (marks.isSettled()) {
       next = marks.withPresent(object.exists()).withSize(object.sizeBytes());
       object.flushSums(batch);
+      object.repair().forgetResidue();
     }
     agent.putMarks(replica, object, next, batch, false);
   }

@@ -6,6 +6,7 @@ import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Token;
 import io.lockstep.storage.marks.Decision;
+import io.lockstep.storage.marks.MarkedRegions;
 import io.lockstep.storage.server.RequestOperation.Call;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.StoredObject;
@@ -15,6 +16,7 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.HashObject;
 import io.lockstep.wire.message.HashObjectReply;
 import io.lockstep.wire.message.ObjectContext;
+import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.PullObject;
 import io.lockstep.wire.message.ReadObject;
 import io.lockstep.wire.message.Reply;
@@ -120,7 +122,16 @@ final class Reads {
                   + " bytes, the disk "
                   + object.sizeBytes());
         }
-        reply(state(object));
+        Reply.Builder reply = state(object).toBuilder();
+        ObjectState.Builder state =
+            reply.getObjectStateBuilder().setStamp(object.repair().stamp(agent.nowNs()));
+        if (agent.marksRegions()) {
+          MarkedRegions regions = object.marks().regions();
+          state
+              .setUnsettledRegions(ByteString.copyFrom(regions.unsettled().encode()))
+              .setMissedRegions(ByteString.copyFrom(regions.missed().encode()));
+        }
+        reply(reply.build());
         return false;
       }
     };

@@ -1,13 +1,10 @@
 package io.lockstep.storage.server;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.core.Token;
-import io.lockstep.storage.heal.HealRules;
-import io.lockstep.storage.heal.SourceState;
 import io.lockstep.storage.heal.TakenRanges;
 import io.lockstep.storage.marks.Copy;
 import io.lockstep.storage.marks.Decision;
@@ -19,8 +16,7 @@ import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.Set;
-import java.util.TreeSet;
+import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,8 +37,14 @@ abstract class RepairOperation extends DiskOperation {
    * @param task owner of the object
    * @param seal for settling, the token that the object is sealed with. A newer token means a new
    *     lease holder, whose writes must not be overwritten. Null for a heal
+   * @param onFailure gets the cause and the inode of each failed step, on any thread
    */
-  record Owner(Replica replica, long epoch, long task, @Nullable Token seal) {
+  record Owner(
+      Replica replica,
+      long epoch,
+      long task,
+      @Nullable Token seal,
+      ObjLongConsumer<String> onFailure) {
     boolean settling() {
       return seal != null;
     }
@@ -87,6 +89,7 @@ abstract class RepairOperation extends DiskOperation {
 
   @Override
   final void onFailed(ErrorCode code, String message) {
+    owner.onFailure().accept(message, inode);
     listener.onEnded(code, NO_SUMS, object);
   }
 
@@ -145,108 +148,13 @@ abstract class RepairOperation extends DiskOperation {
         });
   }
 
-  /**
-   * Other members that are out of step and that the source has a pending mark about. This copy
-   * needs the same marks: it may become the only one that they can heal from.
-   */
-  private static Set<Integer> outOfStep(Replica.View view, SourceState source) {
-    Set<Integer> missing = new TreeSet<>();
-    for (Member member : view.config().members()) {
-      boolean other = member.id() != view.member() && member.mode() != MemberMode.RW;
-      if (other && source.missedBy().contains(member.id())) {
-        missing.add(member.id());
-      }
-    }
-    return missing;
-  }
-
-  /** Takes the object for this task. Copies the source's token, marks and size. */
-  static DiskOperation begin(
-      Owner owner,
-      long inode,
-      SourceState source,
-      @Nullable DirtyMark sourceDirty,
-      boolean continues,
-      Listener listener) {
-    return new RepairOperation(owner, inode, listener) {
-      /**
-       * A heal can begin a stopped object anew, but not if a client wrote to it at this epoch: the
-       * source may not have those bytes yet.
-       */
-      @Override
-      boolean servesStopped(DiskAgent agent) {
-        return !owner.settling() && !taken().isTouched() && !agent.isSyncing(object());
-      }
-
-      @Override
-      boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
-        if (object().hasAdmitted()) {
-          agent.resume(this);
-          return false;
-        }
-        checkSeal(object().marks().newest());
-        checkSeal(source.newest());
-        // Tasks of settlers are negative.
-        if (!owner.settling() && object().repairTask() < 0) {
-          throw new Outcome(ErrorCode.CONFLICT, "the object is being settled");
-        }
-        if (!object().exists() && !object().marks().tombstone() && source.sizeBytes() > 0) {
-          agent.space().inodes().checkRoomForRepair();
-        }
-        Decision decision =
-            agent
-                .markRules()
-                .onRepairBegin(
-                    object().marks(),
-                    source.newest(),
-                    object().repair().uncleared(sourceDirty),
-                    outOfStep(owner.replica().view(), source),
-                    owner.epoch());
-        if (decision instanceof Decision.Refuse refuse) {
-          throw new Outcome(refuse.code(), "object " + object().key() + " is dead here");
-        }
-        Decision.Admit admit = (Decision.Admit) decision;
-        if (admit.persist()) {
-          agent.putMarks(owner.replica(), object(), admit.marks(), batch, true);
-        }
-        return true;
-      }
-
-      @Override
-      void onCommitted(DiskAgent agent) throws Outcome {
-        if (object().isLost()) {
-          object().renew();
-        }
-        object().refresh();
-        if (continues) {
-          object().continueRepair(owner.task());
-        } else {
-          object().beginRepair(owner.task());
-        }
-        HealRules rules = agent.healRules();
-        if (owner.settling() || rules.isSuperseded(taken(), source.newest())) {
-          object().repair().clearTaken();
-        }
-        long sourceSize = source.sizeBytes();
-        long target = rules.targetSize(taken(), object().sizeBytes(), sourceSize);
-        if (target != object().sizeBytes()) {
-          object().truncate(target);
-        }
-        // Bytes beyond the source's end that no client wrote are left over from older contents.
-        for (Range stale : rules.writable(taken(), sourceSize, Math.max(sourceSize, target))) {
-          object().zero(stale.offset(), stale.end());
-        }
-        done(NO_SUMS);
-      }
-    };
-  }
-
   /** Returns the checksums of a range of the local file. */
   static DiskOperation hash(Owner owner, long inode, long offset, int blocks, Listener listener) {
     return new RepairOperation(owner, inode, listener) {
       @Override
       boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
         checkOwner();
+        object().repair().advanceTo(offset);
         done(object().audit().hashAndLearn(offset, blocks));
         return false;
       }
@@ -301,6 +209,8 @@ abstract class RepairOperation extends DiskOperation {
       @Override
       boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
         checkOwner();
+        // Settling is repeated if another member fails. A heal is repeated for a new mark.
+        object().repair().advanceTo(owner.settling() ? Long.MAX_VALUE : 0);
         sync(agent);
         return false;
       }
@@ -311,12 +221,15 @@ abstract class RepairOperation extends DiskOperation {
    * Ends a repair after which the object equals the source. Also removes the dirty mark that the
    * heal found at its begin, unless a client has changed the object since, and any dirty mark of a
    * lease that has ended.
+   *
+   * @param copy whether the source is another object
    */
   static DiskOperation finish(
       Owner owner,
       long inode,
       @Nullable DirtyMark ownDirty,
       boolean keepsDirty,
+      boolean copy,
       Listener listener) {
     return new RepairOperation(owner, inode, listener) {
       @Override
@@ -334,8 +247,13 @@ abstract class RepairOperation extends DiskOperation {
           agent.sync(object(), (code, message) -> onSynced(agent, code, message));
           return false;
         }
-        if (admit.persist()) {
-          ItemOperation.settle(agent, owner.replica(), object(), admit.marks(), batch);
+        ObjectMarks next = admit.marks();
+        if (copy || !owner.settling()) {
+          next = agent.markRules().onHealed(next);
+          object().repair().forgetResidue();
+        }
+        if (!next.equals(marks)) {
+          ItemOperation.settle(agent, owner.replica(), object(), next, batch);
         }
         object().repair().end();
         return true;
@@ -349,6 +267,10 @@ abstract class RepairOperation extends DiskOperation {
         // If this cycle or a later one was cleared already, no other clear will remove the mark.
         if (keepsDirty && object().repair().uncleared(dirty) != null) {
           return null;
+        }
+        if (object().repair().hasResidue() && object().repair().uncleared(dirty) == null) {
+          // The clear of the mount has waited for this heal.
+          return dirty;
         }
         boolean ended = dirty.token().isOlderThan(marks.newest());
         return ended || (dirty.equals(ownDirty) && !taken().isTouched()) ? dirty : null;
@@ -426,7 +348,7 @@ abstract class RepairOperation extends DiskOperation {
           Decision.Admit whole =
               (Decision.Admit) agent.markRules().onRepairEnd(marks, /* ownDirty= */ null);
           boolean usable = hasTakenPart() && object().failure() == null;
-          boolean begun = isOvertaken(marks.newest()) && !whole.marks().isSettled();
+          boolean begun = marks.dirty() != null && isOvertaken(marks.dirty().token());
           if (usable && begun && whole.persist()) {
             agent.putMarks(owner.replica(), object(), whole.marks(), batch, true);
             return true;

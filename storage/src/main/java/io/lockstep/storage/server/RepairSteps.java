@@ -4,9 +4,11 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
+import io.lockstep.core.Outcome;
 import io.lockstep.core.Token;
 import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.heal.SourceState;
+import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
@@ -33,9 +35,14 @@ final class RepairSteps {
   interface Machine {
     void onStat(long task, ErrorCode code, SourceState found);
 
+    void onBegun(long task, ErrorCode code, Regions scope);
+
     void onCompared(long task, ErrorCode code, byte[] source, byte[] local);
 
     void onDone(long task, ErrorCode code);
+
+    /** Says why a step has failed, for people. Its answer follows. */
+    void onFailure(long inode, String cause);
   }
 
   /** Where the bytes come from. */
@@ -91,13 +98,11 @@ final class RepairSteps {
     } else if (effect instanceof HealEffect.Begin begin) {
       submit(
           begin.inode(),
-          RepairOperation.begin(
+          new RepairBegin(
               owner(begin.task()),
-              begin.inode(),
-              begin.source(),
-              begin.sourceDirty(),
-              begin.continues(),
-              done(begin.task())));
+              begin,
+              (code, scope) ->
+                  context.toControl(() -> machine.onBegun(begin.task(), code, scope))));
     } else if (effect instanceof HealEffect.DeleteLocal delete) {
       submit(
           delete.inode(),
@@ -120,6 +125,7 @@ final class RepairSteps {
               finish.inode(),
               finish.ownDirty(),
               finish.keepsDirty(),
+              source.inode(finish.inode()) != finish.inode() || sourceSet != replica.set,
               done(finish.task())));
     } else {
       throw Check.unreachable("%s is no step on an object", effect);
@@ -157,15 +163,21 @@ final class RepairSteps {
   }
 
   private RepairOperation.Owner owner(long task) {
-    return new RepairOperation.Owner(replica, epoch, task, seal);
+    return new RepairOperation.Owner(replica, epoch, task, seal, this::onFailure);
+  }
+
+  /** On any thread. */
+  private void onFailure(String cause, long inode) {
+    context.toControl(() -> machine.onFailure(inode, cause));
   }
 
   private RepairOperation.Listener done(long task) {
     return (code, sums, object) -> context.toControl(() -> machine.onDone(task, code));
   }
 
-  private void ask(int member, Request.Builder request, Consumer<Reply> onReply) {
+  private void ask(long inode, int member, Request.Builder request, Consumer<Reply> onReply) {
     ask(
+        inode,
         member,
         request,
         (reply, payload) -> {
@@ -174,7 +186,21 @@ final class RepairSteps {
         });
   }
 
-  private void ask(int member, Request.Builder request, Peer.ReplyHandler onReply) {
+  private void ask(long inode, int member, Request.Builder request, Peer.ReplyHandler then) {
+    Peer.ReplyHandler onReply =
+        (reply, payload) -> {
+          if (!Replies.isOk(reply)) {
+            onFailure(
+                "the daemon at "
+                    + source.address(member)
+                    + " answers "
+                    + Replies.code(reply)
+                    + ": "
+                    + reply.getMessage(),
+                inode);
+          }
+          then.onReply(reply, payload);
+        };
     if (member == replica.view().member()) {
       own.ask(request.build(), onReply);
       return;
@@ -190,6 +216,7 @@ final class RepairSteps {
 
   private void stat(HealEffect.StatSource effect) {
     ask(
+        effect.inode(),
         effect.member(),
         Request.newBuilder()
             .setStatObject(
@@ -206,8 +233,20 @@ final class RepairSteps {
                   Convert.token(state.getNewestToken()),
                   state.getPendingList().stream()
                       .map(PendingMark::getMember)
-                      .collect(Collectors.toSet())));
+                      .collect(Collectors.toSet()),
+                  regions(state.getUnsettledRegions()),
+                  regions(state.getMissedRegions()),
+                  state.getStamp()));
         });
+  }
+
+  /** A source that names no valid regions may differ anywhere. */
+  private static Regions regions(ByteString encoded) {
+    try {
+      return Regions.decode(encoded.asReadOnlyByteBuffer());
+    } catch (Outcome e) {
+      return Regions.ALL;
+    }
   }
 
   /** An OK without the requested content counts as BAD_REQUEST. */
@@ -218,6 +257,7 @@ final class RepairSteps {
 
   private void copy(HealEffect.Copy effect) {
     ask(
+        effect.inode(),
         effect.member(),
         Request.newBuilder()
             .setPullObject(
@@ -247,6 +287,7 @@ final class RepairSteps {
 
   private void clearPending(HealEffect.ClearPendingAt effect) {
     ask(
+        effect.inode(),
         effect.member(),
         Request.newBuilder()
             .setClearPending(
@@ -275,6 +316,7 @@ final class RepairSteps {
 
     void start() {
       ask(
+          effect.inode(),
           effect.member(),
           Request.newBuilder()
               .setHashObject(

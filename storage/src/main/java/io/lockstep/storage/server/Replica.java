@@ -75,6 +75,9 @@ final class Replica {
 
   final LongAdder healedBytes = new LongAdder();
 
+  /** What settling still has to compare. */
+  final LongAdder settleLeftBytes = new LongAdder();
+
   /** Reads, writes and syncs. */
   final RequestTallies requests = new RequestTallies();
 
@@ -85,6 +88,7 @@ final class Replica {
   final Stalls stalls = new Stalls();
 
   private volatile View view;
+  private volatile long unbrokenEpoch;
   private volatile String note = "";
   private volatile boolean lost;
 
@@ -93,6 +97,7 @@ final class Replica {
     this.scrub = new ScrubState(set);
     this.volume = Long.toUnsignedString(volume);
     this.view = view;
+    this.unbrokenEpoch = view.epoch();
   }
 
   View view() {
@@ -101,7 +106,16 @@ final class Replica {
 
   /** Called by the control agent only. */
   void become(View adopted) {
+    boolean follows = adopted.epoch() == view.epoch() || adopted.epoch() == view.epoch() + 1;
+    if (!follows || view.mode() != MemberMode.WO || !view.config().open()) {
+      unbrokenEpoch = adopted.epoch();
+    }
     view = adopted;
+  }
+
+  /** For a WO member, the epoch from which on it has certainly received every write. */
+  long unbrokenEpoch() {
+    return unbrokenEpoch;
   }
 
   /** The last failure, shown to people. */

@@ -70,6 +70,7 @@ final class ReplicaRows {
         .setPending(Math.max(0, replica.pending.sum()))
         .setBytes(Math.max(0, replica.bytes.sum()))
         .setHealBytes(replica.healedBytes.sum())
+        .setSettleLeftBytes(replica.settleLeftBytes.sum())
         .setNote(replica.note())
         .setScrub(replica.scrub.row());
   }

@@ -6,6 +6,7 @@ import io.lockstep.storage.server.RequestOperation.Call;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Responder;
+import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.ClearDirty;
 import io.lockstep.wire.message.ClearPending;
 import io.lockstep.wire.message.DeleteObjects;
@@ -19,10 +20,9 @@ import io.lockstep.wire.message.Request.BodyCase;
 import io.lockstep.wire.message.SettleObject;
 import io.lockstep.wire.message.SyncObjects;
 import java.io.IOException;
-import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
-/** Creates the operation for each request about objects. Immutable but for a counter of tasks. */
+/** Creates the operation for each request about objects. Immutable. */
 final class RequestDispatch {
   /** Used if a request has no timeout. */
   private static final long DEFAULT_TIMEOUT_NS = 4_000_000_000L;
@@ -44,11 +44,12 @@ final class RequestDispatch {
 
   private final DaemonContext context;
   private final Listings listings;
-  private final AtomicLong settleTasks = new AtomicLong();
+  private final Settlings settlings;
 
   RequestDispatch(DaemonContext context, Listings listings) {
     this.context = context;
     this.listings = listings;
+    this.settlings = new Settlings(context);
   }
 
   private static long timeoutNs(Request request) {
@@ -141,8 +142,7 @@ final class RequestDispatch {
   }
 
   private void settle(SettleObject request, long fromSet, Call call) {
-    long task = settleTasks.decrementAndGet();
-    context.toControl(() -> new SettleRunner(context, call, request, fromSet, task).start());
+    context.toControl(() -> settlings.onRequest(call, request, fromSet));
   }
 
   private void runItems(Request r, Call call) {
@@ -189,17 +189,11 @@ final class RequestDispatch {
     if (gather == null) {
       return;
     }
+    boolean byMount = call.responder().peer().role() == Role.CLIENT;
     for (ClearDirty.Item item : request.getItemsList()) {
       submit(
           item.getInode(),
-          ItemOperation.clearDirty(
-              call.replica(),
-              request.getEpoch(),
-              item.getInode(),
-              Convert.token(item.getToken()),
-              item.getCycle(),
-              request.getAbsentList(),
-              gather));
+          ItemOperation.clearDirty(call.replica(), request, item, byMount, gather));
     }
   }
 

@@ -7,6 +7,7 @@ import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.heal.Settler;
 import io.lockstep.storage.heal.SourceState;
 import io.lockstep.storage.marks.Decision;
+import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.Convert;
@@ -29,6 +30,9 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
   private final Settler settler;
   private final RepairSteps steps;
   private boolean sharedWhole;
+  private final Settlings settlings;
+  private boolean hasTurn;
+  private String cause = "";
 
   /**
    * @param fromSet the replica set of the object that is copied
@@ -36,11 +40,13 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
    */
   SettleRunner(
       DaemonContext context,
+      Settlings settlings,
       RequestOperation.Call call,
       SettleObject request,
       long fromSet,
       long task) {
     this.context = context;
+    this.settlings = settlings;
     this.call = call;
     this.request = request;
     this.fromSet = fromSet;
@@ -58,6 +64,10 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
             Convert.token(request.getToken()),
             this,
             this);
+  }
+
+  long leftBytes() {
+    return settler.leftBytes();
   }
 
   private boolean copiesOther() {
@@ -157,6 +167,11 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
               sharedWhole |= whole;
               run(settler.onShared(code, rest));
             });
+      } else if (effect instanceof HealEffect.Compare compare
+          && !copiesOther()
+          && Settlings.needsTurn(compare.blocks(), leftBytes())) {
+        hasTurn = true;
+        settlings.inTurn(() -> steps.run(effect));
       } else {
         steps.run(effect);
       }
@@ -201,7 +216,8 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
                 "object "
                     + Long.toHexString(request.getInode())
                     + " cannot be made equal to member "
-                    + request.getSource()));
+                    + request.getSource()
+                    + cause));
   }
 
   @Override
@@ -211,7 +227,21 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
 
   @Override
   public void onCompared(long ofTask, ErrorCode code, byte[] source, byte[] local) {
+    if (hasTurn) {
+      hasTurn = false;
+      settlings.onTurnEnded();
+    }
     run(settler.onCompared(code, source, local));
+  }
+
+  @Override
+  public void onBegun(long ofTask, ErrorCode code, Regions scope) {
+    run(settler.onBegun(code, scope));
+  }
+
+  @Override
+  public void onFailure(long inode, String reason) {
+    cause = ": " + reason;
   }
 
   @Override

@@ -4,6 +4,8 @@ import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
+import io.lockstep.storage.marks.Regions;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
@@ -18,7 +20,7 @@ import java.util.function.IntConsumer;
  *
  * <p>While the object is written, the checksums are kept in memory. They are stored after the data
  * is durable, in the batch that clears the dirty mark, in groups of 256 blocks. Stored checksums of
- * an object that an earlier run left dirty may be older than the data. They are never used.
+ * the regions that an earlier run left marked may be older than the data. They are never used.
  *
  * <pre>
  * u8 version = 1   u8 zero   u16 count of blocks   count x u32 CRC32C   bits of the known ones, lowest first
@@ -29,6 +31,7 @@ import java.util.function.IntConsumer;
 final class BlockSums {
   static final int GROUP_BLOCKS = 256;
 
+  private static final long GROUP_BYTES = (long) GROUP_BLOCKS * Limits.BLOCK_BYTES;
   private static final byte VERSION = 1;
   private static final int HEADER_BYTES = 4;
 
@@ -42,23 +45,22 @@ final class BlockSums {
   private final ObjectKey key;
   private final Map<Integer, Group> groups = new HashMap<>();
 
-  /** True if the stored rows must not be used. The next flush removes them. */
-  private boolean residue;
+  /** Groups, by number, whose stored rows must not be used. The next flush removes them. */
+  private final BitSet voided = new BitSet(0);
 
-  /** Stored rows from this group on are void, because the object was truncated. */
+  /** Stored rows from this group on are void, too. */
   private int voidFrom = Integer.MAX_VALUE;
 
   private int modifiedCount;
   private final IntConsumer onGroups;
 
   /**
-   * @param residue whether an earlier run left the object dirty, so that stored rows are not used
    * @param onGroups called with the change of the number of groups in memory
    */
-  BlockSums(ReplicaDb db, ObjectKey key, boolean residue, IntConsumer onGroups) {
+  BlockSums(ReplicaDb db, ObjectKey key, IntConsumer onGroups) {
     this.db = db;
     this.key = key;
-    this.residue = residue;
+
     this.onGroups = onGroups;
   }
 
@@ -119,12 +121,15 @@ final class BlockSums {
 
   /** Stores all changed checksums. Their data is durable now. */
   void flush(DbBatch batch) {
-    if (residue) {
-      batch.removeSums(key, 0);
-    } else if (voidFrom != Integer.MAX_VALUE) {
+    for (int from = voided.nextSetBit(0); from >= 0; ) {
+      int to = voided.nextClearBit(from);
+      batch.removeSomeSums(key, from, to);
+      from = voided.nextSetBit(to);
+    }
+    if (voidFrom != Integer.MAX_VALUE) {
       batch.removeSums(key, voidFrom);
     }
-    residue = false;
+    voided.clear();
     voidFrom = Integer.MAX_VALUE;
     if (modifiedCount == 0) {
       return;
@@ -141,11 +146,42 @@ final class BlockSums {
   /** Forgets all checksums, in memory and stored. */
   void distrust() {
     removeGroups((number, group) -> true);
-    residue = true;
+    voidFrom = 0;
+  }
+
+  /** Forgets the checksums of these bytes. */
+  void distrust(Regions regions) {
+    removeGroups(
+        (number, group) -> regions.covers(number * GROUP_BYTES, (number + 1) * GROUP_BYTES));
+    for (Range range : regions.ranges()) {
+      long from = range.offset() / Limits.BLOCK_BYTES;
+      long wholeFrom = from + Math.floorMod(-from, GROUP_BLOCKS);
+      if (range.end() > Limits.FILE_BYTES_MAX) {
+        distrustInGroup(from, wholeFrom);
+        voidFrom = Math.min(voidFrom, (int) (wholeFrom / GROUP_BLOCKS));
+        return;
+      }
+      long to = blocks(range.end());
+      long wholeTo = Math.max(wholeFrom, to - to % GROUP_BLOCKS);
+      distrustInGroup(from, Math.min(to, wholeFrom));
+      voided.set((int) (wholeFrom / GROUP_BLOCKS), (int) (wholeTo / GROUP_BLOCKS));
+      distrustInGroup(wholeTo, to);
+    }
+  }
+
+  private void distrustInGroup(long fromBlock, long toBlock) {
+    try {
+      for (long block = fromBlock; block < toBlock; block++) {
+        forget(block);
+      }
+    } catch (IOException | Outcome e) {
+      // A row that cannot be read has no checksum worth keeping.
+      voided.set((int) (fromBlock / GROUP_BLOCKS));
+    }
   }
 
   boolean isModified() {
-    return modifiedCount > 0 || voidFrom != Integer.MAX_VALUE || residue;
+    return modifiedCount > 0 || voidFrom != Integer.MAX_VALUE || !voided.isEmpty();
   }
 
   private void modify(Group group) {
@@ -162,7 +198,7 @@ final class BlockSums {
     if (group == null) {
       onGroups.accept(1);
       group = new Group();
-      byte[] stored = residue || number >= voidFrom ? null : db.sums(key, number);
+      byte[] stored = voided.get(number) || number >= voidFrom ? null : db.sums(key, number);
       if (stored != null) {
         decode(stored, group);
       }

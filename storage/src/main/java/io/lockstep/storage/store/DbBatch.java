@@ -48,6 +48,11 @@ public final class DbBatch implements AutoCloseable {
     rows.deleteRange(DbKeys.ofSums(key, group), DbKeys.behindObject(DbKeys.SUMS, key));
   }
 
+  /** Removes the checksums of the groups {@code from <= group < to}. */
+  void removeSomeSums(ObjectKey key, int from, int to) {
+    rows.deleteRange(DbKeys.ofSums(key, from), DbKeys.ofSums(key, to));
+  }
+
   /** Has the commit of this batch make all earlier commits durable. */
   void requireSync() {
     rows.delete(DbKeys.first(DbKeys.NOTHING));

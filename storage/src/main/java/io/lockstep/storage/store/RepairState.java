@@ -16,12 +16,28 @@ import org.jspecify.annotations.Nullable;
  *   cleared  the newest dirty mark that a client or the master has cleared in this run
  *   taken    the ranges that clients changed on a WO member, which heal leaves alone (P10)
  *   renewed  whether a lost object was emptied and begun anew in this run
+ *   residue  whether an earlier run left a mark, and no heal or settling has followed
+ *   position how far the last repair has got, so that the next try goes on there
+ *   stamp    tells other members whether the bytes have changed since they last asked
  * </pre>
  *
  * <p>Confined to the disk agent of its object.
  */
 public final class RepairState {
+  /**
+   * What must stay the same for a position to be valid. Immutable.
+   *
+   * @param id for a heal, the epoch from which on this member has received every write. For
+   *     settling, the stamp of the source
+   */
+  public record Basis(boolean settling, long id) {}
+
   private final IntConsumer onTaken;
+  private boolean residue;
+  private @Nullable Basis basis;
+  private long position;
+  private long stamp;
+  private boolean stamped;
   private long task;
   private boolean renewed;
 
@@ -34,7 +50,8 @@ public final class RepairState {
   /**
    * @param onTaken called with the change of the number of ranges kept
    */
-  RepairState(IntConsumer onTaken) {
+  RepairState(boolean residue, IntConsumer onTaken) {
+    this.residue = residue;
     this.onTaken = onTaken;
   }
 
@@ -47,10 +64,59 @@ public final class RepairState {
 
   void begin(long newTask) {
     task = newTask;
+    stamped = false;
   }
 
   public void end() {
     task = 0;
+  }
+
+  public boolean hasResidue() {
+    return residue;
+  }
+
+  public void forgetResidue() {
+    residue = false;
+  }
+
+  // ---- position
+
+  /**
+   * Returns where a repair begins: where the last one stopped if the basis is the same, else at 0.
+   *
+   * @param now null = this repair neither uses a position nor leaves one
+   */
+  public long resume(@Nullable Basis now, long offsetMax) {
+    position = now != null && now.equals(basis) ? Math.min(position, offsetMax) : 0;
+    basis = now;
+    return position;
+  }
+
+  /** The copy equals its source before this offset. */
+  public void advanceTo(long offset) {
+    position = offset;
+  }
+
+  /**
+   * A number that stays the same until the bytes change. The clock keeps runs and members apart.
+   */
+  public long stamp(long nowNs) {
+    if (!stamped) {
+      stamp = nowNs == stamp ? nowNs + 1 : nowNs;
+      stamped = true;
+    }
+    return stamp;
+  }
+
+  void onClientChange() {
+    stamped = false;
+    endSettling();
+  }
+
+  private void endSettling() {
+    if (basis != null && basis.settling()) {
+      basis = null;
+    }
   }
 
   // ---- renewal
@@ -62,6 +128,7 @@ public final class RepairState {
   /** The object was emptied. Ends a repair under way, since it compared bytes that are gone. */
   void onRenewed() {
     renewed = true;
+    basis = null;
     end();
   }
 
@@ -75,6 +142,7 @@ public final class RepairState {
   /** Notes that this dirty mark was cleared, whether or not this member had it. */
   public void noteCleared(Token token, long cycle) {
     cleared = DirtyMark.newer(cleared, new DirtyMark(token, cycle, 0));
+    endSettling();
   }
 
   /** Returns a source's dirty mark, or null if it was cleared meanwhile. */

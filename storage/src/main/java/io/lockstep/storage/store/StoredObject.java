@@ -7,6 +7,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.storage.marks.Copy;
 import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.marks.Regions;
 import io.lockstep.wire.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -45,11 +46,14 @@ public final class StoredObject {
     this.marks = marks;
     // If an earlier run left a mark, bytes may not be durable, and checksums may be outdated.
     boolean residue = !marks.isSettled();
-    this.sums = new BlockSums(table.db(), key, residue, table::onGroups);
+    this.sums = new BlockSums(table.db(), key, table::onGroups);
+    if (residue) {
+      sums.distrust(marks.regions().intent());
+    }
     this.checks =
         new BlockChecks(
             key, sums, table.buffers(), table.blockBuffer(), block -> table.onCorrupt(key, block));
-    this.repair = new RepairState(table::countTaken);
+    this.repair = new RepairState(residue, table::countTaken);
     BlockMap map = marks.equals(ObjectMarks.NONE) ? null : table.layers().load(key);
     this.backing = new ObjectBacking(key, table.path(key), table.layers(), map, new Events());
     // A tombstone is durable before its file is deleted, so the file may still exist.
@@ -105,7 +109,7 @@ public final class StoredObject {
     return marks;
   }
 
-  /** Sets new marks. The caller has put them into the batch that is committed next. */
+  /** Sets new marks. What must be stored of them is in the batch that is committed next. */
   public void setMarks(ObjectMarks now) {
     marks = now;
   }
@@ -150,6 +154,7 @@ public final class StoredObject {
   public void onExecuted() {
     Check.that(admitted > 0, "object %s executes what it did not admit", key);
     admitted--;
+    repair.onClientChange();
   }
 
   /** Whether admitted changes are not executed yet. */
@@ -184,8 +189,13 @@ public final class StoredObject {
    * bytes are about to be replaced.
    */
   public void beginRepair(long task) {
+    beginRepair(task, Regions.ALL);
+  }
+
+  /** The same if only the bytes of {@code scope} are replaced. The other checksums stay. */
+  public void beginRepair(long task, Regions scope) {
     repair.begin(task);
-    sums.distrust();
+    sums.distrust(scope);
   }
 
   /** The same for a later range of a copy. The checksums of the earlier ranges stay. */
@@ -504,6 +514,14 @@ public final class StoredObject {
   /** Puts the checksums into the batch that clears the last mark. */
   public void flushSums(DbBatch batch) {
     sums.flush(batch);
+  }
+
+  /** Stores the checksums at once, without a sync, because regions are about to leave the marks. */
+  public void storeSums() throws IOException {
+    try (DbBatch batch = table.db().batch()) {
+      sums.flush(batch);
+      table.db().commit(batch);
+    }
   }
 
   /** Removes the checksums in the batch that records the deletion of the bytes. */

@@ -19,6 +19,7 @@ import io.lockstep.storage.heal.HealEffect.Report;
 import io.lockstep.storage.heal.HealEffect.StatSource;
 import io.lockstep.storage.heal.HealEffect.SyncLocal;
 import io.lockstep.storage.marks.DirtyMark;
+import io.lockstep.storage.marks.Regions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -274,6 +275,47 @@ class HealerTest {
     healer.onOwnListed(1, ErrorCode.OK, List.of(), true);
     assertThat(healer.onStat(1, ErrorCode.CORRUPT, found(false, false, 0, Token.NONE)))
         .containsExactly(new ListSource(2, 1, 4, true), new ListOwn(2, 4));
+  }
+
+  @Test
+  void objectThatFailsIsRepeatedAloneAndAsAWhole() {
+    Healer healer = new Healer(List.of(1), 0);
+    healer.onStart();
+    healer.onListed(
+        1, 1, ErrorCode.OK, List.of(new Found(4, 0, null), new Found(5, 0, null)), true);
+    List<HealEffect> effects = healer.onOwnListed(1, ErrorCode.OK, List.of(), true);
+    healer.onStat(1, ErrorCode.CORRUPT, SourceState.NONE);
+    Pause pause = (Pause) finishAll(healer, effects.subList(1, 2)).get(0);
+    ListSource list = (ListSource) healer.onPauseOver(pause.sweep()).get(0);
+    assertThat(list.all()).isFalse();
+    healer.onListed(list.sweep(), 1, ErrorCode.OK, List.of(), true);
+    assertThat(healer.onOwnListed(list.sweep(), ErrorCode.OK, List.of(), true))
+        .containsExactly(new StatSource(4, 3, 1));
+    SourceState unmarked =
+        new SourceState(true, false, 9, TOKEN, Set.of(), Regions.NONE, Regions.NONE, 1);
+    Begin begin = (Begin) healer.onStat(3, ErrorCode.OK, unmarked).get(0);
+    assertThat(begin.source().missed()).isEqualTo(Regions.ALL);
+  }
+
+  @Test
+  void sweepInWhichEverythingFailsEndsEarly() {
+    Healer healer = new Healer(List.of(1), Healer.ALL);
+    healer.onStart();
+    healer.onListed(
+        1,
+        1,
+        ErrorCode.OK,
+        LongStream.rangeClosed(1, 200).mapToObj(i -> pending(i, 1)).toList(),
+        false);
+    List<HealEffect> effects =
+        new ArrayList<>(healer.onOwnListed(1, ErrorCode.OK, List.of(), true));
+    int tried = 0;
+    while (effects.get(tried) instanceof StatSource stat) {
+      effects.addAll(healer.onStat(stat.task(), ErrorCode.IO_ERROR, SourceState.NONE));
+      tried++;
+    }
+    assertThat(tried).isLessThan(100);
+    assertThat(effects.get(tried)).isInstanceOf(Pause.class);
   }
 
   @Test

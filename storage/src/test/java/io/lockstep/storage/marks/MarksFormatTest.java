@@ -57,10 +57,28 @@ class MarksFormatTest {
   }
 
   @Test
+  void regionsFollowInVersionTwo() throws Outcome {
+    ObjectMarks marks =
+        FULL.withRegions(
+            MarkedRegions.stored(Regions.of(1 << 20, 3 << 20), Regions.of(4096, Long.MAX_VALUE)));
+    byte[] bytes = MarksFormat.encode(marks);
+    assertThat(HexFormat.of().formatHex(bytes))
+        .isEqualTo(
+            "02" + FULL_BYTES.substring(2) + "00010000010000000300" + "000100000001ffffffff");
+    assertThat(MarksFormat.decode(bytes)).isEqualTo(marks);
+    assertThat(marks.withoutRegions()).isEqualTo(FULL);
+    assertThat(FULL.regions()).isEqualTo(MarkedRegions.stored(Regions.ALL, Regions.ALL));
+    for (int length = 0; length < bytes.length; length++) {
+      byte[] cut = Arrays.copyOf(bytes, length);
+      assertThatThrownBy(() -> MarksFormat.decode(cut)).isInstanceOf(Outcome.class);
+    }
+  }
+
+  @Test
   void otherVersionAndCutBytesAreRefused() {
     byte[] bytes = MarksFormat.encode(FULL);
     byte[] newer = bytes.clone();
-    newer[0] = 2;
+    newer[0] = 3;
     assertThatThrownBy(() -> MarksFormat.decode(newer))
         .isInstanceOfSatisfying(
             Outcome.class, e -> assertThat(e.code()).isEqualTo(ErrorCode.WRONG_VERSION));

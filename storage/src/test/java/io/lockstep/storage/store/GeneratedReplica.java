@@ -87,7 +87,7 @@ public final class GeneratedReplica {
     CRC32C zeros = new CRC32C();
     zeros.update(new byte[Limits.BLOCK_BYTES]);
     long blocks = BlockSums.blocks(sizeBytes);
-    BlockSums sums = new BlockSums(db, key, /* residue= */ false, more -> {});
+    BlockSums sums = new BlockSums(db, key, more -> {});
     for (long block = 0; block < blocks; block++) {
       sums.put(block, (int) zeros.getValue());
     }

@@ -45,6 +45,7 @@ final class HealCommand extends CommandGroup {
    * @param state clean, healing, waiting (to be healed), verifying (after a rebuild), damaged,
    *     lost, full, closed, out of step, or away
    * @param healLeftMs at the pace of the files so far; 0 = unknown
+   * @param settleLeftBytes still to be compared after an unclean end
    * @param stalled whether a step keeps failing; the note says why
    */
   record MemberView(
@@ -61,6 +62,7 @@ final class HealCommand extends CommandGroup {
       long healTotal,
       long healBytes,
       long healLeftMs,
+      long settleLeftBytes,
       String note,
       boolean stalled) {}
 
@@ -119,11 +121,15 @@ final class HealCommand extends CommandGroup {
         done + left,
         replica.getHealBytes(),
         done == 0 ? 0 : replica.getHealMs() * left / done,
+        replica.getSettleLeftBytes(),
         stall.isEmpty() ? note(replica) : stall,
         !stall.isEmpty());
   }
 
   private static String note(ReplicaRow replica) {
+    if (replica.getSettleLeftBytes() > 0) {
+      return "settling: " + Words.bytes(replica.getSettleLeftBytes()) + " left to compare";
+    }
     if (!replica.getNote().isEmpty()) {
       return replica.getNote();
     }

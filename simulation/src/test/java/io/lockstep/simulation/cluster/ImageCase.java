@@ -1,0 +1,208 @@
+package io.lockstep.simulation.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
+import io.lockstep.core.Member;
+import io.lockstep.core.MemberMode;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.SetConfig;
+import io.lockstep.fs.vfs.Files;
+import io.lockstep.fs.vfs.OpenMode;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.RequestHandler;
+import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.HashObject;
+import io.lockstep.wire.message.ListMarks;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import java.nio.ByteBuffer;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Random;
+import java.util.function.BiPredicate;
+
+/**
+ * A simulated cluster with a large file and a small one, a mount that writes them and one that
+ * reads. Confined to the thread of the simulation.
+ */
+final class ImageCase implements AutoCloseable {
+  static final int MIB = 1 << 20;
+  static final int BLOCK = Limits.BLOCK_BYTES;
+  static final long SECOND_NS = 1_000_000_000L;
+  static final String IMAGE = "image";
+  static final String SMALL = "small";
+
+  final Cluster cluster;
+  private final Applications applications;
+  private final Map<String, Files.Created> files = new HashMap<>();
+  private final Random random = new Random(1);
+  private BiPredicate<String, Request> refused = (host, request) -> false;
+  private int refusals;
+
+  ImageCase(Variants variants, int sizeBytes) {
+    cluster = new Cluster(1, 3, 2, variants.withHandlers(this::refusing));
+    applications = new Applications(cluster);
+    cluster.start();
+    write(IMAGE, sizeBytes - BLOCK, BLOCK, true);
+    write(SMALL, 0, BLOCK, true);
+    pass(3);
+  }
+
+  private RequestHandler refusing(String host, RequestHandler handler) {
+    if (!host.startsWith("storage")) {
+      return handler;
+    }
+    return (request, payload, responder) -> {
+      if (refused.test(host, request)) {
+        refusals++;
+        payload.release();
+        responder.fail(ErrorCode.BUSY, "refused by the test");
+      } else {
+        handler.onRequest(request, payload, responder);
+      }
+    };
+  }
+
+  /** From now on, the storage daemons refuse these requests, and no others. */
+  void refuse(BiPredicate<String, Request> which) {
+    refused = which;
+  }
+
+  void refuseNothing() {
+    refuse((host, request) -> false);
+  }
+
+  int refusals() {
+    return refusals;
+  }
+
+  long inode() {
+    return files.get(IMAGE).attributes().getInode();
+  }
+
+  MountNode writer() {
+    return cluster.mounts().get(0);
+  }
+
+  StorageNode storage(int number) {
+    return cluster.storages().get(number - 1);
+  }
+
+  void write(String name, long offset, int length, boolean sync) {
+    assertThat(run(writer(), () -> writeNow(name, offset, length, sync))).isEqualTo(ErrorCode.OK);
+  }
+
+  /** Writes a block of the image that reaches only one member, and kills the writer. */
+  void dieWriting(long offset, String reached) {
+    refuse((host, request) -> !host.equals(reached) && request.hasWriteObject());
+    applications.on(writer(), () -> writeNow(IMAGE, offset, BLOCK, true));
+    pass(0.5);
+    writer().host().crash();
+    pass(0.5);
+    refuseNothing();
+  }
+
+  private void writeNow(String name, long offset, int length, boolean sync) throws Outcome {
+    if (!files.containsKey(name)) {
+      files.put(name, open(writer(), name));
+    }
+    byte[] bytes = new byte[length];
+    random.nextBytes(bytes);
+    long handle = files.get(name).handle();
+    writer().vfs().files().write(handle, offset, ByteBuffer.wrap(bytes), sync);
+    writer().vfs().files().flush(handle);
+  }
+
+  /** Opens and reads the file on the other mount. */
+  ErrorCode read(String name) {
+    MountNode reader = cluster.mounts().get(1);
+    return run(reader, () -> Applications.read(reader, open(reader, name).handle()));
+  }
+
+  private static Files.Created open(MountNode mount, String name) throws Outcome {
+    return mount
+        .vfs()
+        .files()
+        .create(
+            Caller.getDefaultInstance(),
+            mount.vfs().options().root(),
+            ByteString.copyFromUtf8(name),
+            0644,
+            OpenMode.READ_WRITE);
+  }
+
+  private ErrorCode run(MountNode mount, Applications.Task task) {
+    int before = applications.codes().size();
+    applications.on(mount, task);
+    applications.await(before + 1);
+    return applications.codes().get(before);
+  }
+
+  void pass(double seconds) {
+    cluster.time().runUntil(cluster.time().nowNs() + (long) (seconds * SECOND_NS));
+  }
+
+  void cutPower() {
+    cluster.storages().forEach(node -> node.kill(true));
+
+    // Until the master misses all of them.
+    pass(4);
+    cluster.storages().forEach(StorageNode::start);
+  }
+
+  void restartMaster() {
+    MasterNode master = cluster.masters().nodes().get(0);
+    master.host().crash();
+    master.start();
+  }
+
+  long bytesRead() {
+    return cluster.storages().stream().mapToLong(node -> node.disk().bytesRead()).sum();
+  }
+
+  /** Waits until all members are in step, and no object is dirty. Then compares their images. */
+  boolean endsEqual() {
+    cluster.await(
+        "all members to be in step",
+        120,
+        () -> {
+          pass(1);
+          return cluster.storages().stream().allMatch(this::isAtRest);
+        });
+    HashObject.Builder hash =
+        HashObject.newBuilder()
+            .setSet(cluster.masters().config().set())
+            .setInode(inode())
+            .setBlocks(4096);
+    return cluster.storages().stream()
+            .map(node -> ask(node, Request.newBuilder().setHashObject(hash)).getHashObject())
+            .distinct()
+            .count()
+        == 1;
+  }
+
+  private boolean isAtRest(StorageNode node) {
+    SetConfig config = cluster.masters().config();
+    Member member = config.memberOn(node.id());
+    ListMarks.Builder list = ListMarks.newBuilder().setSet(config.set()).setEpoch(config.epoch());
+    return member.mode() == MemberMode.RW
+        && member.incarnation() == node.daemon().incarnation()
+        && ask(node, Request.newBuilder().setListMarks(list)).getListMarks().getObjectsCount() == 0;
+  }
+
+  private Reply ask(StorageNode node, Request.Builder request) {
+    Reply[] answer = new Reply[1];
+    cluster.ask(node.address(), request.build(), reply -> answer[0] = reply);
+    cluster.await("an answer", 5, () -> answer[0] != null);
+    assertThat(Replies.isOk(answer[0])).as(answer[0].getMessage()).isTrue();
+    return answer[0];
+  }
+
+  @Override
+  public void close() {
+    cluster.close();
+  }
+}

@@ -1,0 +1,173 @@
+package io.lockstep.simulation.cluster;
+
+import static io.lockstep.simulation.cluster.ImageCase.BLOCK;
+import static io.lockstep.simulation.cluster.ImageCase.IMAGE;
+import static io.lockstep.simulation.cluster.ImageCase.MIB;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.simulation.disk.SimMarkRules;
+import io.lockstep.storage.heal.HealRules;
+import io.lockstep.storage.heal.SourceState;
+import io.lockstep.storage.marks.MarkRules;
+import io.lockstep.storage.marks.MarkedRegions;
+import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.marks.Regions;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.Test;
+
+/**
+ * One scenario for each rule of I13. Production ends with equal copies, and the mutant does not.
+ */
+class RegionMutantsTest {
+  private static void assertCaught(Variants mutant, Consumer<ImageCase> scenario) {
+    assertThat(endsEqual(Variants.production(), scenario)).as("production").isTrue();
+    assertThat(endsEqual(mutant, scenario)).as("the mutant").isFalse();
+  }
+
+  private static boolean endsEqual(Variants variants, Consumer<ImageCase> scenario) {
+    try (ImageCase image = new ImageCase(variants, MIB)) {
+      scenario.accept(image);
+      image.refuseNothing();
+      return image.endsEqual();
+    }
+  }
+
+  private static void writeUnsynced(ImageCase image) {
+    for (long i = 0; i < 10; i++) {
+      image.write(IMAGE, i * 10 * BLOCK, BLOCK, false);
+    }
+  }
+
+  @Test
+  void writingBeforeTheIntentIsDurableIsCaught() {
+    MarkRules mutant =
+        new SimMarkRules() {
+          @Override
+          protected boolean widensIntent(ObjectMarks before, ObjectMarks after) {
+            return false;
+          }
+        };
+    assertCaught(
+        Variants.production().with(mutant),
+        image -> {
+          writeUnsynced(image);
+          image.cutPower();
+        });
+  }
+
+  @Test
+  void forgettingTheRegionsOfAReplacedMarkIsCaught() {
+    MarkRules mutant =
+        new SimMarkRules() {
+          @Override
+          protected MarkedRegions afterRenewal(ObjectMarks marks) {
+            return MarkedRegions.NONE;
+          }
+        };
+    assertCaught(
+        Variants.production().with(mutant),
+        image -> {
+          image.refuse(
+              (host, request) ->
+                  request.hasSyncObjects() && request.getSyncObjects().getAllocated());
+          writeUnsynced(image);
+          image.pass(2);
+          image.write(IMAGE, 200 * BLOCK, BLOCK, false);
+          image.cutPower();
+        });
+  }
+
+  @Test
+  void forgettingWhatAnAbsentMemberMissedIsCaught() {
+    MarkRules mutant =
+        new SimMarkRules() {
+          @Override
+          protected boolean keepsMissed(ObjectMarks marks) {
+            return false;
+          }
+        };
+    assertCaught(
+        Variants.production().with(mutant),
+        image -> {
+          image.storage(3).kill(false);
+          writeUnsynced(image);
+          image.pass(3);
+          image.storage(3).start();
+        });
+  }
+
+  @Test
+  void comparingOnlyTheRegionsOfTheSourceIsCaught() {
+    HealRules mutant =
+        new HealRules() {
+          @Override
+          public Regions scope(MarkedRegions own, SourceState source, boolean inStep) {
+            return super.scope(MarkedRegions.NONE, source, inStep);
+          }
+        };
+    assertCaught(
+        Variants.production().with(mutant),
+        image -> {
+          image.dieWriting(0, "storage3");
+          image.storage(3).kill(false);
+          image.pass(15);
+          image.storage(3).start();
+        });
+  }
+
+  /** The second member copies a write from the first, which fails before the third has done so. */
+  @Test
+  void repairingWithoutMarkingIsCaught() {
+    MarkRules mutant =
+        new SimMarkRules() {
+          @Override
+          protected ObjectMarks withRepaired(ObjectMarks marks, Regions scope) {
+            return marks;
+          }
+        };
+    assertCaught(
+        Variants.production().with(mutant),
+        image -> {
+          StorageNode source =
+              image.cluster.storages().stream()
+                  .filter(node -> image.cluster.masters().config().memberOn(node.id()).id() == 1)
+                  .findAny()
+                  .orElseThrow();
+          String late = image.storage(source == image.storage(3) ? 2 : 3).host().name();
+          image.write(IMAGE, 0, BLOCK, true);
+          image.dieWriting(100 * BLOCK, source.host().name());
+          image.refuse((host, request) -> host.equals(late) && request.hasSettleObject());
+          image.pass(13);
+          source.kill(false);
+          image.refuseNothing();
+          image.pass(10);
+          source.start();
+        });
+  }
+
+  /** A member loses writes with its power, and a later cycle ends before its heal has begun. */
+  @Test
+  void clearingTheMarkOfAnEarlierRunIsCaught() {
+    MarkRules mutant =
+        new SimMarkRules() {
+          @Override
+          public boolean letsMountClearResidue() {
+            return true;
+          }
+        };
+    assertCaught(
+        Variants.production().with(mutant),
+        image -> {
+          image.refuse((host, request) -> request.hasListMarks());
+          writeUnsynced(image);
+          image.storage(3).kill(true);
+          image.storage(3).start();
+          image.pass(0.5);
+          // The recall ends the cycle.
+          assertThat(image.read(IMAGE)).isEqualTo(ErrorCode.OK);
+          image.write(IMAGE, 200 * BLOCK, BLOCK, true);
+          image.pass(3);
+        });
+  }
+}
