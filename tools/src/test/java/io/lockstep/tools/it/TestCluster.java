@@ -136,17 +136,23 @@ final class TestCluster implements AutoCloseable {
 
   /** Mounts an ext4 of {@link #SMALL_DISK} in place of the daemon's directory. */
   void makeSmallDisk(int number) throws Exception {
+    makeDisk(number, SMALL_DISK, "");
+  }
+
+  /** The same with this size, and these options of mkfs.ext4. */
+  void makeDisk(int number, String size, String options) throws Exception {
     Path disk = directory.data(storage(number));
     Path image = top.resolve(storage(number) + ".img");
     Files.createDirectories(disk);
     directory.records().mounting(disk);
     disks.add(disk);
     shell(
-        "truncate -s \"$1\" \"$2\"; mkfs.ext4 -q -F -m 0 -O ^has_journal \"$2\";"
+        "truncate -s \"$1\" \"$2\"; mkfs.ext4 -q -F -m 0 -O ^has_journal $4 \"$2\";"
             + " mount -o loop \"$2\" \"$3\"; rmdir \"$3/lost+found\"",
-        SMALL_DISK,
+        size,
         image,
-        disk);
+        disk,
+        options);
   }
 
   /**
