@@ -231,7 +231,7 @@ public final class ReplicaDirectory {
     DurableFiles.deleteTree(gone);
   }
 
-  /** A name for a file that is being deleted. {@link #finishDelete} knows it. */
+  /** A name for a file that is being deleted. {@link #isGone} knows it. */
   Path gone(long number) {
     return replicas.resolve(GONE_PREFIX + "file-" + hex(number));
   }

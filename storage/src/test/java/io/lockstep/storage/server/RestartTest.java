@@ -102,4 +102,20 @@ class RestartTest extends StorageCase {
       assertThat(scrubToTheEnd(cluster).getWrongBlocks()).isEqualTo(1);
     }
   }
+
+  @Test
+  void outdatedPendingMarksAreClearedPageAfterPage() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 2).start()) {
+      cluster.become(2, MemberMode.ERR);
+      cluster.adopt(false, 1);
+      for (long inode = 1; inode <= 300; inode++) {
+        TestCluster.ok(cluster.seal(1, inode, LEASE));
+      }
+      assertThat(cluster.marks(1, 2).getObjectsCount()).isEqualTo(300);
+      cluster.stopDaemon(1);
+      cluster.become(2, MemberMode.RW);
+      startInStep(cluster);
+      await(() -> cluster.marks(1, 2).getObjectsCount() == 0);
+    }
+  }
 }

@@ -450,4 +450,15 @@ class StoredObjectTest {
     write(1, 0, new byte[] {2});
     assertThat(read(0, 10)).containsExactly(2);
   }
+
+  @Test
+  void objectsWrittenDuringAHealHaveALimitUntilTheNextEpoch() throws Exception {
+    long inode = 0;
+    while (!table.hasTooMuchTaken()) {
+      assertThat(++inode).isLessThan(50_000);
+      table.object(new ObjectKey(7, inode)).repair().take(1, LEASE, taken -> taken.add(0, 1));
+    }
+    table.forgetTaken(7, 2);
+    assertThat(table.hasTooMuchTaken()).isFalse();
+  }
 }
