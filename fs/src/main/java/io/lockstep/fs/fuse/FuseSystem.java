@@ -18,6 +18,7 @@ final class FuseSystem {
   private static final Logger LOG = LoggerFactory.getLogger(FuseSystem.class);
   private static final Path DEVICE = Path.of("/dev/fuse");
   private static final Path CONFIGURATION = Path.of("/etc/fuse.conf");
+  private static final Path APPARMOR = Path.of("/etc/apparmor.d/fusermount3");
   private static final Path CONNECTIONS = Path.of("/sys/fs/fuse/connections");
   private static final List<String> BINARIES =
       List.of("/bin", "/usr/bin", "/usr/local/bin", "/sbin", "/usr/sbin");
@@ -74,6 +75,15 @@ final class FuseSystem {
       throw new MountFailed(
           "no " + FuseLibrary.FILE + ": install it with 'apt-get install libfuse2'");
     }
+  }
+
+  /** What to check after a mount was refused; empty if nothing is known. */
+  static String refusalHint() {
+    return isRoot() || !Files.exists(APPARMOR)
+        ? ""
+        : ": AppArmor lets users mount only where "
+            + APPARMOR
+            + " says; try a directory in your home, or mount as root";
   }
 
   /** The path of the program, or empty. */

@@ -39,7 +39,9 @@ public enum Liveness {
    */
   public static Liveness of(Path directory, long waitS) {
     // Opens the directory. The kernel may answer a stat from its cache, but never an open.
-    ProcessBuilder open = new ProcessBuilder("head", "-c", "0", "--", directory.toString());
+    // Bash reports errors in the words of libc. Programs such as head may have words of their own.
+    ProcessBuilder open =
+        new ProcessBuilder("bash", "-c", "exec <\"$1\"", "bash", directory.toString());
     open.environment().put("LC_ALL", "C");
     open.redirectOutput(ProcessBuilder.Redirect.DISCARD);
     try {
@@ -50,8 +52,8 @@ public enum Liveness {
         return SILENT;
       }
       byte[] complaint = process.getErrorStream().readAllBytes();
-      String said = new String(complaint, StandardCharsets.ISO_8859_1);
-      return OVER.stream().anyMatch(said::contains) ? DEAD : ANSWERS;
+      String said = new String(complaint, StandardCharsets.ISO_8859_1).strip();
+      return OVER.stream().anyMatch(said::endsWith) ? DEAD : ANSWERS;
     } catch (IOException e) {
       LOG.warn("whether {} answers cannot be found out: {}", directory, e.toString());
       return SILENT;

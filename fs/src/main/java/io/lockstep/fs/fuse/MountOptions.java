@@ -48,7 +48,7 @@ public record MountOptions(
   /** The default options. Other users may use the mount if this user may allow that. */
   public static MountOptions at(Path mountPoint) {
     return new MountOptions(
-        mountPoint.toAbsolutePath().normalize(),
+        MountPath.of(mountPoint),
         "lockstep",
         false,
         FuseSystem.mayAllowOther(),

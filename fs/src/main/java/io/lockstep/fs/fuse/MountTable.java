@@ -28,6 +28,7 @@ public record MountTable(List<Row> rows) {
   public static final String LOCKSTEP = "fuse.lockstep";
 
   static final long NO_OWNER = -1;
+  private static final String AUTOFS = "autofs";
 
   private static final Path MOUNT_INFO = Path.of("/proc/self/mountinfo");
   private static final int DEVICE_INDEX = 2;
@@ -39,7 +40,12 @@ public record MountTable(List<Row> rows) {
   }
 
   public static MountTable read() throws IOException {
-    return parse(Files.readString(MOUNT_INFO, StandardCharsets.ISO_8859_1));
+    return read(MOUNT_INFO);
+  }
+
+  /** The table that some process sees, from its file in {@code /proc}. */
+  public static MountTable read(Path mountInfo) throws IOException {
+    return parse(Files.readString(mountInfo, StandardCharsets.ISO_8859_1));
   }
 
   static MountTable parse(String mountInfo) {
@@ -73,10 +79,23 @@ public record MountTable(List<Row> rows) {
         .orElse(NO_OWNER);
   }
 
-  /** The topmost mount on exactly this directory. */
+  /** The topmost mount on exactly this directory. The trigger of an automounter is no mount. */
   public Optional<Row> on(Path directory) {
     String absolute = directory.toAbsolutePath().normalize().toString();
-    return rows.stream().filter(row -> row.directory().equals(absolute)).reduce((a, b) -> b);
+    return rows.stream()
+        .filter(row -> row.directory().equals(absolute))
+        .reduce((a, b) -> b)
+        .filter(row -> !row.type().equals(AUTOFS));
+  }
+
+  /** Whether this directory is the trigger of an automounter, or lies in one. */
+  public boolean isAutomounted(Path directory) {
+    String path = directory + "/";
+    return rows.stream()
+        .filter(row -> path.startsWith(row.directory() + "/"))
+        .reduce((a, b) -> b)
+        .filter(row -> row.type().equals(AUTOFS))
+        .isPresent();
   }
 
   /** The mount of Lockstep on this directory, dead or alive, if it is the topmost one there. */

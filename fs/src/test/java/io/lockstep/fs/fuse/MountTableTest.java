@@ -58,4 +58,15 @@ class MountTableTest {
   void thisMachineHasARoot() throws Exception {
     assertThat(MountTable.read().on(Path.of("/"))).isPresent();
   }
+
+  @Test
+  void triggerOfAnAutomounterIsNoMount() {
+    MountTable table =
+        MountTable.parse(TABLE + "40 22 0:50 / /auto rw - autofs systemd-1 rw,direct");
+
+    assertThat(table.on(Path.of("/auto"))).isEmpty();
+    assertThat(table.isAutomounted(Path.of("/auto"))).isTrue();
+    assertThat(table.isAutomounted(Path.of("/auto/key"))).isTrue();
+    assertThat(table.isAutomounted(Path.of("/autos"))).isFalse();
+  }
 }

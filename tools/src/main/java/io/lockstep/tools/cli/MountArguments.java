@@ -1,5 +1,6 @@
 package io.lockstep.tools.cli;
 
+import io.lockstep.fs.fuse.MountPath;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.config.MountSettings;
@@ -45,7 +46,7 @@ final class MountArguments {
     ClusterAddress address = cluster.find(source.masters());
     return new MountSettings(
         source,
-        directory.toAbsolutePath().normalize(),
+        MountPath.of(directory),
         address.masters(),
         address.secretFile().toAbsolutePath(),
         options,

@@ -2,23 +2,22 @@ package io.lockstep.tools.cli;
 
 import io.lockstep.fs.fuse.MountTable;
 import io.lockstep.tools.UserError;
-import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.RootOwner;
+import io.lockstep.tools.process.MountCopies;
 import io.lockstep.tools.process.MountPoint;
-import io.lockstep.tools.records.MountRecord;
+import io.lockstep.tools.process.MountServer;
 import io.lockstep.tools.records.ProcessIdentity;
-import io.lockstep.tools.records.ReadyFile;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.stream.Stream;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
 /** {@code lockstep umount DIR}. Confined to the main thread. */
 @Command(
@@ -29,6 +28,8 @@ import picocli.CommandLine.Parameters;
 final class UmountCommand implements Callable<Integer> {
   private static final long END_NS = TimeUnit.SECONDS.toNanos(35);
   private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(10);
+
+  @Spec private CommandSpec spec;
 
   @Parameters(paramLabel = "DIR", description = "a mount of Lockstep")
   private Path directory;
@@ -55,32 +56,41 @@ final class UmountCommand implements Callable<Integer> {
           "%s is a mount of type %s, not one of Lockstep", mount.directory(), row.get().type());
     }
     refuseIfOfAnother(row.get(), RootOwner.ofThisUser().getUid());
-    Optional<ProcessIdentity> process =
-        MountRecord.find(ClusterDirectory.state(), mount.directory());
-    Optional<ProcessIdentity> keeper =
-        MountRecord.keptOn(ClusterDirectory.state(), mount.directory())
-            .flatMap(ReadyFile::liveKeeper);
+    Optional<MountServer> server = MountServer.of(row.get());
     if (force) {
-      // First, or it would start a successor.
-      keeper.ifPresent(ProcessIdentity::terminate);
-      process.ifPresent(ProcessIdentity::kill);
-    }
-    mount.unmount(force ? MountPoint.How.FORCE : lazy ? MountPoint.How.LAZY : MountPoint.How.PLAIN);
-    for (ProcessIdentity each : Stream.concat(process.stream(), keeper.stream()).toList()) {
-      if (!lazy && !awaitEnd(each)) {
-        throw UserError.failed(
-            "unmounted, but process %d is still writing after %d s; see its log",
-            each.pid(), TimeUnit.NANOSECONDS.toSeconds(END_NS));
+      server.ifPresent(MountServer::kill);
+      mount.unmount(MountPoint.How.FORCE);
+      if (server.isPresent() && !lazy) {
+        awaitEnd(server.get());
       }
-    }
-    if (process.isPresent()
-        && Files.deleteIfExists(
-            MountRecord.lossOf(ClusterDirectory.state(), process.get().pid()))) {
-      throw UserError.failed(
-          "unmounted, but the last changes or closed files may be lost: see the log of the mount, and"
-              + " write them again");
+    } else if (lazy) {
+      mount.unmount(MountPoint.How.LAZY);
+    } else {
+      unmountAndWait(mount, server, MountCopies.of(row.get()));
     }
     return 0;
+  }
+
+  private void unmountAndWait(MountPoint mount, Optional<MountServer> server, MountCopies copies)
+      throws UserError, IOException {
+    mount.unmount(MountPoint.How.PLAIN);
+    Optional<String> copy = copies.remaining();
+    if (server.isEmpty()) {
+      note("its process had died or cannot be seen: its last changes may not be written");
+    } else if (copy.isPresent()) {
+      note("it stays mounted on " + copy.get() + ": the last umount waits until all is written");
+    } else {
+      awaitEnd(server.get());
+      if (server.get().takeLoss()) {
+        throw UserError.failed(
+            "unmounted, but the last changes or closed files may be lost: see the log of the mount, and"
+                + " write them again");
+      }
+    }
+  }
+
+  private void note(String text) {
+    spec.commandLine().getErr().println("lockstep: unmounted, but " + Words.oneLine(text));
   }
 
   /** Refuses the mount of another user, with a clearer message than that of fusermount. */
@@ -92,14 +102,17 @@ final class UmountCommand implements Callable<Integer> {
     }
   }
 
-  private static boolean awaitEnd(ProcessIdentity process) {
-    long deadlineNs = System.nanoTime() + END_NS;
-    while (process.isAlive()) {
-      if (System.nanoTime() - deadlineNs >= 0) {
-        return false;
+  private static void awaitEnd(MountServer server) throws UserError {
+    for (ProcessIdentity process : server.processes()) {
+      long deadlineNs = System.nanoTime() + END_NS;
+      while (process.isAlive()) {
+        if (System.nanoTime() - deadlineNs >= 0) {
+          throw UserError.failed(
+              "unmounted, but process %d is still writing after %d s; see its log",
+              process.pid(), TimeUnit.NANOSECONDS.toSeconds(END_NS));
+        }
+        LockSupport.parkNanos(POLL_NS);
       }
-      LockSupport.parkNanos(POLL_NS);
     }
-    return true;
   }
 }

@@ -19,7 +19,8 @@ import org.slf4j.spi.SLF4JServiceProvider;
  * logs first, then immutable.
  */
 public final class LogToStderr implements SLF4JServiceProvider {
-  private static final String PATTERN = "%d{HH:mm:ss.SSS} %-5level [%thread] %logger{0} %msg%n";
+  private static final String PATTERN =
+      "%d{HH:mm:ss.SSS} %-5level [%thread] %logger{0} " + ProcessLog.MESSAGE;
   private static final String API_VERSION = "2.0.99";
 
   private final LoggerContext context = new LoggerContext();

@@ -2,6 +2,7 @@ package io.lockstep.tools.process;
 
 import io.lockstep.core.Shell;
 import io.lockstep.fs.fuse.Liveness;
+import io.lockstep.fs.fuse.MountPath;
 import io.lockstep.fs.fuse.MountTable;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.records.MountRecord;
@@ -27,7 +28,7 @@ public final class MountPoint {
   private final Path directory;
 
   public MountPoint(Path directory) {
-    this.directory = directory.toAbsolutePath().normalize();
+    this.directory = MountPath.of(directory);
   }
 
   public Path directory() {

@@ -188,7 +188,16 @@ public final class MountProcess {
     ReadyFile.Mounted mounted =
         new ReadyFile.Mounted(admin.address(), opened.getCluster(), settings.source().volume());
     ReadyFile ready =
-        Ready.write("mount", address, mounted, keeper(), arguments(), MountRecord.own(state));
+        new ReadyFile(
+            "mount",
+            ProcessIdentity.current(),
+            address,
+            Ready.uptimeMs(),
+            mounted,
+            keeper(),
+            arguments(),
+            mount.connection());
+    Ready.write(ready, MountRecord.own(state));
     ready.write(readyFile(inherited == null));
     if (handover != null) {
       handover.replaceKeepers(
@@ -206,12 +215,16 @@ public final class MountProcess {
       throws IOException {
     Path note = MountRecord.lossOf(state, ProcessHandle.current().pid());
     Files.deleteIfExists(note);
+    Path unfinished = MountRecord.unfinishedOf(state, ProcessHandle.current().pid());
+    Files.createDirectories(unfinished.getParent());
+    Files.writeString(unfinished, "");
     lifetime.closes(
         () -> {
           if (queue.leavesLoss()) {
             LOG.error("the mount ends, and changes that programs believe made may be lost");
             Files.writeString(note, "");
           }
+          Files.deleteIfExists(unfinished);
         });
   }
 

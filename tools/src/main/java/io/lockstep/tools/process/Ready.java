@@ -17,21 +17,22 @@ final class Ready {
   private Ready() {}
 
   static ReadyFile write(String role, String address, Path file) throws IOException {
-    return write(role, address, null, null, null, file);
+    return write(
+        new ReadyFile(role, ProcessIdentity.current(), address, uptimeMs(), null, null, null),
+        file);
   }
 
-  static ReadyFile write(
-      String role,
-      String address,
-      ReadyFile.Mounted mount,
-      ProcessIdentity keeper,
-      String arguments,
-      Path file)
-      throws IOException {
-    long startMs = ManagementFactory.getRuntimeMXBean().getUptime();
-    ReadyFile ready =
-        new ReadyFile(role, ProcessIdentity.current(), address, startMs, mount, keeper, arguments);
-    LOG.info("{} {} is ready at {} after {} ms", role, Version.TEXT, address, startMs);
+  static long uptimeMs() {
+    return ManagementFactory.getRuntimeMXBean().getUptime();
+  }
+
+  static ReadyFile write(ReadyFile ready, Path file) throws IOException {
+    LOG.info(
+        "{} {} is ready at {} after {} ms",
+        ready.role(),
+        Version.TEXT,
+        ready.address(),
+        ready.startMs());
     ready.write(file);
     String socket = System.getenv("NOTIFY_SOCKET");
     if (socket != null) {

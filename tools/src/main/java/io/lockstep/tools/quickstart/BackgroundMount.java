@@ -1,5 +1,6 @@
 package io.lockstep.tools.quickstart;
 
+import io.lockstep.fs.fuse.MountTable;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.MountSettings;
 import io.lockstep.tools.process.Lifetime;
@@ -9,6 +10,7 @@ import io.lockstep.tools.records.ProcessIdentity;
 import io.lockstep.tools.records.ReadyFile;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -23,6 +25,7 @@ import java.util.concurrent.locks.LockSupport;
  */
 public final class BackgroundMount {
   private static final long READY_SLACK_NS = TimeUnit.SECONDS.toNanos(30);
+  private static final int NAME_BYTES_MAX = 255;
   private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(10);
 
   private BackgroundMount() {}
@@ -44,11 +47,9 @@ public final class BackgroundMount {
             : settings.readyFile();
     Files.deleteIfExists(ready);
     try {
-      Process child =
-          new ProcessBuilder(command(launcher, settings, log, ready))
-              .redirectErrorStream(true)
-              .redirectOutput(errors.toFile())
-              .start();
+      ProcessBuilder builder = new ProcessBuilder(command(launcher, settings, log, ready));
+      leaveWorkingDirectory(builder);
+      Process child = builder.redirectErrorStream(true).redirectOutput(errors.toFile()).start();
       await(child, ready, errors, settings.waitNs() + READY_SLACK_NS);
       // If this process ends before, the mount's stdin ends, and the mount with it. Signals alone
       // would not do: Ctrl-C does not reach the mount's session.
@@ -63,20 +64,39 @@ public final class BackgroundMount {
     }
   }
 
+  /** The mount must not keep the caller's filesystem busy. So it gets only absolute paths. */
+  private static void leaveWorkingDirectory(ProcessBuilder builder) {
+    builder.directory(Path.of("/").toFile());
+    for (String variable : List.of("HOME", "LOCKSTEP_DIST")) {
+      builder
+          .environment()
+          .computeIfPresent(
+              variable,
+              (name, path) -> path.isEmpty() ? path : Path.of(path).toAbsolutePath().toString());
+    }
+  }
+
   private static Path logFile(MountSettings settings, Path mounts) {
     String name = settings.source().volume() + settings.directory().toString().replace('/', '-');
+    if ((name + ".log.err").getBytes(StandardCharsets.UTF_8).length > NAME_BYTES_MAX) {
+      name = settings.source().volume() + "-" + Integer.toHexString(name.hashCode());
+    }
     return settings.logFile() == null ? mounts.resolve(name + ".log") : settings.logFile();
   }
 
-  private static List<String> command(Path launcher, MountSettings settings, Path log, Path ready) {
-    List<String> command =
-        new ArrayList<>(
-            List.of("setsid", launcher.toString(), "mount", "--foreground", "--stop-with-stdin"));
+  private static List<String> command(Path launcher, MountSettings settings, Path log, Path ready)
+      throws IOException {
+    List<String> command = new ArrayList<>();
+    // Until an automounter has mounted, autofs blocks every process outside its process group.
+    if (!MountTable.read().isAutomounted(settings.directory())) {
+      command.add("setsid");
+    }
+    command.addAll(List.of(launcher.toString(), "mount", "--foreground", "--stop-with-stdin"));
     command.add("--master=" + String.join(",", settings.masters()));
     command.add("--secret-file=" + settings.secretFile());
     command.add("--wait=" + TimeUnit.NANOSECONDS.toMillis(settings.waitNs()) + "ms");
-    command.add("--ready-file=" + ready);
-    command.add("--log-file=" + log);
+    command.add("--ready-file=" + ready.toAbsolutePath());
+    command.add("--log-file=" + log.toAbsolutePath());
     for (String option : settings.options()) {
       command.add("-o");
       command.add(option);

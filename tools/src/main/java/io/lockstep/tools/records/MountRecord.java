@@ -21,6 +21,11 @@ import java.util.stream.Stream;
 public final class MountRecord {
   private MountRecord() {}
 
+  /** The state directory of the user with this home. */
+  public static Path stateIn(Path home) {
+    return home.resolve(".lockstep");
+  }
+
   /** The directory of these files in the state directory {@code state}. */
   public static Path directory(Path state) {
     return state.resolve("mounts");
@@ -34,6 +39,11 @@ public final class MountRecord {
   /** The file that the process of a mount leaves if changes are lost with its end (P18). */
   public static Path lossOf(Path state, long pid) {
     return directory(state).resolve(pid + ".lost");
+  }
+
+  /** The file that the process of a mount leaves if it is killed before it has written back. */
+  public static Path unfinishedOf(Path state, long pid) {
+    return directory(state).resolve(pid + ".unfinished");
   }
 
   /** The name of this machine, by which the master knows its mounts. */
@@ -57,8 +67,23 @@ public final class MountRecord {
         .max(Comparator.comparingLong(MountRecord::startTicks));
   }
 
+  /** The records that name this mount. Changes nothing, so {@code state} may be another user's. */
+  public static List<ReadyFile> naming(Path state, MountTable.Row row) throws IOException {
+    List<ReadyFile> found = new ArrayList<>();
+    for (Path file : files(state)) {
+      ReadyFile.read(file)
+          .filter(
+              mount ->
+                  mount.connection() == 0
+                      ? row.directory().equals(mount.address())
+                      : mount.connection() == row.device())
+          .ifPresent(found::add);
+    }
+    return found;
+  }
+
   /** A keeper is as old as its mount; a successor is not. */
-  private static long startTicks(ReadyFile mount) {
+  public static long startTicks(ReadyFile mount) {
     return (mount.keeper() == null ? mount.process() : mount.keeper()).startTicks();
   }
 
@@ -106,6 +131,9 @@ public final class MountRecord {
         mounts.add(left.get());
       } else {
         Files.deleteIfExists(file);
+        if (left.isPresent() && ProcessIdentity.of(left.get().process().pid()).isEmpty()) {
+          Files.deleteIfExists(unfinishedOf(state, left.get().process().pid()));
+        }
       }
     }
     return mounts;
@@ -116,7 +144,10 @@ public final class MountRecord {
       return List.of();
     }
     try (Stream<Path> files = Files.list(directory(state))) {
-      return files.filter(file -> file.toString().endsWith(".ready")).toList();
+      return files
+          .filter(file -> file.toString().endsWith(".ready"))
+          .filter(Files::isRegularFile)
+          .toList();
     }
   }
 }

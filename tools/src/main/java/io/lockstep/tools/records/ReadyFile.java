@@ -22,6 +22,8 @@ import java.util.Optional;
  * @param keeper starts the next process of a mount; null without {@code -o handover}
  * @param arguments those of {@code lockstep mount} that mount the same again, or null. They are not
  *     in {@link Mounted}, because earlier versions delete a file that has an unknown field there
+ * @param connection the number of a mount's FUSE connection, which its bind mounts share; 0 =
+ *     unknown
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record ReadyFile(
@@ -31,7 +33,19 @@ public record ReadyFile(
     long startMs,
     Mounted mount,
     ProcessIdentity keeper,
-    String arguments) {
+    String arguments,
+    long connection) {
+  public ReadyFile(
+      String role,
+      ProcessIdentity process,
+      String address,
+      long startMs,
+      Mounted mount,
+      ProcessIdentity keeper,
+      String arguments) {
+    this(role, process, address, startMs, mount, keeper, arguments, 0);
+  }
+
   /**
    * What is mounted.
    *
@@ -48,7 +62,7 @@ public record ReadyFile(
 
   /** The same process with another keeper. */
   public ReadyFile keptBy(ProcessIdentity next) {
-    return new ReadyFile(role, process, address, startMs, mount, next, arguments);
+    return new ReadyFile(role, process, address, startMs, mount, next, arguments, connection);
   }
 
   /** Writes the file, unless {@code file} is null. */

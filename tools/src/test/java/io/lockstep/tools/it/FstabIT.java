@@ -26,11 +26,35 @@ class FstabIT extends ClusterCase {
       mount "$dir"
       mount -a
       findmnt -n -o SOURCE,FSTYPE "$dir"
+      findmnt -n -o VFS-OPTIONS "$dir"
       ls "$dir"
       echo new >"$dir/written"
       umount "$dir"
       findmnt "$dir" || echo unmounted
       pgrep -f -- "[-]-foreground .*$dir\\$" || echo ended
+      """;
+
+  /** The mount's process is suspended, so that umount has to wait, and then killed. */
+  private static final String OTHER_HOME =
+      """
+      lockstep=$1 top=$2 source=$3 secret=$4
+      mkdir "$top/real" "$top/real/5% (a)" "$top/bind" "$top/cwd"
+      ln -s real "$top/link"
+      mount -t tmpfs tmpfs "$top/cwd"
+      cd "$top/cwd"
+      HOME=$top/ann "$lockstep" mount "$source" '../link/5% (a)' --secret-file "$secret"
+      cd "$top"
+      pid=$(basename ann/.lockstep/mounts/*.ready .ready)
+      trap 'kill -KILL "$pid"' EXIT
+      umount cwd
+      mount --bind 'link/5% (a)' bind
+      "$lockstep" umount 'link/5% (a)' 2>&1
+      kill -STOP "$pid"
+      "$lockstep" umount bind 2>&1 &
+      while grep -q " $top/bind " /proc/self/mountinfo && kill -0 $!; do sleep 0.05; done
+      kill -KILL "$pid"
+      trap - EXIT
+      wait $! || echo "exit code $?"
       """;
 
   @BeforeAll
@@ -51,7 +75,7 @@ class FstabIT extends ClusterCase {
     Path fstab = cluster.top().resolve("fstab");
     Files.writeString(
         fstab,
-        "%s %s lockstep defaults,_netdev,noatime,wait=20,secret-file=%s 0 0%n"
+        "%s %s lockstep defaults,_netdev,noatime,lazytime,nosymfollow,wait=20s,secret-file=%s 0 0%n"
             .formatted(source, point, directory.secretFile()));
     Path helper = TestCluster.launcher().resolveSibling("tools/package/mount.lockstep");
     Path helpers = Files.createDirectory(cluster.top().resolve("sbin"));
@@ -72,7 +96,36 @@ class FstabIT extends ClusterCase {
                 point.toString()));
     assertThat(said.exitCode()).as(said.out() + said.err()).isZero();
     assertThat(said.out().lines())
-        .containsExactly(source + " fuse.lockstep", "inside", "unmounted", "ended");
+        .containsExactly(
+            source + " fuse.lockstep",
+            "rw,nosuid,nodev,noatime,nosymfollow",
+            "inside",
+            "unmounted",
+            "ended");
     assertThat(Files.readString(root.resolve("a/b/written"))).isEqualTo("new\n");
+  }
+
+  @Test
+  void lastUmountReportsALossWhicheverHomeAndPathTheMountHad() throws Exception {
+    TestCluster.Said said =
+        TestCluster.runProgram(
+            Map.of(),
+            List.of(
+                "unshare",
+                "--mount",
+                "--propagation=private",
+                "sh",
+                "-ec",
+                OTHER_HOME,
+                "sh",
+                TestCluster.launcher().toString(),
+                cluster.top().toString(),
+                cluster.directory().masterAddress() + ":" + VOLUME,
+                cluster.directory().secretFile().toString()));
+
+    assertThat(said.out())
+        .as(said.err())
+        .containsSubsequence(
+            "stays mounted on " + cluster.top().resolve("bind"), "may be lost", "exit code 1");
   }
 }

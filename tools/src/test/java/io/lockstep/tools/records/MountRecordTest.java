@@ -2,6 +2,7 @@ package io.lockstep.tools.records;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.fs.fuse.MountTable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -29,5 +30,20 @@ class MountRecordTest {
     } finally {
       process.destroyForcibly();
     }
+  }
+
+  @Test
+  void recordNamesItsMountByConnectionElseByDirectory(@TempDir Path state) throws IOException {
+    ProcessIdentity self = ProcessIdentity.current();
+    ReadyFile without = new ReadyFile("mount", self, "/a", 0, null, null, null);
+    ReadyFile with = new ReadyFile("mount", self, "/a", 0, null, null, null, 8);
+    without.write(MountRecord.directory(state).resolve("1.ready"));
+    with.write(MountRecord.directory(state).resolve("2.ready"));
+
+    assertThat(MountRecord.naming(state, new MountTable.Row(2, 1, 7, "/a", MountTable.LOCKSTEP, 0)))
+        .containsExactly(without);
+    assertThat(
+            MountRecord.naming(state, new MountTable.Row(3, 1, 8, "/bind", MountTable.LOCKSTEP, 0)))
+        .containsExactly(with);
   }
 }
