@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.config.Quantity;
 import io.lockstep.tools.process.Lifetime;
 import io.lockstep.tools.quickstart.LocalCluster;
 import io.lockstep.tools.repro.StormHost;
@@ -37,7 +38,7 @@ import picocli.CommandLine.Parameters;
 final class StormReproduction implements Callable<Integer> {
   private static final int MOUNTS_MAX = 50;
   private static final int THREADS_MAX = 256;
-  private static final int MINUTES_MAX = 1440;
+  private static final Quantity MINUTES = Quantity.millis("1ms", "1d").withBareUnit("min");
 
   @Mixin private Variant variant;
   @Mixin private OutputOptions output;
@@ -58,10 +59,10 @@ final class StormReproduction implements Callable<Integer> {
 
   @Option(
       names = "--minutes",
-      paramLabel = "N",
+      paramLabel = "TIME",
       defaultValue = "5",
       description = "of load, like 0.5 (default: ${DEFAULT-VALUE})")
-  private double minutes;
+  private String minutes;
 
   @Override
   public Integer call() throws UserError, IOException, Outcome, InterruptedException {
@@ -93,11 +94,7 @@ final class StormReproduction implements Callable<Integer> {
   }
 
   private long durationNs() throws UserError {
-    if (minutes > 0 && minutes <= MINUTES_MAX) {
-      return (long) (minutes * TimeUnit.MINUTES.toNanos(1));
-    }
-    throw UserError.misuse(
-        "--minutes is %s, expected more than 0, and %d at most", minutes, MINUTES_MAX);
+    return TimeUnit.MILLISECONDS.toNanos(MINUTES.parse("--minutes", minutes));
   }
 
   /** {@code --variant}. Confined to its command. */

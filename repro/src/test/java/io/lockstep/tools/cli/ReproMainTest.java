@@ -51,7 +51,7 @@ class ReproMainTest {
         "repro eager-lock --threads 1 | --threads is 1, expected 2 to 256",
         "repro snapshot-apply --variant ours | --variant is \"ours\", expected cubefs-before,",
         "repro mount-storm --variant ours | --variant is \"ours\", expected zfs-before or lockstep",
-        "repro mount-storm --minutes 0 | --minutes is 0.0, expected more than 0, and 1440 at most",
+        "repro mount-storm --minutes 0 | --minutes is \"0\", expected a duration from 1ms to 1d",
         "repro eager-lock --delay nap=1..2 | --delay is \"nap=1..2\", expected point=ms..ms",
       })
   void misuseIsOneLineAndExitCode2(String line, String complaint) {
