@@ -64,7 +64,7 @@ final class StorageCommand implements Callable<Integer> {
   @Option(
       names = "--scrub-mib",
       paramLabel = "SIZE",
-      description = "read so many MiB a second for that (default: 32)")
+      description = "read so much a second for that (default: 32MiB)")
   private String scrubMib;
 
   @Option(
