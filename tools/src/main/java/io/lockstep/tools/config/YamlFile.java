@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.stream.Collectors;
 
 /** Reads a YAML file of keys and values. Duplicate keys are refused. Immutable. */
 public final class YamlFile {
@@ -26,7 +27,8 @@ public final class YamlFile {
 
   public static Entries read(Path file) throws UserError {
     try {
-      String text = TextFile.read(file);
+      // Text that is copied from a web page may have a no-break space after its keys.
+      String text = TextFile.read(file).replaceAll("(?m)^([a-z-]+:)\\xa0", "$1 ");
       Map<String, Object> values =
           text.lines().allMatch(line -> line.isBlank() || line.strip().startsWith("#"))
               ? Map.of()
@@ -37,14 +39,19 @@ public final class YamlFile {
     } catch (MismatchedInputException e) {
       throw UserError.misuse("%s: expected lines of KEY: VALUE, found a list or a text", file);
     } catch (JsonProcessingException e) {
-      throw UserError.misuse("%s: not YAML: %s", file, firstLine(e));
+      throw UserError.misuse("%s: not YAML: %s", file, problem(e));
     } catch (IOException e) {
       throw UserError.misuse("%s: cannot be read: %s", file, IoReason.of(e));
     }
   }
 
-  private static String firstLine(JsonProcessingException e) {
-    String message = e.getOriginalMessage().lines().findFirst().orElse("");
+  private static String problem(JsonProcessingException e) {
+    // The indented lines quote the file; the others say what is wrong.
+    String message =
+        e.getOriginalMessage()
+            .lines()
+            .filter(line -> line.matches("\\S.*"))
+            .collect(Collectors.joining(": "));
     var at = e.getLocation();
     return at == null
         ? message

@@ -54,9 +54,12 @@ public record MachineFile(String name, String listen, int port) {
     MachineFile read =
         new MachineFile(
             entries.text("name", "", NAME, "up to 64 letters, digits, dots, dashes, underscores"),
-            entries.text("listen", "", HOST, "a host name or address"),
+            entries.text("listen", "", HOST, "a host name or address, without brackets"),
             entries.integer("port", HostPort.MASTER_PORT, 1, 65_534));
     entries.refuseOthers();
+    if (read.name.isEmpty() || read.listen.isEmpty()) {
+      throw UserError.misuse("%s: expected the keys name and listen, each with a value", file);
+    }
     return read;
   }
 

@@ -156,4 +156,10 @@ class EntriesTest {
     assertThatThrownBy(() -> YamlFile.read(Path.of("/dev/zero")))
         .hasMessageContaining("larger than 1 MiB");
   }
+
+  @Test
+  void textFromAWebPageIsReadOrRefusedWithTheCause() throws Exception {
+    assertThat(read(GOOD.replace(": ", ":\u00a0"))).isEqualTo(read(GOOD));
+    assertThatThrownBy(() -> read("```yaml\n" + GOOD)).hasMessageContaining("character '`'");
+  }
 }

@@ -4,6 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.tools.UserError;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -27,5 +32,12 @@ class MachineFileTest {
   @ValueSource(strings = {"", "[::]", "[::1]:7", "10.0.0.1:7", "a,b"})
   void whatIsNotOneHostIsRefused(String listen) {
     assertThatThrownBy(() -> MachineFile.of(null, listen, 7)).hasMessageStartingWith("--listen is");
+  }
+
+  @Test
+  void fileWithoutAnAddressIsRefused(@TempDir Path directory) throws IOException {
+    Path file = Files.writeString(directory.resolve("machine"), "name: a\nlisten:\n");
+
+    assertThatThrownBy(() -> MachineFile.read(file)).hasMessageContaining("name and listen");
   }
 }
