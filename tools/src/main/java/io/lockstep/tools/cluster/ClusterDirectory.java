@@ -4,6 +4,7 @@ import io.lockstep.core.Shell;
 import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.HomePath;
+import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.PortFile;
 import io.lockstep.tools.records.ProcessRecords;
 import java.io.IOException;
@@ -111,7 +112,7 @@ public record ClusterDirectory(Path top) {
 
   /** The directory with the state of this user's commands: {@code ~/.lockstep}. */
   public static Path state() {
-    return home().resolve(".lockstep");
+    return MountRecord.stateIn(home());
   }
 
   /** {@code ~} as the shell understands it. */
