@@ -104,7 +104,8 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
     mountPoint = text(options.mountPoint().toString());
     channel = fuse.fuse_mount(mountPoint, arguments(options.optionText()));
     if (channel == null) {
-      throw new MountFailed("libfuse could not mount " + options.mountPoint());
+      throw new MountFailed(
+          "libfuse could not mount " + options.mountPoint() + FuseSystem.refusalHint());
     }
     newSession();
     startServing(options.threads());
