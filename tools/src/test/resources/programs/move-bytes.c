@@ -265,11 +265,11 @@ static void hard_cases(struct descriptor *a, struct descriptor *b) {
     resize(b, below(20 * PAGE));
     compare(a, (struct call){PLAIN, false, 0, MIB, 1});
   }
-  // An append tells the kernel where the file ends.
-  open_anew(a, O_APPEND);
-  compare(b, page);
-  for (int i = 0; i < 2; i++) compare(a, page);
-  compare(a, (struct call){SENDFILE, false, 0, MIB, 1});
+  // An append through the kernel's pages does not stay where the kernel has put it.
+  resize(a, 0);
+  set_flags(a, O_APPEND);
+  for (int i = 0; i < 2; i++) compare(i ? a : b, page);
+  compare(a, (struct call){PLAIN, false, 0, PAGE, 1});
 }
 
 static void prepare(struct place *place, const char *path, int number) {

@@ -43,7 +43,6 @@ class LincheckTest {
           "fs.vfs.LentNames",
           "fs.vfs.NameCache",
           "fs.vfs.OpenInodes",
-          "fs.vfs.NoSetuidCache",
           "lockd.server.NameServer",
           "wire.master.Leader",
           "wire.master.Sequences",
@@ -72,7 +71,6 @@ class LincheckTest {
         ? CHECKED
         : List.of(
             "core.AgentThread",
-            "fs.vfs.NoSetuidCache",
             "wire.master.Sequences",
             "replication.buffer.BufferBudget",
             "wire.netty.SessionConnectionTable");
@@ -82,7 +80,6 @@ class LincheckTest {
   private static final Set<String> QUICK =
       Set.of(
           "core.AgentThread",
-          "fs.vfs.NoSetuidCache",
           "metadata.raft.LeaderLease",
           "metadata.raft.Votes",
           "wire.master.Leader",

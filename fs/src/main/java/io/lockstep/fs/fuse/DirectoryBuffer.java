@@ -5,6 +5,7 @@ import io.lockstep.fs.vfs.Directories;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;
 import java.nio.ByteBuffer;
+import java.util.function.LongUnaryOperator;
 
 /**
  * Writes directory entries in the format of the kernel.
@@ -20,10 +21,12 @@ final class DirectoryBuffer implements Directories.Sink {
   private static final int TYPE_SHIFT = 12;
 
   private final ByteBuffer buffer;
+  private final LongUnaryOperator shownInodes;
 
   /** Writes to {@code buffer} in its byte order, from its position up to its limit. */
-  DirectoryBuffer(ByteBuffer buffer) {
+  DirectoryBuffer(ByteBuffer buffer, LongUnaryOperator shownInodes) {
     this.buffer = buffer;
+    this.shownInodes = shownInodes;
   }
 
   @Override
@@ -34,7 +37,7 @@ final class DirectoryBuffer implements Directories.Sink {
       return false;
     }
     int end = buffer.position() + padded;
-    buffer.putLong(inode).putLong(next).putInt(name.size());
+    buffer.putLong(shownInodes.applyAsLong(inode)).putLong(next).putInt(name.size());
     buffer.putInt(StatLayout.typeBits(type) >> TYPE_SHIFT);
     name.copyTo(buffer);
     while (buffer.position() < end) {

@@ -7,8 +7,8 @@ import io.lockstep.core.Range;
 import io.lockstep.fs.kernel.KernelCaches;
 import io.lockstep.fs.kernel.KernelCaches.Answer;
 import io.lockstep.fs.kernel.KernelCaches.Name;
-import io.lockstep.fs.kernel.KernelCaches.Route;
-import io.lockstep.fs.kernel.KernelCaches.Write;
+import io.lockstep.fs.kernel.Write;
+import io.lockstep.fs.kernel.Write.Route;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OperationLog.Kind;
@@ -88,7 +88,7 @@ final class FuseOperations {
           }
           // Only ftruncate has a handle.
           long handle = fileInfo == 0 ? Files.NO_HANDLE : FuseRequest.handle(fileInfo);
-          Caller caller = t.memory().callerWithGroups();
+          Caller caller = t.memory().callerToChange(vfs, inode(node), LinuxFlags.change(set));
           attributes(t, caches.setAttributes(t.pid(), caller, node, handle, change));
         });
   }
@@ -116,7 +116,7 @@ final class FuseOperations {
             made(
                 t,
                 parent,
-                vfs.makeNode(
+                vfs.makeCheckedNode(
                     t.caller(),
                     inode(parent),
                     t.name(name),
@@ -290,7 +290,7 @@ final class FuseOperations {
       t.keepWholeTime();
     }
     if (t.memory().writeKillsPrivileges()) {
-      vfs.dropPrivileges(inode(write.node()));
+      vfs.dropPrivileges(vfs.files().get(write.handle()));
     }
     long offset = write.bytes().offset();
     if (!write.append()) {
@@ -360,10 +360,10 @@ final class FuseOperations {
           if ((mode & ~known) != 0) {
             throw new Outcome(ErrorCode.NOT_SUPPORTED, "fallocate mode " + mode);
           }
-          if (!t.memory().isRoot()) {
-            vfs.dropPrivileges(inode(node));
-          }
           long handle = FuseRequest.handle(fileInfo);
+          if (!t.memory().rights().hasEverywhere(CallerRights.CAP_FSETID)) {
+            vfs.dropPrivileges(vfs.files().get(handle));
+          }
           boolean keep = (mode & LinuxFlags.FALLOC_KEEP_SIZE) != 0;
           boolean punch = (mode & LinuxFlags.FALLOC_PUNCH_HOLE) != 0;
           boolean zero = (mode & LinuxFlags.FALLOC_ZERO_RANGE) != 0;
@@ -394,7 +394,7 @@ final class FuseOperations {
         request,
         node,
         t -> {
-          DirectoryBuffer buffer = new DirectoryBuffer(t.memory().data((int) size));
+          DirectoryBuffer buffer = new DirectoryBuffer(t.memory().data((int) size), caches::shown);
           vfs.directories().read(FuseRequest.handle(fileInfo), cursor, false, buffer);
           t.replied(fuse.fuse_reply_buf(request, t.memory().dataAddress(), buffer.sizeBytes()));
         });

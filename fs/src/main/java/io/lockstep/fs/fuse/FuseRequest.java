@@ -4,10 +4,12 @@ import com.google.protobuf.ByteString;
 import com.kenai.jffi.MemoryIO;
 import com.kenai.jffi.PageManager;
 import io.lockstep.core.Check;
+import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.fs.kernel.KernelCaches.Answer;
-import io.lockstep.fs.kernel.KernelCaches.Route;
-import io.lockstep.fs.kernel.KernelCaches.Write;
+import io.lockstep.fs.kernel.Write;
+import io.lockstep.fs.kernel.Write.Route;
+import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import java.nio.ByteBuffer;
@@ -192,7 +194,7 @@ final class FuseRequest implements AutoCloseable {
         && LinuxFlags.isAppend(MEMORY.getInt(request + WRITE_OPEN_FLAGS));
   }
 
-  boolean isRoot() {
+  private boolean isRoot() {
     return MEMORY.getInt(request + UID) == 0;
   }
 
@@ -208,11 +210,16 @@ final class FuseRequest implements AutoCloseable {
 
   /** The calling user with supplementary groups. Reads them from /proc unless the user is root. */
   Caller callerWithGroups() {
-    Caller plain = caller();
-    if (plain.getUid() == 0) {
-      return plain;
-    }
-    return plain.toBuilder().addAllGroups(Groups.of(MEMORY.getInt(request + PID))).build();
+    return isRoot() ? caller() : rights().caller();
+  }
+
+  /** See {@link CallerRights#toChange}. */
+  Caller callerToChange(Vfs vfs, long inode, CallerRights.Change change) throws Outcome {
+    return isRoot() ? caller() : rights().toChange(vfs, inode, change);
+  }
+
+  CallerRights rights() {
+    return CallerRights.of(pid(), caller());
   }
 
   /** The bytes up to the next zero. */

@@ -58,6 +58,15 @@ public final class LinuxFlags {
         (flags & RENAME_WHITEOUT) != 0);
   }
 
+  /** The kind of a SETATTR. */
+  static CallerRights.Change change(int set) {
+    if ((set & (SET_UID | SET_GID)) != 0) {
+      return CallerRights.Change.OWNER;
+    }
+    boolean touch = set == (SET_ATIME | SET_ATIME_NOW | SET_MTIME | SET_MTIME_NOW);
+    return touch ? CallerRights.Change.TOUCH : CallerRights.Change.OTHER;
+  }
+
   static OpenMode mode(int flags) {
     int access = flags & O_ACCMODE;
     return new OpenMode(

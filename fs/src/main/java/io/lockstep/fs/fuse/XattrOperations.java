@@ -1,12 +1,15 @@
 package io.lockstep.fs.fuse;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.wire.message.Caller;
 
 /** Serves the kernel's requests for extended attributes. Immutable. */
 final class XattrOperations {
   private static final int ERANGE = 34;
+  private static final ByteString TRUSTED = ByteString.copyFromUtf8("trusted.");
 
   private final FuseLibrary fuse;
   private final RequestFrame frame;
@@ -25,7 +28,7 @@ final class XattrOperations {
         node,
         t -> {
           vfs.setXattr(
-              t.caller(),
+              changer(t, node, name),
               frame.inode(node),
               t.name(name),
               t.memory().bytes(value, (int) size),
@@ -50,9 +53,12 @@ final class XattrOperations {
         node,
         t -> {
           ByteString.Output names = ByteString.newOutput();
-          for (ByteString name : vfs.listXattr(t.caller(), frame.inode(node))) {
-            names.write(name.toByteArray(), 0, name.size());
-            names.write(0);
+          for (ByteString name : vfs.listXattr(CallerRights.ROOT, frame.inode(node))) {
+            if (!name.startsWith(TRUSTED)
+                || t.memory().rights().hasEverywhere(CallerRights.CAP_SYS_ADMIN)) {
+              names.write(name.toByteArray(), 0, name.size());
+              names.write(0);
+            }
           }
           xattr(t, names.toByteString(), size);
         });
@@ -64,9 +70,16 @@ final class XattrOperations {
         request,
         node,
         t -> {
-          vfs.removeXattr(t.caller(), frame.inode(node), t.name(name));
+          vfs.removeXattr(changer(t, node, name), frame.inode(node), t.name(name));
           t.replied(fuse.fuse_reply_err(request, 0));
         });
+  }
+
+  /** The kernel passes on a change in {@code trusted.} only from a caller with CAP_SYS_ADMIN. */
+  private Caller changer(FuseThread t, long node, long name) throws Outcome {
+    return t.name(name).startsWith(TRUSTED)
+        ? CallerRights.ROOT
+        : t.memory().callerToChange(vfs, frame.inode(node), CallerRights.Change.OTHER);
   }
 
   /** Replies with a value, or with its size if {@code room} is 0. */

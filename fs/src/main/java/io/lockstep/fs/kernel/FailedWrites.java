@@ -2,7 +2,6 @@ package io.lockstep.fs.kernel;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
-import io.lockstep.fs.kernel.KernelCaches.Write;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -51,7 +50,7 @@ final class FailedWrites {
   }
 
   void onFailed(Write write, ErrorCode code) {
-    if (write.route() == KernelCaches.Route.DIRECT) {
+    if (write.route() == Write.Route.DIRECT) {
       long number = count.incrementAndGet();
       latest.put(new Writer(write.thread(), write.node()), new Failure(write, code, number));
       if (latest.size() > 2 * KEPT) {

@@ -10,6 +10,7 @@ import io.lockstep.fs.vfs.KernelLoans;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.RenameMode;
+import io.lockstep.fs.vfs.ShownInodes;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.pages.KernelCache;
 import io.lockstep.wire.message.Attributes;
@@ -42,35 +43,11 @@ public final class KernelCaches {
   /** A name in a directory. */
   public record Name(long parent, ByteString name) {}
 
-  /** How the bytes of a write came through the kernel. */
-  public enum Route {
-    /**
-     * Through its pages. It has cleared the gap before them, and lets no other write into the file.
-     */
-    PAGES,
-    /** From the memory of the program. */
-    DIRECT,
-    /** From a page of a shared mapping. */
-    MAPPING
-  }
-
-  /**
-   * A write as the kernel sees it.
-   *
-   * @param bytes those that the kernel will count into the size; an append may go elsewhere
-   */
-  public record Write(
-      int thread, long node, long handle, Range bytes, Route route, boolean append) {}
-
-  /** Hands the bytes of a write to the vfs, and returns the offset at which they went. */
-  public interface Store {
-    long run() throws Outcome;
-  }
-
   private final Vfs vfs;
   private final KernelCache kernel;
   private final double looseSeconds;
   private final Nodes nodes;
+  private final ShownInodes shownInodes = new ShownInodes();
   private final SizeNotices sizes;
   private final MovedDirectories moved;
   private final Timeouts timeouts;
@@ -106,6 +83,11 @@ public final class KernelCaches {
 
   public long inode(long node) {
     return nodes.inode(node);
+  }
+
+  /** The number that programs see of an inode. An {@link Answer} has it already. */
+  public long shown(long inode) {
+    return shownInodes.of(inode);
   }
 
   /** To be called at the start of every request. */
@@ -214,7 +196,10 @@ public final class KernelCaches {
 
   private Answer answer(long node, Attributes shown, double nameSeconds, double attributeSeconds) {
     sizes.onTold(node, shown.getSize());
-    return new Answer(node, shown, nameSeconds, attributeSeconds);
+    long number = shown(shown.getInode());
+    Attributes numbered =
+        number == shown.getInode() ? shown : shown.toBuilder().setInode(number).build();
+    return new Answer(node, numbered, nameSeconds, attributeSeconds);
   }
 
   /** The directory under which the names that the kernel keeps in this node are on record. */
@@ -257,7 +242,7 @@ public final class KernelCaches {
   }
 
   /** Stores the bytes of a write, and then answers it. */
-  public void write(Write write, Store store, Runnable answer) throws Outcome {
+  public void write(Write write, Write.Store store, Runnable answer) throws Outcome {
     try {
       failed.checkPiece(write);
       sizes.write(write, store, answer);
@@ -265,11 +250,11 @@ public final class KernelCaches {
       failed.onFailed(write, e instanceof Outcome outcome ? outcome.code() : ErrorCode.IO_ERROR);
       throw e;
     }
-    if (write.append) {
+    if (write.append()) {
       // The kernel may have pages of the old end, read through other descriptors. An older
       // kernel (6.1) keeps them when a write bypasses them, and no kernel knows the real
       // offset of an append.
-      kernel.drop(write.node);
+      kernel.drop(write.node());
     }
   }
 

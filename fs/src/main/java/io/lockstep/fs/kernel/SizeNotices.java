@@ -3,9 +3,8 @@ package io.lockstep.fs.kernel;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
-import io.lockstep.fs.kernel.KernelCaches.Route;
-import io.lockstep.fs.kernel.KernelCaches.Store;
-import io.lockstep.fs.kernel.KernelCaches.Write;
+import io.lockstep.fs.kernel.Write.Route;
+import io.lockstep.fs.kernel.Write.Store;
 import io.lockstep.fs.vfs.OpenFile;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.pages.KernelCache;
@@ -22,6 +21,8 @@ import java.util.concurrent.TimeUnit;
 final class SizeNotices {
   /** How long an answer waits for the reads that hold the file's pages. */
   private static final long DROP_NS = TimeUnit.SECONDS.toNanos(1);
+
+  private static final int PAGE_BYTES = 4096;
 
   private final Vfs vfs;
   private final KernelCache kernel;
@@ -98,7 +99,9 @@ final class SizeNotices {
    */
   void onRead(long node, OpenFile file, Range bytes, boolean endOfFile) {
     long size = file.content().knownSize();
-    if (sizes.hasGrownElsewhere(node, size) && !vfs.files().isOpenToWrite(file.inode())) {
+    if (sizes.hasGrownElsewhere(node, size)
+        && !file.mode().write()
+        && !vfs.files().isOpenToWrite(file.inode())) {
       raise(node, size);
       sizes.told(node, size);
     }
@@ -136,10 +139,11 @@ final class SizeNotices {
     boolean repair = paged && sizes.takeDoubt(write.node());
     long size;
     try {
-      // An append that went elsewhere shows that the kernel's size is old. If fcntl(2) has set
-      // O_APPEND, the bytes are also at the wrong place in its pages.
-      long shift = store.run() - write.bytes().offset();
-      repair |= paged ? shift != 0 : shift > 0;
+      // An append through the pages may have gone elsewhere. Programs can read it at the wrong
+      // place if it fills a page, or if the page was read before, which has raised a doubt.
+      Range bytes = write.bytes();
+      boolean moved = store.run() != bytes.offset();
+      repair |= paged && moved && bytes.end() - bytes.offset() >= PAGE_BYTES;
     } finally {
       size = repair ? file.content().dropPages(write.bytes()) : 0;
     }

@@ -4,6 +4,7 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
+import io.lockstep.wire.posix.Inodes;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -84,9 +85,9 @@ public final class AttributeChange {
         && (gid == null || gid == file.getGid());
   }
 
-  /** Whether the mode that it sets has setuid or setgid. */
+  /** Whether the mode that it sets has bits that a write removes. */
   boolean setsPrivileges() {
-    return mode != null && (mode & PermissionBits.PRIVILEGES) != 0;
+    return mode != null && Inodes.privileges(mode) != 0;
   }
 
   SetAttributes.Builder message(long inode) {

@@ -13,20 +13,7 @@ final class PermissionBits {
   /** setuid and setgid. */
   static final int PRIVILEGES = 06000;
 
-  private static final int SETUID = 04000;
-  private static final int SETGID = 02000;
-  private static final int GROUP_EXECUTE = 010;
-
   private PermissionBits() {}
-
-  /**
-   * The bits of a mode that a write removes. Setgid without group execute stays, because it is a
-   * mark for locking.
-   */
-  static int privileges(int mode) {
-    boolean group = (mode & GROUP_EXECUTE) != 0;
-    return mode & (group ? SETUID | SETGID : SETUID);
-  }
 
   static void checkOpen(Caller caller, Attributes attributes, OpenMode mode) throws Outcome {
     int wanted = (mode.read() ? READ : 0) | (mode.write() || mode.truncate() ? WRITE : 0);

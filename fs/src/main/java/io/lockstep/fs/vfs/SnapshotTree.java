@@ -28,8 +28,8 @@ import java.util.List;
  *   1 (1 bit) | slot of the snapshot (15 bits) | inode (48 bits)
  * </pre>
  *
- * <p>{@code .snapshots} itself has the slot 0 and the inode of the root, whose owner, times and
- * extended attributes it shows.
+ * <p>Programs see a shorter one ({@link ShownInodes}). {@code .snapshots} itself has the slot 0 and
+ * the inode of the root, whose owner, times and extended attributes it shows.
  *
  * <p>Nothing is cached, and no lease is needed, because a snapshot never changes. Immutable.
  */
@@ -65,11 +65,11 @@ final class SnapshotTree {
     return inode < 0;
   }
 
-  private static long number(int slot, long inode) {
+  static long number(int slot, long inode) {
     return Long.MIN_VALUE | (long) slot << SLOT_SHIFT | inode;
   }
 
-  private static int slot(long inode) {
+  static int slot(long inode) {
     return contains(inode) ? (int) (inode >>> SLOT_SHIFT) & SLOT_MASK : 0;
   }
 

@@ -25,6 +25,7 @@ import io.lockstep.wire.message.SetXattr;
 import io.lockstep.wire.message.StatFilesystem;
 import io.lockstep.wire.message.StatFilesystemReply;
 import io.lockstep.wire.message.Walk;
+import io.lockstep.wire.posix.Inodes;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -57,7 +58,6 @@ public final class Vfs implements AutoCloseable {
   private final WriteBehind behind;
   private final Locks locks;
   private final KernelLoans loans;
-  private final NoSetuidCache unprivileged = new NoSetuidCache();
   private final OperationLog operations = new OperationLog();
 
   /** A vfs without a cache of names: every answer comes from the master. */
@@ -230,6 +230,23 @@ public final class Vfs implements AutoCloseable {
     return make(caller, parent, name, type, create);
   }
 
+  /**
+   * The same if the caller is known to have the right. The master lets only root make devices, so
+   * root makes one for a user with CAP_MKNOD, and then gives it away.
+   */
+  public Attributes makeCheckedNode(
+      Caller caller, long parent, ByteString name, FileType type, int mode, long rdev)
+      throws Outcome {
+    boolean device =
+        type == FileType.BLOCK_DEVICE || (type == FileType.CHARACTER_DEVICE && rdev != 0);
+    if (caller.getUid() == 0 || !device) {
+      return makeNode(caller, parent, name, type, mode, rdev);
+    }
+    Caller root = caller.toBuilder().setUid(0).build();
+    Attributes made = makeNode(root, parent, name, type, mode, rdev);
+    return setAttributes(root, made.getInode(), new AttributeChange().uid(caller.getUid()));
+  }
+
   public Attributes symlink(Caller caller, long parent, ByteString name, ByteString target)
       throws Outcome {
     if (target.isEmpty()) {
@@ -346,7 +363,8 @@ public final class Vfs implements AutoCloseable {
 
   /**
    * chmod, chown, utimens and truncate, in one call. Size and times of a file belong to the holder
-   * of its lease, so they are changed through its content. The master changes everything else.
+   * of its lease, so they are changed through its content. So are setuid and setgid, because the
+   * holder relies on their absence. The master changes everything else.
    */
   public Attributes setAttributes(Caller caller, long inode, AttributeChange change)
       throws Outcome {
@@ -362,23 +380,12 @@ public final class Vfs implements AutoCloseable {
   public Attributes setAttributes(Caller caller, long inode, long handle, AttributeChange change)
       throws Outcome {
     checkWritable(inode);
-    try {
-      return change(caller, inode, handle, change);
-    } finally {
-      if (change.setsPrivileges()) {
-        unprivileged.forget(inode);
-      }
-    }
-  }
-
-  private Attributes change(Caller caller, long inode, long handle, AttributeChange change)
-      throws Outcome {
     Attributes known = names.attributes(inode);
     if (known != null && change.changesOnlyCtime(known, caller) && files.tryMarkChanged(known)) {
       return attributes(inode);
     }
     SetAttributes.Builder set = change.message(inode).setCaller(caller);
-    if (change.belongsToHolder()) {
+    if (change.belongsToHolder() || change.setsPrivileges()) {
       Attributes now = attributes(inode);
       if (now.getType() == FileType.REGULAR) {
         return changeContent(now, set.build(), handle);
@@ -404,23 +411,24 @@ public final class Vfs implements AutoCloseable {
 
   /**
    * Removes setuid and setgid from a file, because a user who may not keep them writes to it.
-   * Setgid stays if it is only a mark for locking. Sends no message for a file that is known to
-   * have neither.
+   * Setgid stays if it is only a mark for locking.
    */
   public void dropPrivileges(long inode) throws Outcome {
-    if (unprivileged.contains(inode)) {
-      return;
-    }
-    long mark = unprivileged.mark();
     Attributes now = attributes(inode);
-    int dropped = now.getMode() & ~PermissionBits.privileges(now.getMode());
+    int dropped = now.getMode() & ~Inodes.privileges(now.getMode());
     if (dropped != now.getMode()) {
       SnapshotTree.checkChange(inode);
       AttributeChange change = new AttributeChange().mode(dropped);
       SetAttributes.Builder set = change.message(inode).setCaller(Caller.getDefaultInstance());
       changeAtMaster(set);
     }
-    unprivileged.add(inode, mark);
+  }
+
+  /** The same without a message, if the lease of the file says that it has neither. */
+  public void dropPrivileges(OpenFile file) throws Outcome {
+    if (file.content().mayHaveSetuid()) {
+      dropPrivileges(file.inode());
+    }
   }
 
   public void setXattr(

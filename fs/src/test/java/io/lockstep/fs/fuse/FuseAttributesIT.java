@@ -155,6 +155,27 @@ class FuseAttributesIT extends MountedCase {
   }
 
   @Test
+  void capabilitiesCountForEveryUser() throws Exception {
+    makeClosed("f");
+    check("chmod", C.chmod(path(dir), 01777));
+    needs("+chown", "chown 55:66 f && test $(stat -c %u:%g f) = 55:66");
+    needs("+fowner", "chmod 2755 f && test $(stat -c %a f) = 755 && touch -d 2001-02-03 f");
+    needs("+fowner,+fsetid", "chmod 2755 f && test $(stat -c %a f) = 2755");
+    needs("+dac_override", "touch f");
+    needs("+fowner", "setfattr -n user.sticky .");
+    needs("+sys_admin", "setfattr -n trusted.x f");
+    needs("+sys_admin", "getfattr -m - f | grep trusted.x");
+    needs("+mknod", "mknod null c 1 3 && test $(stat -c %u:%g null) = 1234:1234");
+  }
+
+  private void needs(String capabilities, String script) throws Exception {
+    assertThat(runAs("1234", script)).as(script).isNotZero();
+    String capable =
+        "setpriv --reuid=1234 --regid=1234 --clear-groups --inh-caps=$0 --ambient-caps=$0 sh -c \"$1\"";
+    assertThat(run("sh", "-c", capable, capabilities, script)).as(script).isZero();
+  }
+
+  @Test
   void stickyDirectoryProtectsTheFilesOfOthers() throws Exception {
     check("chmod", C.chmod(path(dir), 01777));
     assertThat(runAs("1234", "echo x > mine")).isZero();

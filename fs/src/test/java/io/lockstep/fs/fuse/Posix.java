@@ -149,6 +149,8 @@ public final class Posix {
 
     int fcntl(int fd, int command, Pointer lock);
 
+    long sendfile(int to, int from, Pointer offset, long count);
+
     int fallocate(int fd, int mode, long offset, long length);
 
     int utimensat(int directory, byte[] path, Pointer times, int flags);

@@ -71,6 +71,14 @@ public interface FileContent {
     return () -> {};
   }
 
+  /**
+   * False if the file has no setuid or setgid that a write removes. The holder of a lease knows
+   * that, because {@link #setAttributes} sets them only under the exclusive lease. Never blocks.
+   */
+  default boolean mayHaveSetuid() {
+    return true;
+  }
+
   /** The size under the latest lease of this mount; 0 if it is not known. Never blocks. */
   default long knownSize() {
     return 0;

@@ -29,6 +29,7 @@ import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
+import io.lockstep.wire.posix.Inodes;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -222,6 +223,11 @@ final class InodeContent implements FileContent {
   }
 
   @Override
+  public boolean mayHaveSetuid() {
+    return file.mayHaveSetuid();
+  }
+
+  @Override
   public long knownSize() {
     return file.buffer().size();
   }
@@ -243,7 +249,7 @@ final class InodeContent implements FileContent {
     }
     boolean times =
         request.hasMtime() || request.hasAtime() || request.getMtimeNow() || request.getAtimeNow();
-    if (times) {
+    if (times || Inodes.privileges(request.getMode()) != 0) {
       return perform(new SetTimes(file, request));
     }
     file.awaitFirstLease();

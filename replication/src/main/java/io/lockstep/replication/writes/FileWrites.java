@@ -15,6 +15,7 @@ import io.lockstep.wire.Payload;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SyncObjects;
+import io.lockstep.wire.posix.Inodes;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -40,6 +41,9 @@ public final class FileWrites implements LeaseUser {
   private final WriteCycles cycles;
   private final WriteBack writeBack;
   private volatile long throughUntilNs;
+
+  /** Whether the file may have had setuid or setgid under its latest lease. */
+  private volatile boolean setuid;
 
   /** Set while this is a new file that has had no lease yet. */
   private volatile @Nullable NewFile unleased;
@@ -111,6 +115,7 @@ public final class FileWrites implements LeaseUser {
 
   /** By any thread. Opens the buffer of a file that the master does not know yet. */
   public void onCreated(NewFile created) {
+    onMode(created.attributes().getMode());
     unleased = created;
     buffer.granted(created.attributes(), Token.NONE, true);
     buffer.open();
@@ -187,12 +192,26 @@ public final class FileWrites implements LeaseUser {
 
   @Override
   public void onGranted(Attributes attributes, Token token, boolean exclusive) {
+    setuid = Inodes.privileges(attributes.getMode()) != 0;
     cycles.durable().onGranted();
     if (unleased == null || buffer.isSizeLeftToMembers()) {
       buffer.granted(attributes, token, exclusive);
     } else {
       buffer.grantedFirst(attributes, token);
     }
+  }
+
+  /** The file may get this mode under the present lease. */
+  void onMode(int mode) {
+    if (Inodes.privileges(mode) != 0) {
+      setuid = true;
+    }
+  }
+
+  /** By any thread. False if a valid lease says that a write has no bits of the mode to remove. */
+  public boolean mayHaveSetuid() {
+    boolean leased = unleased != null || lease.readable() != null;
+    return !leased || !shared.session().isLeaseValid() || setuid;
   }
 
   @Override

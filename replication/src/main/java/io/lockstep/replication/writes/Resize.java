@@ -68,6 +68,7 @@ public final class Resize extends LockOp<Attributes> {
   }
 
   private void tellMaster(LockEffect.Start start) {
+    file.onMode(request.getMode());
     SetAttributes body =
         request.toBuilder()
             .setToken(Convert.message(start.token()))

@@ -170,4 +170,17 @@ class KernelSizesTest {
     }
     assertThat(sizes.count()).isLessThan(8192);
   }
+
+  @Test
+  void readAheadFailsOnceIfTheFileIsShorterThanTheKernelKnows() {
+    Range ahead = new Range(0, 65_536);
+    sizes.told(NODE, 65_000);
+    assertThat(sizes.refusesReadAhead(NODE, ahead, 65_000)).isFalse();
+    assertThat(sizes.refusesReadAhead(NODE, ahead, 100)).isTrue();
+    assertThat(sizes.refusesReadAhead(NODE, new Range(0, 16_384), 100))
+        .as("the second read")
+        .isFalse();
+    sizes.told(NODE, 65_000);
+    assertThat(sizes.refusesReadAhead(NODE, ahead, 100)).as("shortened again").isTrue();
+  }
 }

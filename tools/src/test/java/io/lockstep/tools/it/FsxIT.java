@@ -3,6 +3,7 @@ package io.lockstep.tools.it;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.fs.fuse.Posix;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -18,6 +19,9 @@ class FsxIT extends ClusterCase {
   private static final int STEPS = Integer.getInteger("fsx.steps", 400);
   private static final int SEEDS = Integer.getInteger("fsx.seeds", 1);
   private static final Long SEED = Long.getLong("seed");
+
+  /** So that a seed of a long run ends within the time that a command has. */
+  private static final int MOVES_MAX = 2000;
 
   private static Path here;
   private static Path there;
@@ -47,6 +51,30 @@ class FsxIT extends ClusterCase {
       }
       System.out.println("fsx did " + fsx.done());
       assertThat(fsx.done()).containsOnlyKeys(Fsx.Step.values());
+    }
+    provesEqual();
+  }
+
+  /** See {@code move-bytes.c}. A failure shows its last steps. */
+  @Test
+  void everyWayToMoveBytesWorksAsOnALocalFile() throws Exception {
+    Path program = cluster.top().resolve("move-bytes");
+    try (InputStream source = FsxIT.class.getResourceAsStream("/programs/move-bytes.c")) {
+      Files.copy(source, Path.of(program + ".c"));
+    }
+    TestCluster.shell("gcc -Wall -Wextra -Werror -O1 -o \"$1\" \"$1.c\"", program);
+    long first = SEED != null ? SEED : 3;
+    for (long seed = first; seed < first + SEEDS; seed++) {
+      String name = "moved-" + seed;
+      System.out.println("move-bytes with seed " + seed);
+      TestCluster.shell(
+          "\"$@\" >\"$2.steps\" || { tail -n 30 \"$2.steps\" >&2; false; }",
+          program,
+          cluster.top().resolve(name),
+          here.resolve(name),
+          there.resolve(name),
+          seed,
+          Math.min(STEPS, MOVES_MAX));
     }
     provesEqual();
   }

@@ -91,6 +91,11 @@ class SnapshotIT extends ClusterCase {
     write(there.resolve("tree/large"), 5 * MIB, new byte[MIB]);
     Files.move(there.resolve("tree/d1"), there.resolve("tree/d2/moved"));
     isAsTheModel("full", model);
+    String inodes =
+        TestCluster.shell("find \"$@\" -printf '%i\\n'", tree, in(here, "full") + "/tree");
+    assertThat(inodes.lines().map(Double::valueOf))
+        .as("as JavaScript sees them")
+        .doesNotHaveDuplicates();
     snapshot("create", "changed");
     TestCluster.shell("rm -r \"$1\"", here.resolve("tree"));
     isAsTheModel("full", model);

@@ -7,7 +7,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.fs.fuse.Posix;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
+import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -227,6 +229,73 @@ class TwoMountsIT extends ClusterCase {
     check("close", C.close(tail));
     provesEqual();
     assertThat(Files.readAllBytes(here.resolve(name))).isEqualTo(log);
+  }
+
+  @Test
+  void sendfileGoesOnToWhatAnotherMountHasAppended() throws Exception {
+    Files.write(Path.of(on(there)), new byte[4096]);
+    int from = Posix.open(on(here), Posix.O_RDONLY);
+    int to = Posix.open("/dev/null", Posix.O_WRONLY);
+    Files.write(Path.of(on(there)), new byte[9000], StandardOpenOption.APPEND);
+    assertThat(C.sendfile(to, from, null, FILE_BYTES)).isEqualTo(4096 + 9000);
+    check("close", C.close(from));
+    check("close", C.close(to));
+  }
+
+  /** With {@code oflag}, dd sets O_APPEND on its output by fcntl(2). */
+  @Test
+  void appendsThroughTheKernelsPagesHoldUpNoRecall() throws Exception {
+    List<String> before = lateDrops();
+    TestCluster.shell(
+        """
+    for file in "$@"; do
+      for i in $(seq 100); do echo 1234567; sleep 0.005; done | dd bs=8 oflag=append 1<>"$file" &
+    done
+    wait
+    """,
+        on(here),
+        on(there));
+    assertThat(Files.readString(Path.of(on(third)))).isEqualTo("1234567\n".repeat(200));
+    assertThat(lateDrops()).isEqualTo(before);
+  }
+
+  private static List<String> lateDrops() throws Exception {
+    List<String> counts =
+        cluster.ask("lock", "dump", "--output=json").json().findValuesAsText("late_drops");
+    assertThat(counts).hasSize(3);
+    return counts;
+  }
+
+  @Test
+  void writeRemovesTheSetuidThatAnyMountHasSet() throws Exception {
+    String modes =
+        TestCluster.shell(
+            """
+    exec 3>"$1"
+    write() { setpriv --reuid=1234 printf x >&3; }
+    for file in "$2" "$1"; do write; write; chmod 4666 "$file"; write; stat -c %a "$2"; done
+    """,
+            on(here), on(there));
+    assertThat(modes.lines()).containsExactly("666", "666");
+  }
+
+  /** The second chown goes through a descriptor whose kernel still knows the old owner. */
+  @Test
+  void rootOfAUserNamespaceRulesOnlyOverItsOwnUsers() throws Exception {
+    String owners =
+        TestCluster.shell(
+            """
+    exec 3>"$1"
+    unshare --user sleep 60 >&- 2>&- & namespace=$!
+    trap 'kill $namespace' EXIT
+    until [ $(readlink /proc/$!/ns/user) != $(readlink /proc/$$/ns/user) ]; do sleep 0.01; done
+    for map in uid_map gid_map; do echo 0 5000 100 >/proc/$!/$map; done
+    give() { nsenter --user --target $namespace perl -e "chown $1, $1, *STDOUT" >&3; }
+    chown 5001:5001 "$1"; give 7; stat -c %u "$2"
+    chown 5100:5100 "$2"; give 8; stat -c %u "$2"
+    """,
+            on(here), on(there));
+    assertThat(owners.lines()).containsExactly("5007", "5100");
   }
 
   private static byte[] all(int fd) throws Posix.Failed {

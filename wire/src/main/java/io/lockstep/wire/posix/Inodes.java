@@ -99,7 +99,13 @@ public final class Inodes {
 
   /** Clears setuid, and setgid if the group may execute: due on a write, a truncate or a chown. */
   public static void clearSetuid(Attributes.Builder inode) {
-    int cleared = inode.getMode() & ~SETUID;
-    inode.setMode((cleared & GROUP_EXECUTE) != 0 ? cleared & ~SETGID : cleared);
+    inode.setMode(inode.getMode() & ~privileges(inode.getMode()));
+  }
+
+  /**
+   * The bits of a mode that a write removes. Setgid without group execute is a mark for locking.
+   */
+  public static int privileges(int mode) {
+    return mode & ((mode & GROUP_EXECUTE) != 0 ? SETUID | SETGID : SETUID);
   }
 }

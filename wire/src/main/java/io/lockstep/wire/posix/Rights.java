@@ -5,7 +5,8 @@ import io.lockstep.wire.message.Caller;
 
 /**
  * Checks what a caller may do. uid 0 stands for the capabilities CAP_CHOWN, CAP_FOWNER, CAP_FSETID,
- * CAP_MKNOD and CAP_SYS_ADMIN. Immutable.
+ * CAP_MKNOD and CAP_SYS_ADMIN. For other users with capabilities, a mount names a caller with the
+ * same rights. Immutable.
  */
 public final class Rights {
   private static final int OWNER_WRITE = 0200;
