@@ -438,10 +438,28 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
     }
     try {
       InstallSnapshotRequestProto request = InstallSnapshotRequestProto.parseFrom(asked.message());
-      return RaftFrame.of(Kind.INSTALL_SNAPSHOT, ratis.installSnapshot(request).toByteArray());
+      return RaftFrame.of(
+          Kind.INSTALL_SNAPSHOT,
+          ratis.installSnapshot(withoutKnownGroup(ratis, request)).toByteArray());
     } finally {
       installing.set(false);
     }
+  }
+
+  /**
+   * With each request to install, Ratis 3.3 forgets the leader's list of masters and then learns it
+   * again. An election that begins in between may find this master in no group, and stops it. So a
+   * list that this master has executed already is left out.
+   */
+  private static InstallSnapshotRequestProto withoutKnownGroup(
+      RaftServer ratis, InstallSnapshotRequestProto request) throws IOException {
+    RaftServer.Division own =
+        ratis.getDivision(RaftGroupId.valueOf(request.getServerRequest().getRaftGroupId().getId()));
+    long index = request.getLastRaftConfigurationLogEntryProto().getIndex();
+    boolean known =
+        index == own.getRaftConf().getLogEntryIndex()
+            && index <= own.getInfo().getLastAppliedIndex();
+    return known ? request.toBuilder().clearLastRaftConfigurationLogEntryProto().build() : request;
   }
 
   private RaftFrame append(RaftServer ratis, RaftFrame asked) throws IOException {

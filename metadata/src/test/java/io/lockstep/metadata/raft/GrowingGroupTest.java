@@ -22,7 +22,10 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -32,6 +35,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -53,6 +58,7 @@ class GrowingGroupTest {
   private long snapshotEntries = RaftOptions.SNAPSHOT_ENTRIES;
   private MasterRaft first;
   private volatile boolean refusesParts;
+  private volatile Supplier<CompletableFuture<Calls.Answer>> repeatInstall;
   private final AtomicInteger refusedParts = new AtomicInteger();
 
   @BeforeEach
@@ -123,6 +129,26 @@ class GrowingGroupTest {
               logEntries();
               return newestCheckpoint() > installed;
             });
+  }
+
+  /** Ratis stores the list of masters anew whenever it has forgotten it for a moment. */
+  @Test
+  void requestToInstallLeavesAKnownGroupAlone() throws Exception {
+    snapshotEntries = 1;
+    isCut = () -> true;
+    beginTerm();
+    beginTerm();
+    isCut = () -> false;
+    logEntries();
+    await().atMost(SOON).until(() -> masters.get("m2:1").appliedIndex() == first.appliedIndex());
+    logEntries();
+    await().atMost(SOON).until(() -> masters.get("m2:1").appliedIndex() == first.appliedIndex());
+    try (Stream<Path> files = Files.walk(directory.resolve("m2/raft"))) {
+      Path group = files.filter(file -> file.endsWith("raft-meta.conf")).findAny().orElseThrow();
+      Files.setLastModifiedTime(group, FileTime.fromMillis(0));
+      assertThat(Replies.code(repeatInstall.get().get().reply())).isEqualTo(ErrorCode.OK);
+      assertThat(Files.getLastModifiedTime(group).toMillis()).isZero();
+    }
   }
 
   private long newestCheckpoint() throws Exception {
@@ -296,6 +322,12 @@ class GrowingGroupTest {
           || called == null) {
         lost.onReply(Reply.getDefaultInstance(), payload);
         return;
+      }
+      if (request.getRaftMessage().getKind() == RaftMessage.Kind.INSTALL_SNAPSHOT) {
+        byte[] bytes = payload.toByteArray();
+        repeatInstall =
+            () ->
+                Calls.async(peer(address), request, Payload.of(ByteBuffer.wrap(bytes)), timeoutNs);
       }
       boolean loses =
           address.equals("m3:1") && startsTheLog(request, payload) && losesAnswer.getAndSet(false);
