@@ -116,10 +116,10 @@ class BehavioursTest {
       }
     }
     List<String> expected = new ArrayList<>();
-    for (int i = 1; i <= 12; i++) {
+    for (int i = 1; i <= 13; i++) {
       expected.add("I" + i);
     }
-    for (int i = 1; i <= 18; i++) {
+    for (int i = 1; i <= 19; i++) {
       expected.add("P" + i);
     }
     assertThat(rules).containsExactlyElementsOf(expected);

@@ -112,10 +112,11 @@ final class Upgrades {
     for (String name : otherMasters.get().keySet()) {
       ListMastersReply said =
           answers.getOrDefault(name, Reply.getDefaultInstance()).getListMasters();
+      String master = name.startsWith("master") ? name : "master " + name;
       if (said.getSelf().equals(name)) {
-        Levels.behind("master " + name, said.getVersion(), level).ifPresent(behind::add);
+        Levels.behind(master, said.getVersion(), level).ifPresent(behind::add);
       } else {
-        behind.add("master " + name + " does not answer");
+        behind.add(master + " does not answer");
       }
     }
     behind.addAll(others);

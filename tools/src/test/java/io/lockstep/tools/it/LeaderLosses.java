@@ -59,7 +59,7 @@ final class LeaderLosses {
     load.longestMs();
     while (System.nanoTime() - endNs < 0 || stallsMs.size() < LOSSES_MIN) {
       Fault kind = TURNS.get(stallsMs.size() % TURNS.size());
-      awaitCaughtUp();
+      awaitCaughtUp(cluster);
       long nextNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(EVERY_SECONDS);
       String leader = lose(kind);
       cluster.eventually(
@@ -84,7 +84,7 @@ final class LeaderLosses {
    * Waits until every master has what the leader has now. While one of them still copies the state,
    * a loss of the leader leaves no majority, and no bound on time holds.
    */
-  private void awaitCaughtUp() throws Exception {
+  static void awaitCaughtUp(TestCluster cluster) throws Exception {
     List<String> addresses = new ArrayList<>();
     for (String master : cluster.directory().masters()) {
       addresses.add(cluster.ready(master).address());

@@ -130,6 +130,9 @@ class RollingUpgradeIT extends ClusterCase {
       startProcess(role);
     }
     if (role.startsWith(TestCluster.MASTER)) {
+      // A leader that still replays its log serves nobody, and leases end after 10 s.
+      cluster.favour(role);
+      LeaderLosses.awaitCaughtUp(cluster);
       cluster.eventually(
           role + " leads",
           60,
