@@ -117,6 +117,7 @@ final class LeasedNames {
   private final List<ReleaseNames.Item> removed = new ArrayList<>();
   private List<ReleaseNames.Item> released = new ArrayList<>();
   private long sizeBytes;
+  private @Nullable Directory largest;
 
   /**
    * @param sizeBytesMax of heap
@@ -264,12 +265,23 @@ final class LeasedNames {
     if (before != null && before != inode) {
       forgetChild(directory, before);
     }
-    while (sizeBytes > sizeBytesMax) {
+    while (isFullAfterGrowth(directory)) {
       boolean dominant =
           isLive(directory)
               && directory.entries.sizeBytes() > sizeBytesMax - sizeBytesMax / OTHERS_SHARE;
       shrink(dominant ? directory : directories.values().iterator().next());
     }
+  }
+
+  /**
+   * Only one large directory can fill the second half. A walk through a tree would fill any cache,
+   * and gain little: a small directory comes back with one message.
+   */
+  private boolean isFullAfterGrowth(Directory grown) {
+    if (largest == null || grown.entries.sizeBytes() > largest.entries.sizeBytes()) {
+      largest = grown;
+    }
+    return sizeBytes > Math.min(sizeBytesMax, sizeBytesMax / 2 + largest.entries.sizeBytes());
   }
 
   private void shrink(Directory directory) {

@@ -166,6 +166,15 @@ class LargeDirectoriesTest {
   }
 
   @Test
+  void smallDirectoriesFillOnlyHalfOfTheCache() throws Outcome {
+    start(100, NameCacheRules.PRODUCTION);
+    for (long directory = SMALL; directory < FIRST_FILE; directory++) {
+      lookups.list(directory, 0, null);
+    }
+    assertThat(names.entries()).isBetween(FITS / 3, FITS / 2);
+  }
+
+  @Test
   void packedAttributesEndWithAChangeAndWithTheLease() throws Outcome {
     start(FITS, NameCacheRules.PRODUCTION);
     list();
