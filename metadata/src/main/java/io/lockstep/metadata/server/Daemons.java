@@ -84,6 +84,17 @@ final class Daemons {
       return inodes.getTotal() == 0 ? Long.MAX_VALUE : inodes.getFree();
     }
 
+    /** The same if each file goes to all of these daemons, of which some may share this disk. */
+    long freeInodesAmong(List<Daemon> all) {
+      if (inodes.getTotal() == 0 || inodes.getDisk().isEmpty()) {
+        return freeInodes();
+      }
+      long sharing =
+          all.stream().filter(each -> each.inodes.getDisk().equals(inodes.getDisk())).count();
+      // Rounds up, so that files are refused only when the daemons report no inodes.
+      return (freeInodes() + sharing - 1) / sharing;
+    }
+
     private long bytesForNewFiles() {
       return freeInodes() == 0 ? 0 : freeBytes;
     }

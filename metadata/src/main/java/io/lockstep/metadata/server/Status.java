@@ -198,10 +198,12 @@ final class Status {
   }
 
   private LongStream freeInodes(List<Member> members) {
-    return members.stream()
-        .map(member -> daemons.get(member.daemon()))
-        .filter(daemon -> daemon != null)
-        .mapToLong(Daemons.Daemon::freeInodes);
+    List<Daemons.Daemon> all =
+        members.stream()
+            .map(member -> daemons.get(member.daemon()))
+            .filter(daemon -> daemon != null)
+            .toList();
+    return all.stream().mapToLong(daemon -> daemon.freeInodesAmong(all));
   }
 
   private record Room(long totalBytes, long usedBytes, long availableBytes) {

@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.DaemonHeartbeat;
 import io.lockstep.wire.message.DaemonRecord;
+import io.lockstep.wire.message.DiskInodes;
 import java.util.List;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
@@ -45,5 +46,23 @@ class DaemonsTest {
         .extracting(Daemons.Daemon::name)
         .containsExactly("east-1", "west-1", "east-2");
     assertThat(daemons.choose(5, 0)).hasSize(4);
+  }
+
+  private Daemons.Daemon onDisk(int number, String disk) {
+    UUID id = new UUID(7, number);
+    daemons.onRegistered(DaemonRecord.newBuilder().setDaemon(Convert.message(id)).build());
+    DiskInodes.Builder inodes = DiskInodes.newBuilder().setTotal(1000).setFree(600).setDisk(disk);
+    daemons.onHeartbeat(
+        DaemonHeartbeat.newBuilder().setDaemon(Convert.message(id)).setInodes(inodes).build(), 0);
+    return daemons.get(id);
+  }
+
+  @Test
+  void membersOnOneDiskShareItsInodes() {
+    List<Daemons.Daemon> all =
+        List.of(onDisk(1, "a"), onDisk(2, "a"), onDisk(3, "b"), onDisk(4, ""), onDisk(5, ""));
+    assertThat(all)
+        .map(each -> each.freeInodesAmong(all))
+        .containsExactly(300L, 300L, 600L, 600L, 600L);
   }
 }

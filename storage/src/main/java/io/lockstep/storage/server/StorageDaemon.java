@@ -530,6 +530,10 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     if (view.mode() != MemberMode.RW) {
       inStep.remove(replica.set);
     } else if (inStep.add(replica.set)) {
+      if (running != null && !replica.isLost()) {
+        // This configuration has overtaken the answer to the heal's report.
+        replica.note("");
+      }
       replicas.onInStep(replica.set);
       scrubber.tick();
       staleMarks.onInStep(replica, view);

@@ -6,6 +6,7 @@ import io.lockstep.wire.message.DiskInodes;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.FileSystems;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.function.Supplier;
 import jnr.ffi.LibraryLoader;
@@ -43,24 +44,37 @@ public final class InodeSpace {
     }
   }
 
-  static final InodeSpace UNLIMITED = new InodeSpace(() -> Count.UNLIMITED);
+  static final InodeSpace UNLIMITED = new InodeSpace(() -> Count.UNLIMITED, "");
 
   private final Supplier<Count> probe;
+  private final String disk;
 
-  private InodeSpace(Supplier<Count> probe) {
+  private InodeSpace(Supplier<Count> probe, String disk) {
     this.probe = probe;
+    this.disk = disk;
   }
 
   static InodeSpace of(Path directory, FileStore store) {
     if (directory.getFileSystem() != FileSystems.getDefault()) {
-      return new InodeSpace(() -> simulated(store));
+      return new InodeSpace(() -> simulated(store), "");
     }
     try {
       LibC libc = LibraryLoader.create(LibC.class).failImmediately().searchDefault().load();
-      return new InodeSpace(() -> statvfs(libc, directory));
+      return new InodeSpace(() -> statvfs(libc, directory), disk(directory));
     } catch (UnsatisfiedLinkError e) {
       LOG.warn("free inodes are not watched: no system calls: {}", e.getMessage());
       return UNLIMITED;
+    }
+  }
+
+  /** Names a filesystem by the running kernel and its device there. Copied images share a UUID. */
+  private static String disk(Path directory) {
+    try {
+      return Files.readAllLines(Path.of("/proc/sys/kernel/random/boot_id")).get(0)
+          + "/"
+          + Files.getAttribute(directory, "unix:dev");
+    } catch (IOException e) {
+      return "";
     }
   }
 
@@ -84,6 +98,7 @@ public final class InodeSpace {
   public DiskInodes available() {
     Count now = probe.get();
     return DiskInodes.newBuilder()
+        .setDisk(disk)
         .setTotal(now.total)
         .setFree(Math.max(0, now.free - now.reserve()))
         .build();
