@@ -18,11 +18,13 @@ import io.lockstep.wire.message.HashObject;
 import io.lockstep.wire.message.ListMarks;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.WriteObject;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Random;
 import java.util.function.BiPredicate;
+import java.util.function.Predicate;
 
 /**
  * A simulated cluster with a large file and a small one, a mount that writes them and one that
@@ -35,12 +37,17 @@ final class ImageCase implements AutoCloseable {
   static final String IMAGE = "image";
   static final String SMALL = "small";
 
+  /** A request that a storage daemon serves only after {@code release}. */
+  record Held(String host, Runnable release) {}
+
   final Cluster cluster;
   private final Applications applications;
   private final Map<String, Files.Created> files = new HashMap<>();
   private final Random random = new Random(1);
   private BiPredicate<String, Request> refused = (host, request) -> false;
   private int refusals;
+  private Predicate<Request> toHold = request -> false;
+  private Held held;
 
   ImageCase(Variants variants, int sizeBytes) {
     cluster = new Cluster(1, 3, 2, variants.withHandlers(this::refusing));
@@ -60,6 +67,8 @@ final class ImageCase implements AutoCloseable {
         refusals++;
         payload.release();
         responder.fail(ErrorCode.BUSY, "refused by the test");
+      } else if (held == null && toHold.test(request)) {
+        held = new Held(host, () -> handler.onRequest(request, payload, responder));
       } else {
         handler.onRequest(request, payload, responder);
       }
@@ -69,6 +78,14 @@ final class ImageCase implements AutoCloseable {
   /** From now on, the storage daemons refuse these requests, and no others. */
   void refuse(BiPredicate<String, Request> which) {
     refused = which;
+  }
+
+  /** Waits for the next such request, and holds it back. */
+  Held hold(Predicate<Request> which) {
+    held = null;
+    toHold = which;
+    cluster.await("a request to hold", 30, () -> held != null);
+    return held;
   }
 
   void refuseNothing() {
@@ -97,8 +114,15 @@ final class ImageCase implements AutoCloseable {
 
   /** Writes a block of the image that reaches only one member, and kills the writer. */
   void dieWriting(long offset, String reached) {
-    refuse((host, request) -> !host.equals(reached) && request.hasWriteObject());
-    applications.on(writer(), () -> writeNow(IMAGE, offset, BLOCK, true));
+    dieWriting(offset, BLOCK, (host, part) -> host.equals(reached));
+  }
+
+  /** The same for a write whose parts reach different members. */
+  void dieWriting(long offset, int length, BiPredicate<String, WriteObject> reaches) {
+    refuse(
+        (host, request) ->
+            request.hasWriteObject() && !reaches.test(host, request.getWriteObject()));
+    applications.on(writer(), () -> writeNow(IMAGE, offset, length, false));
     pass(0.5);
     writer().host().crash();
     pass(0.5);

@@ -146,6 +146,39 @@ class RegionMutantsTest {
         });
   }
 
+  /** A write begins during a heal. Its end reaches only the source, which fails after the heal. */
+  @Test
+  void unmarkingWhatWasHealedFromAWriteUnderWayIsCaught() {
+    MarkRules mutant =
+        new SimMarkRules() {
+          @Override
+          protected boolean keepsCopiedDirty() {
+            return false;
+          }
+        };
+    assertCaught(
+        Variants.production().with(mutant),
+        image -> {
+          image.storage(3).kill(false);
+          image.write(IMAGE, MIB, BLOCK, true);
+          image.pass(3);
+          image.storage(3).start();
+          ImageCase.Held comparison = image.hold(request -> request.hasHashObject());
+          StorageNode source = image.storage(comparison.host().equals("storage1") ? 1 : 2);
+          image.dieWriting(
+              0,
+              MIB + BLOCK,
+              (host, part) ->
+                  host.equals(comparison.host())
+                      || (!host.equals("storage3") && part.getOffset() == 0));
+          comparison.release().run();
+          image.pass(1);
+          source.kill(false);
+          image.pass(20);
+          source.start();
+        });
+  }
+
   /** A member loses writes with its power, and a later cycle ends before its heal has begun. */
   @Test
   void clearingTheMarkOfAnEarlierRunIsCaught() {

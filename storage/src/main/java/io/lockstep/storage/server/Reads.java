@@ -7,6 +7,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Token;
 import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.marks.MarkedRegions;
+import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.server.RequestOperation.Call;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.StoredObject;
@@ -87,7 +88,10 @@ final class Reads {
     };
   }
 
-  /** Reads bytes for heal and settling. A member in any mode answers. */
+  /**
+   * Reads bytes for heal and settling, and says whether they are dirty. A member in any mode
+   * answers.
+   */
   static DiskOperation pull(Call call, PullObject request) {
     return new RequestOperation(call) {
       @Override
@@ -95,7 +99,11 @@ final class Reads {
         checkDeadline(agent);
         checkRead(request.getOffset(), request.getLength());
         StoredObject object = object(agent, request.getInode());
-        reply(Replies.OK, object.read(request.getOffset(), request.getLength()));
+        Regions pulled = Regions.of(request.getOffset(), request.getOffset() + request.getLength());
+        boolean dirty = !pulled.narrowedTo(object.marks().regions().unsettled()).isEmpty();
+        reply(
+            Reply.newBuilder().setObjectState(ObjectState.newBuilder().setDirty(dirty)).build(),
+            object.read(request.getOffset(), request.getLength()));
         return false;
       }
     };

@@ -10,6 +10,7 @@ import io.lockstep.storage.marks.Copy;
 import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.marks.DirtyMark;
 import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.StoredObject;
@@ -163,7 +164,12 @@ abstract class RepairOperation extends DiskOperation {
 
   /** Writes the source's bytes, except where clients wrote. Releases {@code bytes}. */
   static DiskOperation write(
-      Owner owner, long inode, long offset, Payload bytes, Listener listener) {
+      Owner owner,
+      long inode,
+      long offset,
+      Payload bytes,
+      boolean dirtyAtSource,
+      Listener listener) {
     Listener releasing =
         (code, sums, object) -> {
           bytes.release();
@@ -177,6 +183,9 @@ abstract class RepairOperation extends DiskOperation {
           throw new Outcome(ErrorCode.NO_SPACE, "the disk of this member is full");
         }
         long end = offset + bytes.sizeBytes();
+        if (dirtyAtSource) {
+          object().repair().noteCopiedDirty(offset, end);
+        }
         for (Range range : agent.healRules().writable(taken(), offset, end)) {
           object().write(range.offset(), slice(bytes, range.offset() - offset, range.length()));
           owner.replica().healedBytes.add(range.length());
@@ -248,8 +257,9 @@ abstract class RepairOperation extends DiskOperation {
           return false;
         }
         ObjectMarks next = admit.marks();
+        Regions copiedDirty = object().repair().takeCopiedDirty();
         if (copy || !owner.settling()) {
-          next = agent.markRules().onHealed(next);
+          next = agent.markRules().onHealed(next, copy ? Regions.NONE : copiedDirty);
           object().repair().forgetResidue();
         }
         if (!next.equals(marks)) {

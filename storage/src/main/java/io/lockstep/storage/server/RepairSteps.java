@@ -281,6 +281,7 @@ final class RepairSteps {
                   effect.inode(),
                   effect.offset(),
                   payload,
+                  reply.getObjectState().getDirty(),
                   done(effect.task())));
         });
   }

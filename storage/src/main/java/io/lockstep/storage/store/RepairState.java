@@ -3,6 +3,7 @@ package io.lockstep.storage.store;
 import io.lockstep.core.Token;
 import io.lockstep.storage.heal.TakenRanges;
 import io.lockstep.storage.marks.DirtyMark;
+import io.lockstep.storage.marks.Regions;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
@@ -40,6 +41,7 @@ public final class RepairState {
   private boolean stamped;
   private long task;
   private boolean renewed;
+  private Regions copiedDirty = Regions.NONE;
 
   /** The newest dirty mark that was cleared in this run, or null. */
   private @Nullable DirtyMark cleared;
@@ -77,6 +79,18 @@ public final class RepairState {
 
   public void forgetResidue() {
     residue = false;
+  }
+
+  /** These bytes were dirty at their source, so other members may never get them. */
+  public void noteCopiedDirty(long offset, long end) {
+    copiedDirty = copiedDirty.union(Regions.of(offset, end));
+  }
+
+  /** What was noted since the call before, also by tries that failed. */
+  public Regions takeCopiedDirty() {
+    Regions noted = copiedDirty;
+    copiedDirty = Regions.NONE;
+    return noted;
   }
 
   // ---- position
