@@ -94,6 +94,7 @@ final class TestCluster implements AutoCloseable {
   private final Map<Integer, ExecutorService> pools = new HashMap<>();
   private SetConfigMessage config;
   private MarkRules markRules = MarkRules.DEFAULT;
+  private volatile int level = FeatureLevel.HIGHEST;
   private HealRules healRules = HealRules.DEFAULT;
   private long reserveBytes = 64L << 20;
   private long verifyNs = StorageDaemonOptions.VERIFY_NS;
@@ -108,6 +109,12 @@ final class TestCluster implements AutoCloseable {
     this.registered = new CompletableFuture[count];
     this.config = SetConfigMessage.newBuilder().setSet(SET).setMinReplicas(2).setOpen(true).build();
     peers.put(MASTER, this::onMaster);
+  }
+
+  /** The feature level that daemons learn when they start. */
+  TestCluster atLevel(int wanted) {
+    level = wanted;
+    return this;
   }
 
   TestCluster with(MarkRules rules) {
@@ -306,7 +313,7 @@ final class TestCluster implements AutoCloseable {
       case REGISTER_DAEMON -> {
         RegisterDaemon register = request.getRegisterDaemon();
         RegisterDaemonReply.Builder reply =
-            RegisterDaemonReply.newBuilder().setCluster(CLUSTER).setLevel(FeatureLevel.HIGHEST);
+            RegisterDaemonReply.newBuilder().setCluster(CLUSTER).setLevel(level);
         if (config().getEpoch() > 0) {
           reply.addSets(config());
         }
