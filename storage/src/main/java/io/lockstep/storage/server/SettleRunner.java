@@ -30,7 +30,7 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
   private final Settler settler;
   private final RepairSteps steps;
   private boolean sharedWhole;
-  private final Settlings settlings;
+  private final ComparisonTurns turns;
   private boolean hasTurn;
   private String cause = "";
 
@@ -40,13 +40,13 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
    */
   SettleRunner(
       DaemonContext context,
-      Settlings settlings,
+      ComparisonTurns turns,
       RequestOperation.Call call,
       SettleObject request,
       long fromSet,
       long task) {
     this.context = context;
-    this.settlings = settlings;
+    this.turns = turns;
     this.call = call;
     this.request = request;
     this.fromSet = fromSet;
@@ -169,9 +169,9 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
             });
       } else if (effect instanceof HealEffect.Compare compare
           && !copiesOther()
-          && Settlings.needsTurn(compare.blocks(), leftBytes())) {
+          && ComparisonTurns.needsTurn(compare.blocks(), leftBytes())) {
         hasTurn = true;
-        settlings.inTurn(() -> steps.run(effect));
+        turns.inTurn(() -> steps.run(effect));
       } else {
         steps.run(effect);
       }
@@ -229,7 +229,7 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
   public void onCompared(long ofTask, ErrorCode code, byte[] source, byte[] local) {
     if (hasTurn) {
       hasTurn = false;
-      settlings.onTurnEnded();
+      turns.onTurnEnded();
     }
     run(settler.onCompared(code, source, local));
   }

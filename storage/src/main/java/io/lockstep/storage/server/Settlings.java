@@ -1,14 +1,12 @@
 package io.lockstep.storage.server;
 
 import io.lockstep.core.Agent;
-import io.lockstep.core.Limits;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SettleObject;
-import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -19,10 +17,6 @@ import org.jspecify.annotations.Nullable;
  * it: the master hears how much is left, and asks again. Confined to the control agent.
  */
 final class Settlings {
-  /** A comparison of more blocks waits for its turn, so that small files overtake large ones. */
-  private static final int SMALL_BLOCKS_MAX = 256;
-
-  private static final int TURNS = 2;
 
   /** Gets the answer of one runner, and passes it to the request that waits, if any. */
   private final class Running implements Responder {
@@ -91,10 +85,7 @@ final class Settlings {
   private final DaemonContext context;
   private final Map<SettleObject, Running> running = new HashMap<>();
 
-  /** At most one of each runner. */
-  private final ArrayDeque<Runnable> comparisons = new ArrayDeque<>();
-
-  private int comparing;
+  private final ComparisonTurns turns = new ComparisonTurns();
   private long lastTask;
 
   Settlings(DaemonContext context) {
@@ -117,28 +108,6 @@ final class Settlings {
   }
 
   private SettleRunner runner(RequestOperation.Call call, SettleObject request, long fromSet) {
-    return new SettleRunner(context, this, call, request, fromSet, --lastTask);
-  }
-
-  static boolean needsTurn(int blocks, long leftBytes) {
-    return Math.min(blocks, leftBytes / Limits.BLOCK_BYTES) > SMALL_BLOCKS_MAX;
-  }
-
-  /** Runs a comparison when few others run: each must end within the time of one call. */
-  void inTurn(Runnable comparison) {
-    comparisons.add(comparison);
-    maybeCompare();
-  }
-
-  void onTurnEnded() {
-    comparing--;
-    maybeCompare();
-  }
-
-  private void maybeCompare() {
-    if (comparing < TURNS && !comparisons.isEmpty()) {
-      comparing++;
-      comparisons.remove().run();
-    }
+    return new SettleRunner(context, turns, call, request, fromSet, --lastTask);
   }
 }
