@@ -39,7 +39,7 @@ public final class Directories {
       List<DirectoryEntry> entries,
       boolean end,
       long parent,
-      LookupResults.@Nullable Listing listing) {
+      LeasedNames.@Nullable Listing listing) {
     /** The index of the entry behind {@code cursor}, or -1 if this page does not know. */
     int indexBehind(long cursor) {
       if (cursor == start) {
@@ -155,7 +155,7 @@ public final class Directories {
    * @param before the page that ends at {@code cursor}, if that is known
    */
   private Page fetch(OpenDirectory directory, long cursor, @Nullable Page before) throws Outcome {
-    LookupResults.Listing soFar = before != null && isEndOf(before, cursor) ? before.listing : null;
+    LeasedNames.Listing soFar = before != null && isEndOf(before, cursor) ? before.listing : null;
     return keep(directory, cursor, lookups.list(directory.inode, cursor, soFar));
   }
 

@@ -36,7 +36,7 @@ final class LeasedNames {
     CachedEntries entries;
 
     /** Where the latest listing stopped; null = at the end. Misses continue it. */
-    LookupResults.@Nullable Listing unfinished;
+    @Nullable Listing unfinished;
 
     /** The whole listing, without attributes, as long as nothing in the directory has changed. */
     @Nullable ReadDirectoryReply listing;
@@ -64,6 +64,27 @@ final class LeasedNames {
       if (entries.evictedNames() > 0 && misses > 0) {
         misses--;
       }
+    }
+  }
+
+  /** A listing that began at the start of its directory, under one lease. Immutable. */
+  static final class Listing {
+    final Directory directory;
+
+    /** {@link CachedEntries#evictedNames} when it began. */
+    final long evictedBefore;
+
+    /** Its next page follows this cursor. */
+    final long cursor;
+
+    Listing(Directory directory, long evictedBefore, long cursor) {
+      this.directory = directory;
+      this.evictedBefore = evictedBefore;
+      this.cursor = cursor;
+    }
+
+    static Listing atStart(Directory directory) {
+      return new Listing(directory, directory.entries.evictedNames(), 0);
     }
   }
 

@@ -2,6 +2,7 @@ package io.lockstep.fs.vfs;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.fs.vfs.LeasedNames.Directory;
+import io.lockstep.fs.vfs.LeasedNames.Listing;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.DirectoryEntry;
 import io.lockstep.wire.message.FileType;
@@ -19,27 +20,6 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the lock of its {@link NameCache}, which documents the calls that it passes on.
  */
 final class LookupResults {
-  /** A listing that began at the start of its directory, under one lease. Immutable. */
-  static final class Listing {
-    private final Directory directory;
-
-    /** {@link CachedEntries#evictedNames} when it began. */
-    private final long evictedBefore;
-
-    /** Its next page follows this cursor. */
-    final long cursor;
-
-    private Listing(Directory directory, long evictedBefore, long cursor) {
-      this.directory = directory;
-      this.evictedBefore = evictedBefore;
-      this.cursor = cursor;
-    }
-
-    static Listing atStart(Directory directory) {
-      return new Listing(directory, directory.entries.evictedNames(), 0);
-    }
-  }
-
   private static final int RECALLED_MAX = 10_000;
 
   private final LeasedNames names;

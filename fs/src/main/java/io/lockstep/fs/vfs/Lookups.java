@@ -27,7 +27,7 @@ final class Lookups {
   private static final ByteString PARENT = ByteString.copyFromUtf8("..");
 
   /** A page of a directory, and the state of the listing after it. */
-  record Page(ReadDirectoryReply entries, LookupResults.@Nullable Listing listing) {}
+  record Page(ReadDirectoryReply entries, LeasedNames.@Nullable Listing listing) {}
 
   private final MasterCalls master;
   private final Contents contents;
@@ -64,7 +64,7 @@ final class Lookups {
       return walk(parent, name);
     }
     Attributes shown = cached(parent, name);
-    LookupResults.Listing listing = shown == null ? names.cache().onMiss(parent, name) : null;
+    LeasedNames.Listing listing = shown == null ? names.cache().onMiss(parent, name) : null;
     if (listing != null) {
       // A program that has asked for some names will ask for more, as git status and make do.
       list(parent, listing.cursor, listing);
@@ -148,7 +148,7 @@ final class Lookups {
    * The entries behind {@code cursor}, with attributes, so that {@code ls -l} does not need a
    * message for each entry.
    */
-  Page list(long inode, long cursor, LookupResults.@Nullable Listing soFar) throws Outcome {
+  Page list(long inode, long cursor, LeasedNames.@Nullable Listing soFar) throws Outcome {
     if (SnapshotTree.contains(inode)) {
       return new Page(snapshots.list(inode, cursor, ENTRIES_MAX), null);
     }
@@ -165,7 +165,7 @@ final class Lookups {
       Replies.orThrow(reply);
     }
     ReadDirectoryReply page = reply.getReadDirectory();
-    LookupResults.Listing listing =
+    LeasedNames.Listing listing =
         names.cache().onListed(ask, soFar, cursor, page, reply.getNames());
     names.release();
     return new Page(page, listing);

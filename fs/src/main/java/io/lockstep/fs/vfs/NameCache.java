@@ -131,7 +131,7 @@ final class NameCache {
    * Counts a lookup that has to go to the master. Returns the listing to continue if its next page
    * is worth the cost now, else null.
    */
-  LookupResults.@Nullable Listing onMiss(long parent, ByteString name) {
+  LeasedNames.@Nullable Listing onMiss(long parent, ByteString name) {
     lock.lock();
     try {
       Directory directory = names.directory(parent);
@@ -139,7 +139,7 @@ final class NameCache {
         return null;
       }
       return directory.unfinished == null
-          ? LookupResults.Listing.atStart(directory)
+          ? LeasedNames.Listing.atStart(directory)
           : directory.unfinished;
     } finally {
       lock.unlock();
@@ -300,9 +300,9 @@ final class NameCache {
    *
    * @param soFar what the page before it brought, if there was one
    */
-  LookupResults.@Nullable Listing onListed(
+  LeasedNames.@Nullable Listing onListed(
       PendingLookup ask,
-      LookupResults.@Nullable Listing soFar,
+      LeasedNames.@Nullable Listing soFar,
       long cursor,
       ReadDirectoryReply page,
       NamesGrant grant) {

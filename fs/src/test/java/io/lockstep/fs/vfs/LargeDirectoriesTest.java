@@ -94,7 +94,7 @@ class LargeDirectoriesTest {
   }
 
   private void list() throws Outcome {
-    LookupResults.Listing listing = null;
+    LeasedNames.Listing listing = null;
     for (int cursor = 0; cursor < count; cursor += Lookups.ENTRIES_MAX) {
       listing = lookups.list(LARGE, cursor, listing).listing();
     }

@@ -173,7 +173,7 @@ class NameCacheTest {
   @Test
   void wholeListingKnowsWhatIsNotThere() {
     PendingLookup first = cache.ask(D, true, false);
-    LookupResults.Listing listing = cache.onListed(first, null, 0, page(false, file(1, 7)), ASKED);
+    LeasedNames.Listing listing = cache.onListed(first, null, 0, page(false, file(1, 7)), ASKED);
     assertThat(cache.lookup(D, X)).isNull();
     PendingLookup second = cache.ask(D, true, false);
     cache.onListed(second, listing, 1, page(true, file(2, 7)), NOTHING);
@@ -220,7 +220,7 @@ class NameCacheTest {
   @Test
   void listingOfSeveralPagesIsNotKept() {
     PendingLookup first = cache.ask(D, true, false);
-    LookupResults.Listing listing = cache.onListed(first, null, 0, page(false, file(1, 7)), ASKED);
+    LeasedNames.Listing listing = cache.onListed(first, null, 0, page(false, file(1, 7)), ASKED);
     cache.onListed(cache.ask(D, true, false), listing, 1, page(true, file(2, 7)), NOTHING);
     assertThat(cache.listing(D)).isNull();
   }
