@@ -20,13 +20,18 @@ public class NameCacheOperations {
       Attributes.newBuilder().setInode(2).setType(FileType.REGULAR).setNlink(1).build();
 
   private final NameCache cache = new NameCache(1 << 20);
+  private final PendingLookup first = cache.ask(1, true, false);
 
-  /** Asks the master, which always gives the same answer. */
+  /** Returns the lease that a further question proposes. */
   @Operation
-  public boolean walk() {
-    PendingLookup ask = cache.ask(1, true, false);
-    cache.onWalked(ask, NAME, FILE, GRANT);
-    return ask.lease != 0;
+  public long ask() {
+    return cache.ask(1, true, false).lease;
+  }
+
+  /** An operation of its own, because other threads may run between a question and its answer. */
+  @Operation
+  public void answer() {
+    cache.onWalked(first, NAME, FILE, GRANT);
   }
 
   @Operation
