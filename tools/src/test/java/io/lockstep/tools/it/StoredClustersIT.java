@@ -69,7 +69,8 @@ class StoredClustersIT extends ClusterCase {
     shows(demo.resolve(".snapshots/second"), "second");
     shows(cluster.mount("mount-2", "branch"), "branch");
     answersWhileWell(demo);
-    hasTheMetrics();
+    // A page shows the last sample, which may be from before a master led.
+    Awaitility.await().atMost(30, TimeUnit.SECONDS).untilAsserted(this::hasTheMetrics);
     answersWithoutADaemon(demo);
   }
 
