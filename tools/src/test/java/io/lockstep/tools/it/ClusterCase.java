@@ -3,6 +3,8 @@ package io.lockstep.tools.it;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.tools.it.TestCluster.Said;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.extension.AfterTestExecutionCallback;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -19,6 +21,9 @@ abstract class ClusterCase {
   /** The cluster of the test class that runs now. */
   static TestCluster cluster;
 
+  /** The {@link SharedCluster}, once a class has needed it. */
+  static TestCluster shared;
+
   /** Starts a master and {@code storages} storage daemons, with a volume on all of them. */
   static void start(String name, int storages) throws Exception {
     use(TestCluster.start(name, storages), storages);
@@ -29,9 +34,15 @@ abstract class ClusterCase {
     cluster.createVolume(VOLUME, storages);
   }
 
+  /** Returns a mount of the volume with default options, which an earlier class may have made. */
+  static Path mounted(String role) throws Exception {
+    Path point = cluster.top().resolve(role + "-point");
+    return Files.exists(point) ? point : cluster.mount(role, VOLUME);
+  }
+
   @AfterAll
   static void stopCluster() throws Exception {
-    if (cluster != null) {
+    if (cluster != null && cluster != shared) {
       TestCluster ended = cluster;
       cluster = null;
       ended.close();

@@ -32,9 +32,8 @@ import org.junit.jupiter.api.Timeout;
  */
 @Timeout(300)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@SharedCluster
 class FileLocksIT extends ClusterCase {
-  private static final String HERE = TestCluster.MOUNT + "-1";
-  private static final String THERE = TestCluster.MOUNT + "-2";
   private static final int COUNTS = Integer.getInteger("mounts.counts", 60);
 
   private final ExecutorService threads = Executors.newCachedThreadPool();
@@ -43,15 +42,13 @@ class FileLocksIT extends ClusterCase {
 
   @BeforeAll
   void start() throws Exception {
-    start("locks", 1);
-    here = cluster.mount(HERE, VOLUME);
-    there = cluster.mount(THERE, VOLUME);
+    here = mounted("mount-a");
+    there = mounted("mount-b");
   }
 
   @AfterAll
   void stop() throws Exception {
     threads.shutdownNow();
-    stopCluster();
     assertThat(threads.awaitTermination(30, TimeUnit.SECONDS)).isTrue();
   }
 

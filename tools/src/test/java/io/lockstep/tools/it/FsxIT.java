@@ -15,6 +15,7 @@ import org.junit.jupiter.api.Test;
  * local filesystem would return. {@code -Dseed=} replays a run, {@code -Dfsx.seeds=} tries more
  * seeds.
  */
+@SharedCluster
 class FsxIT extends ClusterCase {
   private static final int STEPS = Integer.getInteger("fsx.steps", 400);
   private static final int SEEDS = Integer.getInteger("fsx.seeds", 1);
@@ -28,9 +29,8 @@ class FsxIT extends ClusterCase {
 
   @BeforeAll
   static void start() throws Exception {
-    start("fsx", 3);
-    here = cluster.mount("mount-a", VOLUME);
-    there = cluster.mount("mount-b", VOLUME);
+    here = mounted("mount-a");
+    there = mounted("mount-b");
   }
 
   @Test

@@ -39,6 +39,7 @@ import org.junit.jupiter.api.TestInstance;
  * than its leases live.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@SharedCluster
 class NamesIT extends ClusterCase {
   private static final int ROUNDS = Integer.getInteger("names.rounds", 28);
   private static final int CALLS = Integer.getInteger("names.calls", 300);
@@ -52,9 +53,8 @@ class NamesIT extends ClusterCase {
 
   @BeforeAll
   void start() throws Exception {
-    start("names", 1);
-    here = cluster.mount(TestCluster.MOUNT + "-a", VOLUME);
-    there = cluster.mount(TestCluster.MOUNT + "-b", VOLUME);
+    here = mounted("mount-a");
+    there = mounted("mount-b");
   }
 
   @BeforeEach

@@ -22,6 +22,7 @@ import ru.serce.jnrfuse.struct.Statvfs;
  * post-op.
  */
 @Timeout(value = 5, unit = TimeUnit.MINUTES)
+@SharedCluster
 class SparseFilesIT extends ClusterCase {
   private static final int BLOCK = 4096;
   private static final int SECTORS = BLOCK / 512;
@@ -32,9 +33,8 @@ class SparseFilesIT extends ClusterCase {
 
   @BeforeAll
   static void start() throws Exception {
-    start("sparse", 2);
-    here = cluster.mount("mount-a", VOLUME);
-    there = cluster.mount("mount-b", VOLUME);
+    here = mounted("mount-a");
+    there = mounted("mount-b");
   }
 
   private static byte[] random(int count) {

@@ -25,6 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests mounts of one volume in processes of their own. Each mount sees what the others have
  * written, and no appended record is lost. Nothing is closed or synced in between.
  */
+@SharedCluster
 class TwoMountsIT extends ClusterCase {
   private static final int READS = Integer.getInteger("mounts.reads", 50);
   private static final int APPENDS = Integer.getInteger("mounts.appends", 250);
@@ -41,10 +42,9 @@ class TwoMountsIT extends ClusterCase {
 
   @BeforeAll
   static void start() throws Exception {
-    start("two", 3);
-    here = cluster.mount("mount-a", VOLUME);
-    there = cluster.mount("mount-b", VOLUME);
-    third = cluster.mount("mount-c", VOLUME);
+    here = mounted("mount-a");
+    there = mounted("mount-b");
+    third = mounted("mount-c");
   }
 
   @BeforeEach
