@@ -14,6 +14,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the lock of its {@link NameCache}.
  */
 final class CachedEntries {
+  /** In one page of a listing. */
+  static final int PAGE_ENTRIES_MAX = 512;
+
   /** In place of an inode: there is no such name. */
   static final long ABSENT = 0;
 
@@ -104,7 +107,7 @@ final class CachedEntries {
     }
     if (count() > slots) {
       slots++;
-      sizeBytes += slots <= Lookups.ENTRIES_MAX ? LISTED_SLOT_BYTES : SLOT_BYTES;
+      sizeBytes += slots <= PAGE_ENTRIES_MAX ? LISTED_SLOT_BYTES : SLOT_BYTES;
     }
     return before;
   }

@@ -201,7 +201,7 @@ final class LeasedNames {
       return false;
     }
     directory.misses++;
-    int pageEntries = Math.min(entries.count(), Lookups.ENTRIES_MAX);
+    int pageEntries = Math.min(entries.count(), CachedEntries.PAGE_ENTRIES_MAX);
     if (directory.misses <= LISTING_MISSES + pageEntries / ENTRIES_PER_MISS) {
       return false;
     }
@@ -306,7 +306,7 @@ final class LeasedNames {
   }
 
   private void shrink(Directory directory) {
-    if (directory.entries.count() <= Lookups.ENTRIES_MAX) {
+    if (directory.entries.count() <= CachedEntries.PAGE_ENTRIES_MAX) {
       letGo(directory);
       return;
     }

@@ -20,8 +20,6 @@ import org.jspecify.annotations.Nullable;
  * the answer. What is in a snapshot comes from the {@link SnapshotTree}. Immutable.
  */
 final class Lookups {
-  /** In one page of a listing. */
-  static final int ENTRIES_MAX = 512;
 
   private static final ByteString SELF = ByteString.copyFromUtf8(".");
   private static final ByteString PARENT = ByteString.copyFromUtf8("..");
@@ -150,14 +148,14 @@ final class Lookups {
    */
   Page list(long inode, long cursor, LeasedNames.@Nullable Listing soFar) throws Outcome {
     if (SnapshotTree.contains(inode)) {
-      return new Page(snapshots.list(inode, cursor, ENTRIES_MAX), null);
+      return new Page(snapshots.list(inode, cursor, CachedEntries.PAGE_ENTRIES_MAX), null);
     }
     PendingLookup ask = names.ask(inode, false);
     ReadDirectory.Builder read =
         ReadDirectory.newBuilder()
             .setInode(inode)
             .setCursor(cursor)
-            .setEntriesMax(ENTRIES_MAX)
+            .setEntriesMax(CachedEntries.PAGE_ENTRIES_MAX)
             .setWithAttributes(true);
     Reply reply = names.send(master, ask, Request.newBuilder().setReadDirectory(read));
     if (!Replies.isOk(reply)) {

@@ -35,7 +35,7 @@ final class OwnListing {
     DirectoryEntry.Builder entry =
         DirectoryEntry.newBuilder().setName(name).setCursor(lastPosition);
     entries.put(name, entry.setInode(child.getInode()).setType(child.getType()).build());
-    return entries.size() <= Lookups.ENTRIES_MAX;
+    return entries.size() <= CachedEntries.PAGE_ENTRIES_MAX;
   }
 
   void remove(ByteString name) {

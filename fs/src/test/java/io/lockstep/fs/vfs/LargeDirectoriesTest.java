@@ -95,7 +95,7 @@ class LargeDirectoriesTest {
 
   private void list() throws Outcome {
     LeasedNames.Listing listing = null;
-    for (int cursor = 0; cursor < count; cursor += Lookups.ENTRIES_MAX) {
+    for (int cursor = 0; cursor < count; cursor += CachedEntries.PAGE_ENTRIES_MAX) {
       listing = lookups.list(LARGE, cursor, listing).listing();
     }
     pages = 0;
@@ -119,7 +119,7 @@ class LargeDirectoriesTest {
   void lookupsAtRandomFetchEachPageOnce() {
     start(FITS, NameCacheRules.PRODUCTION);
     stat(new Random(1).ints(3 * FITS, 0, FITS));
-    assertThat(pages).isEqualTo(FITS / Lookups.ENTRIES_MAX + 1);
+    assertThat(pages).isEqualTo(FITS / CachedEntries.PAGE_ENTRIES_MAX + 1);
     assertThat(walks).isLessThan(FITS / 10);
   }
 

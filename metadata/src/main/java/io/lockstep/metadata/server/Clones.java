@@ -46,14 +46,25 @@ final class Clones {
   private static final long AWAIT_NS = TimeUnit.MINUTES.toNanos(10);
 
   private final MasterContext ports;
-  private final MasterParts parts;
+  private final Volumes volumes;
+  private final ReplicaSets board;
+  private final MasterSettler settler;
+  private final Daemons daemons;
 
   /** By new volume. A run that is not here any more does nothing. */
   private final Map<Long, Run> runs = new HashMap<>();
 
-  Clones(MasterContext ports, MasterParts parts) {
+  Clones(
+      MasterContext ports,
+      Volumes volumes,
+      ReplicaSets board,
+      MasterSettler settler,
+      Daemons daemons) {
     this.ports = ports;
-    this.parts = parts;
+    this.volumes = volumes;
+    this.board = board;
+    this.settler = settler;
+    this.daemons = daemons;
   }
 
   /** Called when this master begins or stops leading. */
@@ -75,7 +86,7 @@ final class Clones {
     Run run = new Run(volume, Catalogue.config(set));
     runs.put(volume.getVolume(), run);
     if (clone.getPhase() == CloneRecord.Phase.PREPARING) {
-      parts.volumes().ensureReplicas(volume, run::onEnsured);
+      volumes.ensureReplicas(volume, run::onEnsured);
     } else if (clone.getPhase() == CloneRecord.Phase.COPYING) {
       run.awaitMembers(AdvanceClone.newBuilder());
     } else {
@@ -100,7 +111,7 @@ final class Clones {
     /** The failures so far no longer count. */
     private void use(SetConfig next) {
       config = next;
-      rounds = new CopyRounds(ports, parts.board(), parts.settler(), config, this::isCurrent);
+      rounds = new CopyRounds(ports, board, settler, config, this::isCurrent);
     }
 
     private boolean isCurrent() {
@@ -159,7 +170,7 @@ final class Clones {
         runs.remove(volume.getVolume(), this);
         return;
       }
-      SetConfig source = parts.board().config(origin.getSets(0));
+      SetConfig source = board.config(origin.getSets(0));
       boolean ready =
           source != null
               && source.open()
@@ -181,12 +192,12 @@ final class Clones {
 
     private boolean isReady(Member member, SetConfig source) {
       Member lender = source.memberOn(member.daemon());
-      return parts.daemons().isAlive(member.daemon(), ports.nowNs())
+      return daemons.isAlive(member.daemon(), ports.nowNs())
           && (lender == null || lender.equals(inStep(lender)));
     }
 
     private Member inStep(Member member) {
-      Daemons.Daemon daemon = parts.daemons().get(member.daemon());
+      Daemons.Daemon daemon = daemons.get(member.daemon());
       return daemon == null ? member : member.with(MemberMode.RW, daemon.incarnation());
     }
 
@@ -224,7 +235,7 @@ final class Clones {
     /** A member that misses this fails its next copy, and is told again. */
     private void tellMembers(AdvanceClone.Builder step) {
       AdoptConfig.Builder adopt =
-          AdoptConfig.newBuilder().setConfig(Convert.message(config, parts.daemons().addresses()));
+          AdoptConfig.newBuilder().setConfig(Convert.message(config, daemons.addresses()));
       Request request = Request.newBuilder().setAdoptConfig(adopt).build();
       ports.askAll(
           config.members(), member -> request, ports.times().memberCallNs(), replies -> log(step));

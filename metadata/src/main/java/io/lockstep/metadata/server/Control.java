@@ -98,11 +98,12 @@ final class Control {
     this.snapshots = snapshots;
     this.scheduler = new SnapshotScheduler(ports, snapshots);
     this.reverts = new Reverts(ports, board, settler);
-    this.clones = new Clones(ports, parts);
+    this.clones = new Clones(ports, volumes, board, settler, daemons);
     this.lockdTerm = lockdTerm;
     this.name = name;
     this.callBacks = new CallBacks(ports);
-    this.reports = new MountReports(ports, callBacks, parts, new BadPaths(rules));
+    this.reports =
+        new MountReports(ports, callBacks, board, daemons, sessions, new BadPaths(rules));
   }
 
   // ---- the lead

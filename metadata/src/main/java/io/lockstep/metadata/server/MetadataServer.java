@@ -233,6 +233,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
     settler.wire(board);
     Status status = new Status(ports, namespace, daemons, sessions, openTable, board);
     upgrades = new Upgrades(ports, raft::otherMasters, peers, build);
+    DelegationRecalls delegations = new DelegationRecalls(ports, sessions, status::hasRoom);
     MasterParts parts =
         new MasterParts(
             daemons,
@@ -245,10 +246,11 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
             new Reaper(ports, namespace, openTable, board, daemons, lockd),
             new Placement(ports, daemons, board),
             status,
-            new DelegationRecalls(ports, sessions, status::hasRoom),
+            delegations,
             upgrades);
-    queries = new Queries(raft, namespace, parts, lockd, applied, threads);
-    mutations = new Mutations(ports, namespace, parts, lockd, () -> lockdTerm);
+    queries = new Queries(raft, namespace, openTable, delegations, lockd, applied, threads);
+    mutations =
+        new Mutations(ports, namespace, sessions, openTable, delegations, lockd, () -> lockdTerm);
     lockdHost = new LockdHost(ports, lockd, this::isLeading, parts, queries);
     Control.MasterName name =
         new Control.MasterName(
@@ -257,7 +259,8 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
     Snapshots snapshots =
         new Snapshots(
             ports,
-            parts,
+            board,
+            delegations,
             new DirtySync(ports, board, settler),
             lockd,
             () -> lockdTerm,

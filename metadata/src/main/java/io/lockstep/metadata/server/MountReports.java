@@ -25,12 +25,18 @@ final class MountReports {
   private final BadPaths paths;
   private final RepeatedLines lines = new RepeatedLines();
 
-  MountReports(MasterContext ports, CallBacks callBacks, MasterParts parts, BadPaths paths) {
+  MountReports(
+      MasterContext ports,
+      CallBacks callBacks,
+      ReplicaSets board,
+      Daemons daemons,
+      Sessions sessions,
+      BadPaths paths) {
     this.ports = ports;
     this.callBacks = callBacks;
-    this.board = parts.board();
-    this.daemons = parts.daemons();
-    this.sessions = parts.sessions();
+    this.board = board;
+    this.daemons = daemons;
+    this.sessions = sessions;
     this.paths = paths;
   }
 

@@ -74,14 +74,16 @@ final class Mutations {
   Mutations(
       MasterContext ports,
       Namespace namespace,
-      MasterParts parts,
+      Sessions sessions,
+      OpenTable openTable,
+      DelegationRecalls delegations,
       Lockd lockd,
       LongSupplier lockdTerm) {
     this.ports = ports;
     this.namespace = namespace;
-    this.sessions = parts.sessions();
-    this.openTable = parts.openTable();
-    this.delegations = parts.delegations();
+    this.sessions = sessions;
+    this.openTable = openTable;
+    this.delegations = delegations;
     this.lockd = lockd;
     this.lockdTerm = lockdTerm;
   }

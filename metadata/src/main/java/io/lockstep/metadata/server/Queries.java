@@ -70,14 +70,15 @@ final class Queries {
   Queries(
       ReplicatedLog log,
       Namespace namespace,
-      MasterParts parts,
+      OpenTable openTable,
+      DelegationRecalls delegations,
       Lockd lockd,
       AtomicLong applied,
       QueryThreads threads) {
     this.log = log;
     this.namespace = namespace;
-    this.openTable = parts.openTable();
-    this.delegations = parts.delegations();
+    this.openTable = openTable;
+    this.delegations = delegations;
     this.lockd = lockd;
     this.applied = applied;
     this.threads = threads;

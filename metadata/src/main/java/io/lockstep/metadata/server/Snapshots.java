@@ -82,14 +82,15 @@ final class Snapshots {
    */
   Snapshots(
       MasterContext ports,
-      MasterParts parts,
+      ReplicaSets board,
+      DelegationRecalls delegations,
       DirtySync sync,
       Lockd lockd,
       LongSupplier lockdTerm,
       Runnable newTerm) {
     this.ports = ports;
-    this.board = parts.board();
-    this.delegations = parts.delegations();
+    this.board = board;
+    this.delegations = delegations;
     this.sync = sync;
     this.lockd = lockd;
     this.lockdTerm = lockdTerm;

@@ -163,7 +163,7 @@ final class ReplicaReproductions {
       out.println(verdict);
       out.flush();
     }
-    return good ? 0 : Main.EXIT_FAILED;
+    return good ? 0 : ExitCodes.FAILED;
   }
 
   /** A storage daemon of these reproductions. */

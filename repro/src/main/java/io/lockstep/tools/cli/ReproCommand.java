@@ -75,7 +75,7 @@ final class ReproCommand extends CommandGroup {
         out.println(report.verdict());
         out.flush();
       }
-      return report.isGood() ? 0 : Main.EXIT_FAILED;
+      return report.isGood() ? 0 : ExitCodes.FAILED;
     }
 
     private static Table table(EagerLockRepro.Report report) {

@@ -66,7 +66,7 @@ final class SnapshotReproduction implements Callable<Integer> {
       out.println(report.verdict());
       out.flush();
     }
-    return report.isGood() ? 0 : Main.EXIT_FAILED;
+    return report.isGood() ? 0 : ExitCodes.FAILED;
   }
 
   /** {@code --variant}. Confined to its command. */

@@ -90,7 +90,7 @@ final class StormReproduction implements Callable<Integer> {
       output.out().println(report.verdict());
       output.out().flush();
     }
-    return report.isGood() ? 0 : Main.EXIT_FAILED;
+    return report.isGood() ? 0 : ExitCodes.FAILED;
   }
 
   private long durationNs() throws UserError {

@@ -139,12 +139,12 @@ final class ClusterCommand extends CommandGroup {
     }
 
     private int explainReplicas(ClusterStatusReply status, boolean complete) throws UserError {
-      HealCommand.HealView replicas = HealCommand.view(status, null);
+      HealViews.HealView replicas = HealViews.view(status, null);
       if (!replicas.clean()) {
-        output.err().println("lockstep: " + HealCommand.next(replicas, status.getLeader()));
+        output.err().println("lockstep: " + HealViews.next(replicas, status.getLeader()));
         output.err().flush();
       }
-      return replicas.clean() && complete ? 0 : Main.EXIT_FAILED;
+      return replicas.clean() && complete ? 0 : ExitCodes.FAILED;
     }
 
     private static void foreign(PrintWriter out, ClusterStatusReply status) {

@@ -2,7 +2,7 @@ package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.SlowOperations;
-import io.lockstep.tools.cli.HealCommand.MemberView;
+import io.lockstep.tools.cli.HealViews.MemberView;
 import io.lockstep.tools.cluster.LostStorage;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
@@ -36,7 +36,7 @@ final class Diagnosis {
 
   /** States that are explained by a finding about the process, the volume or a file. */
   private static final Set<String> SAID_ELSEWHERE =
-      Set.of("clean", HealCommand.AWAY, HealCommand.CLOSED, HealCommand.FULL, HealCommand.DAMAGED);
+      Set.of("clean", HealViews.AWAY, HealViews.CLOSED, HealViews.FULL, HealViews.DAMAGED);
 
   private Diagnosis() {}
 
@@ -61,7 +61,7 @@ final class Diagnosis {
     found.addAll(DaemonWarnings.of(status));
     found.addAll(processes);
     found.addAll(foreign(status));
-    List<MemberView> members = HealCommand.view(status, null).members();
+    List<MemberView> members = HealViews.view(status, null).members();
     for (VolumeRow volume : status.getVolumesList()) {
       for (SetConfigMessage set : volume.getSetsList()) {
         unusable(volume, set, members).ifPresent(found::add);
@@ -130,7 +130,7 @@ final class Diagnosis {
   }
 
   private static boolean isAway(MemberView member) {
-    return member.state().equals(HealCommand.AWAY);
+    return member.state().equals(HealViews.AWAY);
   }
 
   /** The members of each daemon and state. */
@@ -150,7 +150,7 @@ final class Diagnosis {
     String volumes =
         ", for volume " + members.stream().map(MemberView::volume).distinct().collect(joined());
     String note = first.note().isEmpty() ? "" : ": " + first.note();
-    if (first.state().equals(HealCommand.LOST)) {
+    if (first.state().equals(HealViews.LOST)) {
       return new Finding(
           first.name(),
           "has lost its replica" + volumes,

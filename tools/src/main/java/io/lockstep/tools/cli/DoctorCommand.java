@@ -72,7 +72,7 @@ final class DoctorCommand implements Callable<Integer> {
     } else {
       print(output.out());
     }
-    return found.isEmpty() ? 0 : Main.EXIT_FAILED;
+    return found.isEmpty() ? 0 : ExitCodes.FAILED;
   }
 
   private void print(PrintWriter out) {
@@ -108,14 +108,17 @@ final class DoctorCommand implements Callable<Integer> {
           status == null ? null : ClusterCommand.Status.view(connection, status);
       Optional<ClusterDirectory> local = cluster.local(address);
       if (local.isPresent()) {
-        LocalDiagnosis.lostMaster(local.get(), view).ifPresent(found::add);
+        LocalDiagnosis.lostMaster(local.get(), view == null ? null : view.masters())
+            .ifPresent(found::add);
         LocalDiagnosis.processes(local.get(), status == null).forEach(this::add);
       }
       if (status != null) {
 
         examineCluster(connection, status, view);
         if (local.isPresent()) {
-          LocalDiagnosis.tooFewMasters(local.get(), view).ifPresent(found::add);
+          List<String> machines =
+              view.daemons().stream().map(ClusterCommand.DaemonView::machine).toList();
+          LocalDiagnosis.tooFewMasters(local.get(), view.masters(), machines).ifPresent(found::add);
         }
         return;
       }

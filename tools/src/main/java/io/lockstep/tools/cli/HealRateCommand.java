@@ -1,11 +1,9 @@
 package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
-import io.lockstep.storage.heal.HealRate;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.config.Quantity;
-import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetHealRate;
 import java.util.Locale;
@@ -29,7 +27,6 @@ import picocli.CommandLine.Parameters;
     footer = {"", "Example: lockstep heal rate 200MiB"})
 final class HealRateCommand implements Callable<Integer> {
   private static final long CHANGE_NS = TimeUnit.SECONDS.toNanos(30);
-  private static final long UNLIMITED = Long.MAX_VALUE;
   private static final Quantity RATE = Quantity.bytes("1MiB", "1000TiB");
 
   @Mixin private ClusterOptions cluster;
@@ -49,9 +46,9 @@ final class HealRateCommand implements Callable<Integer> {
       if (change != null) {
         connection.ask(Request.newBuilder().setSetHealRate(change).build(), CHANGE_NS);
       }
-      long now = bytesPerSecond(connection.status(ClusterOptions.ASK_NS));
+      long now = HealViews.bytesPerSecond(connection.status(ClusterOptions.ASK_NS));
       Table table = new Table("EACH STORAGE DAEMON HEALS");
-      table.row(text(now));
+      table.row(HealViews.rate(now));
       output.print(Map.of("bytesPerSecond", now), table);
     }
     return 0;
@@ -61,21 +58,8 @@ final class HealRateCommand implements Callable<Integer> {
   static long parse(String rate) throws UserError {
     return switch (rate.toLowerCase(Locale.ROOT)) {
       case "default" -> 0;
-      case "unlimited" -> UNLIMITED;
+      case "unlimited" -> HealViews.UNLIMITED;
       default -> RATE.parse("the rate", rate);
     };
-  }
-
-  /** The rate that holds now. */
-  static long bytesPerSecond(ClusterStatusReply status) {
-    long set = status.getHealBytesPerSecond();
-    return set == 0 ? HealRate.DEFAULT_BYTES_PER_SECOND : set;
-  }
-
-  /** Says it for people. */
-  static String text(long bytesPerSecond) {
-    return bytesPerSecond == UNLIMITED
-        ? "without a limit"
-        : "up to " + Words.bytes(bytesPerSecond) + "/s";
   }
 }

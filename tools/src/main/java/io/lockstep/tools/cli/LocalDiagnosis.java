@@ -50,16 +50,17 @@ final class LocalDiagnosis {
   /**
    * The loss of the directory of this machine's master.
    *
-   * @param view null if no master leads
+   * @param masters null if no master leads
    */
-  static Optional<Finding> lostMaster(ClusterDirectory directory, ClusterCommand.StatusView view)
+  static Optional<Finding> lostMaster(
+      ClusterDirectory directory, List<MasterViews.MasterView> masters)
       throws UserError, IOException {
     KnownMasters known = new KnownMasters(directory);
     if (!directory.isMachine() || !known.isOwnLost()) {
       return Optional.empty();
     }
     String name = name(ClusterDirectory.MASTER, directory);
-    if (view != null && view.masters().stream().noneMatch(master -> master.named().equals(name))) {
+    if (masters != null && masters.stream().noneMatch(master -> master.named().equals(name))) {
       // The cluster no longer counts on it.
       return Optional.empty();
     }
@@ -68,28 +69,28 @@ final class LocalDiagnosis {
             name,
             "has lost its data",
             "its directory " + known.own() + " is gone or empty",
-            view != null
+            masters != null
                 ? "lockstep cluster start --dir " + Shell.quote(directory.top())
                 : known.advice()));
   }
 
   /** Fewer masters than the cluster should have, and has machines for. */
-  static Optional<Finding> tooFewMasters(ClusterDirectory directory, ClusterCommand.StatusView view)
+  static Optional<Finding> tooFewMasters(
+      ClusterDirectory directory, List<MasterViews.MasterView> masters, List<String> machines)
       throws UserError, IOException {
     if (!directory.isMachine()) {
       return Optional.empty();
     }
-    Set<String> without = new TreeSet<>();
-    view.daemons().forEach(daemon -> without.add(daemon.machine()));
+    Set<String> without = new TreeSet<>(machines);
     long wanted = Math.min(new KnownMasters(directory).wanted(), without.size());
-    if (view.masters().size() >= wanted) {
+    if (masters.size() >= wanted) {
       return Optional.empty();
     }
-    view.masters().forEach(master -> without.remove(master.master()));
+    masters.forEach(master -> without.remove(master.master()));
     return Optional.of(
         new Finding(
             "the cluster",
-            "has " + view.masters().size() + " of its " + wanted + " masters",
+            "has " + masters.size() + " of its " + wanted + " masters",
             "the others were lost or removed",
             "on machines without a master ("
                 + String.join(", ", without)

@@ -38,8 +38,6 @@ import picocli.CommandLine.TypeConversionException;
       "Exit codes: 0 done, 1 failed, 2 misuse. Listings take --output json."
     })
 public final class Main implements Callable<Integer> {
-  static final int EXIT_FAILED = 1;
-  static final int EXIT_MISUSE = 2;
 
   private static final String HELP = "help";
 
@@ -116,14 +114,14 @@ public final class Main implements Callable<Integer> {
   @Override
   public Integer call() {
     spec.commandLine().usage(spec.commandLine().getErr());
-    return EXIT_MISUSE;
+    return ExitCodes.MISUSE;
   }
 
   /** No lambda: the archive of loaded classes leaves out lambdas of picocli's interfaces. */
   private static final class OnMisuse implements IParameterExceptionHandler {
     @Override
     public int handleParseException(ParameterException e, String[] arguments) {
-      return complain(e.getCommandLine(), Misuse.message(e), EXIT_MISUSE);
+      return complain(e.getCommandLine(), Misuse.message(e), ExitCodes.MISUSE);
     }
   }
 
@@ -146,10 +144,10 @@ public final class Main implements Callable<Integer> {
         return complain(command, error.getMessage(), error.exitCode());
       }
       if (e instanceof Outcome outcome) {
-        return complain(command, outcome.getMessage(), EXIT_FAILED);
+        return complain(command, outcome.getMessage(), ExitCodes.FAILED);
       }
       if (e instanceof IOException failure) {
-        return complain(command, IoReason.withFile(failure), EXIT_FAILED);
+        return complain(command, IoReason.withFile(failure), ExitCodes.FAILED);
       }
       throw e;
     }

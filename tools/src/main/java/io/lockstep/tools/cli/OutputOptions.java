@@ -49,7 +49,7 @@ final class OutputOptions {
     ill.forEach(each -> steps.merge(each.next(), each.what(), (a, b) -> a + ", " + b));
     steps.forEach((next, what) -> err().println(Words.oneLine("lockstep: " + what + "; " + next)));
     err().flush();
-    return ill.isEmpty() ? 0 : Main.EXIT_FAILED;
+    return ill.isEmpty() ? 0 : ExitCodes.FAILED;
   }
 
   /**

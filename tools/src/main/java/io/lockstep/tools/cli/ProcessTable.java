@@ -24,7 +24,7 @@ final class ProcessTable {
       output.out().println();
       commands.print(output.out());
     }
-    return next.isEmpty() ? 0 : Main.EXIT_FAILED;
+    return next.isEmpty() ? 0 : ExitCodes.FAILED;
   }
 
   private static Table table(List<LocalProcesses.Row> rows) {

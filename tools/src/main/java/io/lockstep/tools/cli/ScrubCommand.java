@@ -52,7 +52,7 @@ final class ScrubCommand implements Callable<Integer> {
             each.problem());
       }
       output.print(results, table);
-      return results.stream().allMatch(each -> each.problem().isEmpty()) ? 0 : Main.EXIT_FAILED;
+      return results.stream().allMatch(each -> each.problem().isEmpty()) ? 0 : ExitCodes.FAILED;
     }
   }
 

@@ -86,7 +86,7 @@ final class StressCommand implements Callable<Integer> {
       out.println(report.verdict());
       out.flush();
     }
-    return report.isGood() ? 0 : Main.EXIT_FAILED;
+    return report.isGood() ? 0 : ExitCodes.FAILED;
   }
 
   private void progress(StressReport report) {

@@ -25,7 +25,7 @@ record TopView(List<VolumeLine> volumes, List<MountLine> mounts, List<ReplicaLin
       ClusterStatusReply status,
       Map<Long, Activity> mounts,
       Map<String, Map<Long, Activity>> replicas) {
-    Activity of(HealCommand.MemberView member) {
+    Activity of(HealViews.MemberView member) {
       return replicas.getOrDefault(member.address(), Map.of()).get(member.set());
     }
   }
@@ -89,7 +89,7 @@ record TopView(List<VolumeLine> volumes, List<MountLine> mounts, List<ReplicaLin
       volumes.add(new VolumeLine(name, sessions.size(), sum(spans)));
     }
     List<ReplicaLine> replicas = new ArrayList<>();
-    for (HealCommand.MemberView member : HealCommand.view(after.status(), null).members()) {
+    for (HealViews.MemberView member : HealViews.view(after.status(), null).members()) {
       Load load = Span.between(before.of(member), after.of(member)).map(Span::load).orElse(null);
       Heal heal = new Heal(member.healDone(), member.healTotal(), member.healBytes());
       replicas.add(

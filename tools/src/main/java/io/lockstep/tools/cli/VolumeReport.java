@@ -18,7 +18,7 @@ abstract class VolumeReport implements Callable<Integer> {
   public final Integer call() throws UserError, Outcome {
     try (AdminConnection connection = cluster.connect()) {
       boolean well = report(connection, volume.name().find(connection), output);
-      return well ? 0 : Main.EXIT_FAILED;
+      return well ? 0 : ExitCodes.FAILED;
     }
   }
 

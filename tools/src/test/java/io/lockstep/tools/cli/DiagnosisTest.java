@@ -366,7 +366,7 @@ class DiagnosisTest {
         .containsExactly(
             "storage-1 cannot heal /f12",
             "the replicas of volume demo cannot be made equal after an interrupted write");
-    assertThat(HealCommand.next(HealCommand.view(status, null), "")).contains("Permission denied");
+    assertThat(HealViews.next(HealViews.view(status, null), "")).contains("Permission denied");
   }
 
   @Test

@@ -19,7 +19,7 @@ class HealCommandTest {
   private static final long SET = 7;
   private static final ByteString DAEMON = ByteString.copyFromUtf8("0123456789abcdef");
 
-  private static HealCommand.HealView inStep(boolean open, ScrubRow scrub) {
+  private static HealViews.HealView inStep(boolean open, ScrubRow scrub) {
     MemberMessage member =
         MemberMessage.newBuilder().setDaemon(DAEMON).setMode(MemberMode.RW.number()).build();
     SetConfigMessage set =
@@ -32,7 +32,7 @@ class HealCommandTest {
             .addVolumes(VolumeRow.newBuilder().addSets(set))
             .addDaemons(daemon)
             .build();
-    return HealCommand.view(status, null);
+    return HealViews.view(status, null);
   }
 
   @Test
@@ -56,7 +56,7 @@ class HealCommandTest {
   }
 
   /** The first daemon has this mode, the others are RW. */
-  private static HealCommand.HealView view(long epoch, MemberMode mode, DaemonRow.Builder... all) {
+  private static HealViews.HealView view(long epoch, MemberMode mode, DaemonRow.Builder... all) {
     SetConfigMessage.Builder set =
         SetConfigMessage.newBuilder().setSet(SET).setEpoch(epoch).setOpen(true);
     ClusterStatusReply.Builder status = ClusterStatusReply.newBuilder();
@@ -68,19 +68,19 @@ class HealCommandTest {
               .setMode((daemon == all[0] ? mode : MemberMode.RW).number()));
       status.addDaemons(daemon);
     }
-    return HealCommand.view(status.addVolumes(VolumeRow.newBuilder().addSets(set)).build(), null);
+    return HealViews.view(status.addVolumes(VolumeRow.newBuilder().addSets(set)).build(), null);
   }
 
   @Test
   void lostReplicaAndFullDiskAreNotCleanAndNameTheNextStep() throws Exception {
-    HealCommand.HealView lost =
+    HealViews.HealView lost =
         view(2, MemberMode.RW, daemon(DAEMON, ReplicaRow.newBuilder().setState("LOST")));
     assertThat(lost.clean()).isFalse();
-    assertThat(HealCommand.next(lost, "")).contains("lockstep storage replace storage-1");
-    HealCommand.HealView full =
+    assertThat(HealViews.next(lost, "")).contains("lockstep storage replace storage-1");
+    HealViews.HealView full =
         view(2, MemberMode.RW, daemon(DAEMON, ReplicaRow.newBuilder()).setCapacityBytes(1L << 30));
     assertThat(full.clean()).isFalse();
-    assertThat(HealCommand.next(full, "")).contains("is full; delete files");
+    assertThat(HealViews.next(full, "")).contains("is full; delete files");
   }
 
   @Test
@@ -96,7 +96,7 @@ class HealCommandTest {
     DaemonRow.Builder source =
         daemon(
             ByteString.copyFromUtf8("fedcba9876543210"), ReplicaRow.newBuilder().setPending(900));
-    HealCommand.MemberView member =
+    HealViews.MemberView member =
         view(2, MemberMode.WO, daemon(DAEMON, healing), source).members().get(0);
     assertThat(member.healTotal()).isEqualTo(1000);
     assertThat(member.healLeftMs()).isEqualTo(18_000);
@@ -125,7 +125,7 @@ class HealCommandTest {
             .addDaemons(
                 DaemonRow.newBuilder().setDaemon(DAEMON).setAlive(alive).addReplicas(replica))
             .build();
-    HealCommand.HealView view = HealCommand.view(status, null);
+    HealViews.HealView view = HealViews.view(status, null);
     assertThat(view.members()).hasSize(1);
     assertThat(view.members().get(0).state()).isEqualTo(state);
     assertThat(view.clean()).isEqualTo(state.equals("clean"));
