@@ -8,6 +8,8 @@ import io.lockstep.metadata.catalogue.Identities;
 import io.lockstep.metadata.catalogue.IdentityOperations;
 import io.lockstep.metadata.catalogue.IdentityRules;
 import io.lockstep.metadata.kv.KvReader;
+import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.metadata.server.context.QueryThreads;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.identity.Authority;

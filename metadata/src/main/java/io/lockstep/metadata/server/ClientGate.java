@@ -2,6 +2,8 @@ package io.lockstep.metadata.server;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.metadata.catalogue.NamedObjects;
+import io.lockstep.metadata.server.context.QueryThreads;
+import io.lockstep.metadata.server.sessions.Sessions;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Replies;

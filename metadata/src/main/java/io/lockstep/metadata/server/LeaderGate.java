@@ -2,6 +2,7 @@ package io.lockstep.metadata.server;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.metadata.raft.MasterGroup;
+import io.lockstep.metadata.server.names.StaleReads;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Replies;

@@ -3,6 +3,7 @@ package io.lockstep.metadata.server;
 import io.lockstep.core.Agent;
 import io.lockstep.core.AgentThread;
 import io.lockstep.core.Clock;
+import io.lockstep.metadata.server.context.FairPool;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;

@@ -1,5 +1,16 @@
 package io.lockstep.metadata.server;
 
+import io.lockstep.metadata.server.names.Reaper;
+import io.lockstep.metadata.server.sessions.DelegationRecalls;
+import io.lockstep.metadata.server.sessions.OpenTable;
+import io.lockstep.metadata.server.sessions.Sessions;
+import io.lockstep.metadata.server.sets.Daemons;
+import io.lockstep.metadata.server.sets.MasterSettler;
+import io.lockstep.metadata.server.sets.Placement;
+import io.lockstep.metadata.server.sets.ReplicaSets;
+import io.lockstep.metadata.server.sets.Volumes;
+import io.lockstep.metadata.server.snapshots.ObjectKeeper;
+
 /** What {@link Control} joins, in the order in which the parts depend on each other. */
 record MasterParts(
     Daemons daemons,

@@ -4,6 +4,7 @@ import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.Levels;
+import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ListMasters;

@@ -9,6 +9,7 @@ import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
 import io.lockstep.metadata.namespace.Cloning;
 import io.lockstep.metadata.namespace.Reverting;
+import io.lockstep.metadata.server.snapshots.ObjectCopy;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AttributesReply;

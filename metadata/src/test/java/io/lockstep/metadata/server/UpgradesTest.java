@@ -14,6 +14,7 @@ import io.lockstep.metadata.kv.MemoryKvStore;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.raft.GroupCommit;
 import io.lockstep.metadata.raft.ReplicatedLog;
+import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerIdentity;

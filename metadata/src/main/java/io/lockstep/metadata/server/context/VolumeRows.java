@@ -1,0 +1,25 @@
+package io.lockstep.metadata.server.context;
+
+import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.VolumeOperations;
+import io.lockstep.metadata.kv.KvReader;
+import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.namespace.Usage;
+import io.lockstep.wire.message.VolumeRecord;
+import io.lockstep.wire.message.VolumeRow;
+import java.util.List;
+
+/** Lists volumes with the number and size of their files. Immutable. */
+public record VolumeRows(Namespace namespace) {
+  public List<VolumeRow> all(KvReader state) {
+    return new Catalogue(state).volumes().stream().map(volume -> row(state, volume)).toList();
+  }
+
+  public VolumeRow row(KvReader state, VolumeRecord volume) {
+    Usage usage = namespace.usage(state, volume.getVolume());
+    return VolumeOperations.row(new Catalogue(state), volume)
+        .setInodes(usage.files())
+        .setBytes(usage.bytes())
+        .build();
+  }
+}

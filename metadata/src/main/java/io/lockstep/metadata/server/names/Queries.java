@@ -1,0 +1,416 @@
+package io.lockstep.metadata.server.names;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.lockd.server.Lockd;
+import io.lockstep.lockd.server.Master;
+import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.Delegations;
+import io.lockstep.metadata.kv.KvReader;
+import io.lockstep.metadata.kv.KvStore;
+import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.raft.ReplicatedLog;
+import io.lockstep.metadata.server.context.QueryThreads;
+import io.lockstep.metadata.server.sessions.DelegationRecalls;
+import io.lockstep.metadata.server.sessions.OpenTable;
+import io.lockstep.metadata.server.snapshots.SnapshotReads;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.Responder;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.AttributesReply;
+import io.lockstep.wire.message.Delegation;
+import io.lockstep.wire.message.DirectoryEntry;
+import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.GetAttributes;
+import io.lockstep.wire.message.NamesGrant;
+import io.lockstep.wire.message.ReadDirectoryReply;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SessionRecord;
+import io.lockstep.wire.message.SetConfigsReply;
+import io.lockstep.wire.message.SetRecord;
+import io.lockstep.wire.message.VolumeRecord;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+
+/**
+ * Answers queries, each from one pinned state of the store.
+ *
+ * <p>If a session holds a file exclusively, only that session knows its newest size and times.
+ * Before the master tells them to others, it asks lockd to have the holder report them. lockd
+ * answers at once if there is no holder. If the log executed anything meanwhile, the state is read
+ * again: the holder may have reported and released its lease.
+ *
+ * <p>If the pinned state shows that a directory of the answer is delegated to another session, that
+ * session may have changes that the state lacks. The delegation is recalled, and the query begins
+ * again (P18).
+ *
+ * <p>Guarded by what it uses.
+ */
+public final class Queries {
+  /** How long a new lease waits for others to release the directory leases that cover its file. */
+  private static final long RECALL_NS = TimeUnit.SECONDS.toNanos(4);
+
+  private final ReplicatedLog log;
+  private final Namespace namespace;
+  private final OpenTable openTable;
+  private final DelegationRecalls delegations;
+  private final Lockd lockd;
+  private final AtomicLong applied;
+  private final QueryThreads threads;
+  private final SnapshotReads snapshots;
+
+  /**
+   * @param applied index of the newest state that can be read
+   */
+  public Queries(
+      ReplicatedLog log,
+      Namespace namespace,
+      OpenTable openTable,
+      DelegationRecalls delegations,
+      Lockd lockd,
+      AtomicLong applied,
+      QueryThreads threads) {
+    this.log = log;
+    this.namespace = namespace;
+    this.openTable = openTable;
+    this.delegations = delegations;
+    this.lockd = lockd;
+    this.applied = applied;
+    this.threads = threads;
+    this.snapshots = new SnapshotReads(namespace);
+  }
+
+  /** Called on any thread. */
+  public void onQuery(Request request, Responder responder) {
+    if (SnapshotReads.serves(request)) {
+      threads.execute(
+          request.getSession(),
+          () -> responder.reply(read(request)),
+          code -> responder.fail(code, "the master cannot answer this now"));
+      return;
+    }
+    execute(new Work(request, responder::reply, false));
+  }
+
+  /**
+   * One query on its way through the pool. Immutable.
+   *
+   * @param settled whether the holder of the file has sent its size and times
+   */
+  private record Work(Request request, Consumer<Reply> then, boolean settled) {
+    void fail(ErrorCode code, String message) {
+      then.accept(Replies.failure(code, message));
+    }
+  }
+
+  private void execute(Work work) {
+    threads.execute(
+        work.request.getSession(),
+        () -> answer(work),
+        code -> work.fail(code, "the master cannot answer this now"));
+  }
+
+  private void answer(Work work) {
+    Request request = work.request;
+    if (request.getBodyCase() == Request.BodyCase.OPEN_INODE) {
+      open(work);
+      return;
+    }
+    NamesGrant.Builder grant = NamesGrant.newBuilder().setHeldElsewhere(work.settled);
+    grant.setAsked(
+        lockd.tryGrantNames(request.getSession(), asked(request), request.getNamesLease()));
+    long before = applied.get();
+    Reply reply = read(request);
+    if (request.getFoundNamesLease() != 0) {
+      reply = grantFound(request, reply, grant);
+    }
+    if (reply.getInTheWayCount() > 0) {
+      delegations.recall(
+          reply.getInTheWayList(), timeoutNs(request), code -> onRecalled(work, code));
+      return;
+    }
+    if (reply.hasReadDirectory()) {
+      reply = withoutHeld(request.getSession(), reply);
+      if (applied.get() != before) {
+        reply = withoutChanged(reply, read(request));
+      }
+    }
+    reply = withGrant(reply, grant);
+    long inode = work.settled ? 0 : sizeOwned(reply);
+    if (inode == 0) {
+      work.then.accept(reply);
+    } else {
+      settle(work, inode, reply, before);
+    }
+  }
+
+  private void onRecalled(Work work, ErrorCode code) {
+    if (code.isOk()) {
+      execute(new Work(work.request, work.then, false));
+    } else {
+      work.fail(code, "another mount has yet to send its changes");
+    }
+  }
+
+  /** The directory that the request names, if its lease may come with the answer; 0 = none. */
+  private static long asked(Request request) {
+    return switch (request.getBodyCase()) {
+      case WALK -> request.getWalk().getNamesCount() == 1 ? request.getWalk().getInode() : 0;
+      case READ_DIRECTORY -> request.getReadDirectory().getInode();
+      default -> 0;
+    };
+  }
+
+  /** If a directory was found, asks for its lease, and reads the answer again under that lease. */
+  private Reply grantFound(Request request, Reply reply, NamesGrant.Builder grant) {
+    long directory = directoryFound(reply);
+    if (directory == 0
+        || !lockd.tryGrantNames(request.getSession(), directory, request.getFoundNamesLease())) {
+      return reply;
+    }
+    Reply again = read(request);
+    grant.setFound(directoryFound(again) == directory);
+    return again;
+  }
+
+  private static long directoryFound(Reply reply) {
+    Attributes last = last(reply);
+    return last != null && last.getType() == FileType.DIRECTORY ? last.getInode() : 0;
+  }
+
+  private static Reply withGrant(Reply reply, NamesGrant.Builder grant) {
+    boolean any = grant.getAsked() || grant.getFound() || grant.getHeldElsewhere();
+    return any ? reply.toBuilder().setNames(grant).build() : reply;
+  }
+
+  /** Removes the attributes of files that other sessions are changing from a directory listing. */
+  private Reply withoutHeld(long session, Reply listing) {
+    return withoutAttributes(
+        listing, FileType.REGULAR, file -> lockd.isHeldElsewhere(session, file.getInode()));
+  }
+
+  /** The same for files whose holders have reported and released since the listing was read. */
+  private static Reply withoutChanged(Reply listing, Reply again) {
+    Set<DirectoryEntry> same = Set.copyOf(again.getReadDirectory().getEntriesList());
+    return withoutAttributes(listing, FileType.REGULAR, file -> !same.contains(file));
+  }
+
+  private static Reply withoutAttributes(
+      Reply listing, FileType type, Predicate<DirectoryEntry> of) {
+    ReadDirectoryReply page = listing.getReadDirectory();
+    ReadDirectoryReply.Builder told = null;
+    for (int i = 0; i < page.getEntriesCount(); i++) {
+      DirectoryEntry entry = page.getEntries(i);
+      if (entry.hasAttributes() && entry.getType() == type && of.test(entry)) {
+        told = told == null ? page.toBuilder() : told;
+        told.getEntriesBuilder(i).clearAttributes();
+      }
+    }
+    return told == null ? listing : listing.toBuilder().setReadDirectory(told).build();
+  }
+
+  /** See {@link Master#readForLease}. */
+  public void readForLease(
+      long session, long inode, boolean exclusive, Consumer<Master.Inode> then) {
+    threads.execute(
+        session,
+        () -> {
+          Attributes attributes;
+          Set<Long> covering;
+          try (KvStore.Snapshot state = log.snapshot()) {
+            if (state == null) {
+              then.accept(new Master.Inode(ErrorCode.CLOSING, null));
+              return;
+            }
+            boolean refused = exclusive && namespace.isKept(state, inode);
+            attributes = refused ? null : namespace.attributes(state, inode);
+            covering = exclusive ? namespace.covering(state, inode) : Set.of();
+          }
+          if (attributes == null) {
+            then.accept(new Master.Inode(ErrorCode.STALE_HANDLE, null));
+            return;
+          }
+          lockd.recallNames(
+              session,
+              covering,
+              RECALL_NS,
+              code -> then.accept(new Master.Inode(code, attributes)));
+        },
+        code -> then.accept(new Master.Inode(code, null)));
+  }
+
+  private static long timeoutNs(Request request) {
+    long timeoutMs = request.getTimeoutMs() == 0 ? 30_000 : request.getTimeoutMs();
+    return TimeUnit.MILLISECONDS.toNanos(timeoutMs);
+  }
+
+  private Reply read(Request request) {
+    try (KvStore.Snapshot state = log.snapshot()) {
+      if (state == null) {
+        return Replies.failure(ErrorCode.CLOSING, "the master is closed");
+      }
+      if (SnapshotReads.serves(request)) {
+        return snapshots.read(state, request);
+      }
+      if (request.hasGetSetConfigs()) {
+        return setConfigs(new Catalogue(state), request);
+      }
+      Reply reply = namespace.query(state, request);
+      List<Delegation> inTheWay =
+          Delegations.ofOthers(state, request.getSession(), directoriesRead(state, request, reply));
+      return inTheWay.isEmpty()
+          ? withoutDelegated(state, request.getSession(), reply)
+          : Delegations.inTheWay(inTheWay);
+    }
+  }
+
+  /** The directories on whose entries or attributes the answer depends. */
+  private Set<Long> directoriesRead(KvReader state, Request request, Reply reply) {
+    return switch (request.getBodyCase()) {
+      case WALK -> {
+        Set<Long> walked = new LinkedHashSet<>(Set.of(request.getWalk().getInode()));
+        reply.getWalk().getFoundList().stream()
+            .filter(found -> found.getType() == FileType.DIRECTORY)
+            .forEach(found -> walked.add(found.getInode()));
+        yield walked;
+      }
+      case READ_DIRECTORY -> Set.of(request.getReadDirectory().getInode());
+      case GET_ATTRIBUTES -> namespace.covering(state, request.getGetAttributes().getInode());
+      // No holder of a delegation changes extended attributes, or the target of a link.
+      default -> Set.of();
+    };
+  }
+
+  /** Removes the attributes of directories that other sessions hold from a listing. */
+  private static Reply withoutDelegated(KvReader state, long session, Reply reply) {
+    return withoutAttributes(
+        reply,
+        FileType.DIRECTORY,
+        entry -> !Delegations.ofOthers(state, session, Set.of(entry.getInode())).isEmpty());
+  }
+
+  /** The regular file whose size is in the reply; 0 = none. */
+  private static long sizeOwned(Reply reply) {
+    Attributes last = last(reply);
+    return last != null && last.getType() == FileType.REGULAR ? last.getInode() : 0;
+  }
+
+  private static Attributes last(Reply reply) {
+    if (reply.hasAttributes()) {
+      return reply.getAttributes().getAttributes();
+    }
+    int found = reply.getWalk().getFoundCount();
+    return found == 0 ? null : reply.getWalk().getFound(found - 1);
+  }
+
+  private void settle(Work work, long inode, Reply reply, long before) {
+    long session = work.request.getSession();
+    Work again = new Work(work.request, work.then, true);
+    if (lockd.isHeldElsewhere(session, inode)) {
+      lockd.settleAttributes(
+          session,
+          inode,
+          last(reply).getSet(),
+          timeoutNs(work.request),
+          code -> {
+            if (code.isOk()) {
+              execute(again);
+            } else {
+              work.fail(code, "the size of inode " + inode + " is not known yet");
+            }
+          });
+    } else if (applied.get() == before) {
+      work.then.accept(reply);
+    } else {
+      answer(again);
+    }
+  }
+
+  /** Opens an inode before its attributes are read, so that it is not deleted in between. */
+  private void open(Work work) {
+    long session = work.request.getSession();
+    long inode = work.request.getOpenInode().getInode();
+    OpenTable.Opening opening = openTable.open(session, inode);
+    if (opening == OpenTable.Opening.REFUSED) {
+      work.fail(ErrorCode.STALE_HANDLE, "inode " + inode + " is gone");
+      return;
+    }
+    Consumer<Reply> then =
+        reply -> {
+          if (opening == OpenTable.Opening.NEW && !Replies.isOk(reply)) {
+            openTable.close(session, List.of(inode));
+          }
+          work.then.accept(reply);
+        };
+    Request query =
+        work.request.toBuilder()
+            .setGetAttributes(GetAttributes.newBuilder().setInode(inode))
+            .build();
+    if (isKept(inode)) {
+      // A mount that was away may still have it open, but a snapshot has taken it over since.
+      then.accept(Replies.failure(ErrorCode.STALE_HANDLE, "inode " + inode + " is gone"));
+      return;
+    }
+    if (work.request.getFileLease() == 0) {
+      answer(new Work(query, then, false));
+      return;
+    }
+    LeaseWithAnswer.ask(
+        lockd,
+        work.request,
+        read(query).getAttributes().getAttributes(),
+        lease -> {
+          if (lease.hasAttributes()) {
+            // The attributes came with the lease, so no other session can change them now.
+            AttributesReply.Builder opened =
+                AttributesReply.newBuilder().setAttributes(lease.getAttributes());
+            then.accept(Reply.newBuilder().setAttributes(opened).setFileLease(lease).build());
+          } else {
+            execute(new Work(query, then, false));
+          }
+        });
+  }
+
+  private boolean isKept(long inode) {
+    try (KvStore.Snapshot state = log.snapshot()) {
+      return state != null && namespace.isKept(state, inode);
+    }
+  }
+
+  private static Reply setConfigs(Catalogue catalogue, Request request) {
+    Map<UUID, String> addresses = catalogue.addresses();
+    List<Long> asked = request.getGetSetConfigs().getSetsList();
+    List<SetRecord> records = new ArrayList<>();
+    if (asked.isEmpty()) {
+      VolumeRecord volume = volumeOf(catalogue, request.getSession());
+      if (volume == null) {
+        records.addAll(catalogue.sets());
+      } else {
+        volume.getSetsList().forEach(set -> records.add(catalogue.set(set)));
+      }
+    } else {
+      asked.forEach(set -> records.add(catalogue.set(set)));
+    }
+    SetConfigsReply.Builder reply = SetConfigsReply.newBuilder();
+    for (SetRecord each : records) {
+      if (each != null) {
+        reply.addSets(Convert.message(Catalogue.config(each), addresses));
+      }
+    }
+    return Reply.newBuilder().setSetConfigs(reply).build();
+  }
+
+  private static VolumeRecord volumeOf(Catalogue catalogue, long session) {
+    SessionRecord record = session == 0 ? null : catalogue.session(session);
+    return record == null ? null : catalogue.volume(record.getVolume());
+  }
+}

@@ -1,0 +1,245 @@
+package io.lockstep.metadata.server.sessions;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.locks.ReentrantLock;
+
+/**
+ * Records which inodes are open in which session. An inode without a name lives on while it is
+ * open, and is deleted when no session has it open.
+ *
+ * <p>None of this is logged. When a master begins to lead, each session reports its open inodes
+ * with a renewal. Nothing is deleted before all sessions have reported or ended.
+ *
+ * <p>Guarded by its own lock.
+ */
+public final class OpenTable {
+  private static final class Session {
+    final Set<Long> inodes = new HashSet<>();
+    boolean complete;
+
+    /** What its predecessors had open. These count as open until it has reported all. */
+    final Set<Long> inherited = new HashSet<>();
+
+    /** Whether the two sets hold all that has to be kept for it, even without a report. */
+    boolean covered;
+
+    boolean isKnown() {
+      return complete || covered;
+    }
+  }
+
+  private final ReentrantLock lock = new ReentrantLock();
+
+  @GuardedBy("lock")
+  private final Map<Long, Session> sessions = new HashMap<>();
+
+  @GuardedBy("lock")
+  private final Map<Long, Integer> openings = new HashMap<>();
+
+  @GuardedBy("lock")
+  private final Set<Long> condemned = new HashSet<>();
+
+  /** Called when this master begins to lead. These sessions have not reported yet. */
+  public void begin(Collection<Long> ids) {
+    lock.lock();
+    try {
+      sessions.clear();
+      openings.clear();
+      condemned.clear();
+      ids.forEach(id -> sessions.put(id, new Session()));
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Adds a new session, which has nothing open. */
+  public void add(long id) {
+    lock.lock();
+    try {
+      sessions.computeIfAbsent(id, key -> new Session()).complete = true;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Adds the session of a successor, which has yet to report (P17). Until then it keeps what the
+   * replaced session had open, so it holds up the deletion of no other inode.
+   *
+   * @param replaced 0 = that session has ended before, and nothing is kept for it
+   */
+  public void inherit(long id, long replaced) {
+    lock.lock();
+    try {
+      Session next = new Session();
+      if (sessions.putIfAbsent(id, next) != null) {
+        return;
+      }
+      Session former = sessions.get(replaced);
+      next.covered = former == null || former.isKnown();
+      if (former != null) {
+        next.inherited.addAll(former.inodes);
+        next.inherited.addAll(former.inherited);
+        for (long inode : next.inherited) {
+          openings.merge(inode, 1, Integer::sum);
+        }
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Adds inodes that a session reports as open; {@code complete} = it has reported all. */
+  public void tell(long id, Collection<Long> inodes, boolean complete) {
+    lock.lock();
+    try {
+      Session session = sessions.get(id);
+      if (session != null && !session.complete) {
+        for (long inode : inodes) {
+          enter(session, inode);
+        }
+        session.complete = complete;
+        if (complete) {
+          leaveAll(session.inherited);
+        }
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Whether the session has reported all its open inodes. */
+  public boolean isComplete(long id) {
+    lock.lock();
+    try {
+      Session session = sessions.get(id);
+      return session == null || session.complete;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Whether the open inodes of every session are known. */
+  public boolean isComplete() {
+    lock.lock();
+    try {
+      return sessions.values().stream().allMatch(Session::isKnown);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The result of opening an inode. */
+  public enum Opening {
+    /** The session did not have the inode open before. */
+    NEW,
+    /** The session had the inode open already. */
+    AGAIN,
+    /** The inode is being deleted, or the session has ended. */
+    REFUSED
+  }
+
+  public Opening open(long id, long inode) {
+    lock.lock();
+    try {
+      Session session = sessions.get(id);
+      if (session == null || condemned.contains(inode)) {
+        return Opening.REFUSED;
+      }
+      return enter(session, inode) ? Opening.NEW : Opening.AGAIN;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  public void close(long id, Collection<Long> inodes) {
+    lock.lock();
+    try {
+      Session session = sessions.get(id);
+      if (session != null) {
+        for (long inode : inodes) {
+          if (session.inodes.remove(inode)) {
+            leave(inode);
+          }
+        }
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Removes a session that has ended. */
+  public void remove(long id) {
+    lock.lock();
+    try {
+      Session session = sessions.remove(id);
+      if (session != null) {
+        leaveAll(session.inodes);
+        leaveAll(session.inherited);
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Marks an inode without a name for deletion: from now on no session can open it. Returns false
+   * if a session has it open, or may have.
+   */
+  public boolean tryCondemn(long inode) {
+    lock.lock();
+    try {
+      boolean told = sessions.values().stream().allMatch(Session::isKnown);
+      return told && !openings.containsKey(inode) && condemned.add(inode);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Removes the mark of {@link #tryCondemn}: the inode was deleted, or could not be. */
+  public void absolve(long inode) {
+    lock.lock();
+    try {
+      condemned.remove(inode);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  public int openCount(long id) {
+    lock.lock();
+    try {
+      Session session = sessions.get(id);
+      return session == null ? 0 : session.inodes.size();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  @GuardedBy("lock")
+  private boolean enter(Session session, long inode) {
+    boolean added = session.inodes.add(inode);
+    if (added) {
+      openings.merge(inode, 1, Integer::sum);
+    }
+    return added;
+  }
+
+  @GuardedBy("lock")
+  private void leaveAll(Set<Long> inodes) {
+    for (long inode : inodes) {
+      leave(inode);
+    }
+    inodes.clear();
+  }
+
+  @GuardedBy("lock")
+  private void leave(long inode) {
+    openings.computeIfPresent(inode, (key, count) -> count == 1 ? null : count - 1);
+  }
+}

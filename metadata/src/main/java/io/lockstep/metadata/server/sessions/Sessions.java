@@ -1,0 +1,284 @@
+package io.lockstep.metadata.server.sessions;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.lockstep.wire.PeerIdentity;
+import io.lockstep.wire.message.Push;
+import io.lockstep.wire.message.SessionRecord;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The open sessions as the leader knows them: when each was last renewed, and how to push messages
+ * to it. The log decides which sessions are open.
+ *
+ * <p>A session ends if it is not renewed in time. All sessions get the full time again when this
+ * master begins to lead, and after the process stood still, because renewals may have been waiting.
+ *
+ * <p>Guarded by its own lock.
+ */
+public final class Sessions {
+  private static final class Session {
+    final long volume;
+    final String client;
+    final long set;
+    long renewedNs;
+    boolean ending;
+    PeerIdentity.Pusher pusher = push -> false;
+
+    /** The host part of the address that it renews from; empty = not renewed yet. */
+    String machine = "";
+
+    Session(SessionRecord record, long set, long nowNs) {
+      this.volume = record.getVolume();
+      this.client = record.getClient();
+      this.set = set;
+      this.renewedNs = nowNs;
+    }
+  }
+
+  private final long lifeNs;
+  private final long stallNs;
+  private final ReentrantLock lock = new ReentrantLock();
+
+  @GuardedBy("lock")
+  private final Map<Long, Session> sessions = new HashMap<>();
+
+  @GuardedBy("lock")
+  private long lastCheckNs;
+
+  @GuardedBy("lock")
+  private Set<Long> setsWithoutInodes = Set.of();
+
+  public Sessions(long lifeNs, long stallNs) {
+    this.lifeNs = lifeNs;
+    this.stallNs = stallNs;
+  }
+
+  /** Called when this master begins to lead. */
+  public void begin(long nowNs) {
+    lock.lock();
+    try {
+      sessions.clear();
+      lastCheckNs = nowNs;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Adds an open session.
+   *
+   * @param set the replica set of its new files
+   */
+  public void add(SessionRecord record, long set, long nowNs) {
+    lock.lock();
+    try {
+      sessions.computeIfAbsent(record.getSession(), id -> new Session(record, set, nowNs));
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  public void remove(long id) {
+    lock.lock();
+    try {
+      sessions.remove(id);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Returns false if the session is not open, or is about to end. */
+  public boolean renew(long id, PeerIdentity peer, long nowNs) {
+    lock.lock();
+    try {
+      Session session = sessions.get(id);
+      if (session == null || session.ending) {
+        return false;
+      }
+      session.renewedNs = nowNs;
+      session.pusher = peer.pusher();
+      session.machine = peer.address().replaceFirst(":[0-9]+$", "");
+      return true;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  public boolean contains(long id) {
+    lock.lock();
+    try {
+      return sessions.containsKey(id);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  Collection<Long> ids() {
+    lock.lock();
+    try {
+      return List.copyOf(sessions.keySet());
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The volume of a session; 0 if it is not open. */
+  public long volume(long id) {
+    lock.lock();
+    try {
+      Session session = sessions.get(id);
+      return session == null ? 0 : session.volume;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The machine of a session, by its address; empty if it is not known. */
+  public String machine(long id) {
+    lock.lock();
+    try {
+      Session session = sessions.get(id);
+      return session == null ? "" : session.machine;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Whether other machines have the volume of this session mounted, too. */
+  public boolean isShared(long id) {
+    lock.lock();
+    try {
+      Session session = sessions.get(id);
+      return session != null
+          && sessions.values().stream()
+              .anyMatch(
+                  other ->
+                      other.volume == session.volume
+                          && !other.machine.isEmpty()
+                          && !other.machine.equals(session.machine));
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The name in the certificate that opened a session; null if the session is not open. */
+  public @Nullable String client(long id) {
+    lock.lock();
+    try {
+      Session session = sessions.get(id);
+      return session == null ? null : session.client;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The replica set of a session's new files; 0 if the session is not open. */
+  public long set(long id) {
+    lock.lock();
+    try {
+      Session session = sessions.get(id);
+      return session == null ? 0 : session.set;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The same, but 0 if the set has no inode left. The log then refuses a new file with ENOSPC. */
+  public long setForCreate(long id) {
+    lock.lock();
+    try {
+      long set = set(id);
+      return setsWithoutInodes.contains(set) ? 0 : set;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  public void onSetsWithoutInodes(Set<Long> sets) {
+    lock.lock();
+    try {
+      setsWithoutInodes = sets;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  public long renewedNs(long id, long otherwise) {
+    lock.lock();
+    try {
+      Session session = sessions.get(id);
+      return session == null ? otherwise : session.renewedNs;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Returns sessions whose life is over, each only once unless {@link #retry} is called. */
+  public List<Long> expired(long nowNs) {
+    lock.lock();
+    try {
+      if (nowNs - lastCheckNs > stallNs) {
+        sessions.values().forEach(session -> session.renewedNs = nowNs);
+      }
+      lastCheckNs = nowNs;
+      List<Long> expired = new ArrayList<>();
+      sessions.forEach(
+          (id, session) -> {
+            if (!session.ending && nowNs - session.renewedNs > lifeNs) {
+              session.ending = true;
+              expired.add(id);
+            }
+          });
+      return expired;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Has {@link #expired} return a session again, because its end did not reach the log. */
+  public void retry(long id) {
+    lock.lock();
+    try {
+      Session session = sessions.get(id);
+      if (session != null) {
+        session.ending = false;
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Pushes a message to one session, if it is open. */
+  void pushTo(long id, Push push) {
+    PeerIdentity.Pusher pusher;
+    lock.lock();
+    try {
+      Session session = sessions.get(id);
+      pusher = session == null ? lost -> false : session.pusher;
+    } finally {
+      lock.unlock();
+    }
+    pusher.push(push);
+  }
+
+  /** Pushes a message to every session of a volume. */
+  public void push(long volume, Push push) {
+    List<PeerIdentity.Pusher> pushers = new ArrayList<>();
+    lock.lock();
+    try {
+      sessions.values().stream()
+          .filter(session -> session.volume == volume)
+          .forEach(session -> pushers.add(session.pusher));
+    } finally {
+      lock.unlock();
+    }
+    pushers.forEach(pusher -> pusher.push(push));
+  }
+}

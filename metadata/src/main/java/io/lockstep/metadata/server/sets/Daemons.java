@@ -1,0 +1,394 @@
+package io.lockstep.metadata.server.sets;
+
+import io.lockstep.metadata.catalogue.PlacementOperations;
+import io.lockstep.metadata.catalogue.PlacementRules;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.message.DaemonHeartbeat;
+import io.lockstep.wire.message.DaemonRecord;
+import io.lockstep.wire.message.DaemonRow;
+import io.lockstep.wire.message.DiskInodes;
+import io.lockstep.wire.message.RegisterDaemon;
+import io.lockstep.wire.message.ReplicaRow;
+import io.lockstep.wire.message.Retirement;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The storage daemons that the leader knows: their registrations, which are in the log, and their
+ * latest heartbeats, which are not. Confined to the master agent.
+ */
+public final class Daemons {
+  /** One daemon. Confined to the master agent. */
+  public static final class Daemon {
+    private final UUID id;
+    private DaemonRecord record;
+    private boolean heard;
+    private long heardNs;
+    private long capacityBytes;
+    private long freeBytes;
+    private long usedBytes;
+    private DiskInodes inodes = DiskInodes.getDefaultInstance();
+    private List<ReplicaRow> replicas = List.of();
+    private boolean called;
+    private int failedCalls;
+    private long failingSinceNs;
+    private String unreachable = "";
+    private String zone = "";
+    private long clockAheadMs;
+    private String diskError = "";
+    private long diskErrorNs;
+
+    private Daemon(UUID id, DaemonRecord record) {
+      this.id = id;
+      this.record = record;
+    }
+
+    UUID id() {
+      return id;
+    }
+
+    public long incarnation() {
+      return record.getIncarnation();
+    }
+
+    String address() {
+      return record.getAddress();
+    }
+
+    /** When the daemon last reported to this leader. Valid only while the daemon is alive. */
+    long heardNs() {
+      return heardNs;
+    }
+
+    public long capacityBytes() {
+      return capacityBytes;
+    }
+
+    /** The free space that clients may fill. */
+    public long freeBytes() {
+      return freeBytes;
+    }
+
+    /** How many more files clients may make; {@code Long.MAX_VALUE} if no limit is known. */
+    long freeInodes() {
+      return inodes.getTotal() == 0 ? Long.MAX_VALUE : inodes.getFree();
+    }
+
+    /** The same if each file goes to all of these daemons, of which some may share this disk. */
+    public long freeInodesAmong(List<Daemon> all) {
+      if (inodes.getTotal() == 0 || inodes.getDisk().isEmpty()) {
+        return freeInodes();
+      }
+      long sharing =
+          all.stream().filter(each -> each.inodes.getDisk().equals(inodes.getDisk())).count();
+      // Rounds up, so that files are refused only when the daemons report no inodes.
+      return (freeInodes() + sharing - 1) / sharing;
+    }
+
+    private long bytesForNewFiles() {
+      return freeInodes() == 0 ? 0 : freeBytes;
+    }
+
+    String name() {
+      return record.getName();
+    }
+
+    /** What the daemon last reported about its replica of a set, or null. */
+    @Nullable ReplicaRow replica(long set) {
+      return replicas.stream().filter(row -> row.getSet() == set).findAny().orElse(null);
+    }
+
+    /** Whether the daemon has a replica of this set, or is creating one. */
+    boolean hasReplica(long set) {
+      ReplicaRow row = replica(set);
+      return row != null && !row.getState().equals("FAILED");
+    }
+
+    /** Space in use on the disk; if not reported, all space that clients may not fill. */
+    public long usedBytes() {
+      return usedBytes > 0 ? usedBytes : capacityBytes - freeBytes;
+    }
+  }
+
+  private static final Logger LOG = LoggerFactory.getLogger(Daemons.class);
+  private static final int ID_SHOWN = 8;
+
+  /**
+   * A daemon is unreachable if calls have failed for so long, and at least so often: after a pause
+   * of the master itself, a single call seems to have taken long.
+   */
+  private static final long UNREACHABLE_NS = TimeUnit.SECONDS.toNanos(10);
+
+  private static final int UNREACHABLE_CALLS = 3;
+
+  private final long heardNs;
+  private final Map<UUID, Daemon> daemons = new HashMap<>();
+  private final ForeignDaemons foreign;
+
+  public Daemons(long heardNs, long cluster) {
+    this.heardNs = heardNs;
+    this.foreign = new ForeignDaemons(cluster);
+  }
+
+  /** The refused daemons of other clusters. */
+  public ForeignDaemons foreign() {
+    return foreign;
+  }
+
+  /** Called when this master begins to lead. No daemon counts as alive before it reports. */
+  public void begin(List<DaemonRecord> records) {
+    daemons.clear();
+    records.forEach(this::onRegistered);
+  }
+
+  /** Called when the log has executed this registration. */
+  public void onRegistered(DaemonRecord record) {
+    UUID id = Convert.uuid(record.getDaemon());
+    Daemon daemon = daemons.get(id);
+    if (daemon == null) {
+      daemons.put(id, new Daemon(id, record));
+    } else {
+      if (daemon.record.getIncarnation() != record.getIncarnation()) {
+        daemon.heard = false;
+        daemon.replicas = List.of();
+      }
+      // A registration does not know of an order to retire.
+      Retirement order =
+          record.hasRetirement() ? record.getRetirement() : daemon.record.getRetirement();
+      boolean retires = record.hasRetirement() || daemon.record.hasRetirement();
+      daemon.record = retires ? record.toBuilder().setRetirement(order).build() : record;
+    }
+  }
+
+  /** Called when the log has changed or removed records other than by a registration. */
+  public void onChanged(List<DaemonRecord> records) {
+    daemons.keySet().retainAll(records.stream().map(r -> Convert.uuid(r.getDaemon())).toList());
+    records.forEach(this::onRegistered);
+  }
+
+  /** All daemons, as the placement of replicas needs them. */
+  Map<UUID, PlacementRules.Place> places(long nowNs) {
+    Map<UUID, PlacementRules.Place> places = new HashMap<>();
+    daemons.forEach((id, each) -> places.put(id, place(each, nowNs)));
+    return places;
+  }
+
+  private PlacementRules.Place place(Daemon daemon, long nowNs) {
+    Retirement order = daemon.record.getRetirement();
+    boolean named = !order.getSuccessor().isEmpty();
+    return new PlacementRules.Place(
+        daemon.id(),
+        daemon.name(),
+        daemon.incarnation(),
+        isAlive(daemon.id(), nowNs),
+        daemon.bytesForNewFiles(),
+        daemon.record.getMachine(),
+        daemon.zone,
+        daemon.record.hasRetirement()
+            ? new PlacementRules.Retired(
+                named ? Convert.uuid(order.getSuccessor()) : null, order.getGone())
+            : null);
+  }
+
+  public void onRegister(RegisterDaemon said, long nowNs) {
+    Daemon daemon = daemons.get(Convert.uuid(said.getDaemon()));
+    if (daemon != null && daemon.incarnation() == said.getIncarnation()) {
+      // It was called before it was registered.
+      daemon.failedCalls = 0;
+      daemon.unreachable = "";
+      daemon.diskError = "";
+      daemon.zone = said.getZone();
+      hear(daemon, said.getReplicasList(), nowNs);
+      daemon.capacityBytes = said.getCapacityBytes();
+      daemon.freeBytes = said.getFreeBytes();
+      daemon.usedBytes = said.getUsedBytes();
+      daemon.inodes = said.getInodes();
+    }
+  }
+
+  /** Whether this run of a daemon is registered. If not, it has to register first. */
+  public boolean isCurrent(DaemonHeartbeat said) {
+    Daemon daemon = daemons.get(Convert.uuid(said.getDaemon()));
+    return daemon != null && daemon.incarnation() == said.getIncarnation();
+  }
+
+  /** A heartbeat of the registered run of a daemon that this master can call. */
+  public void onHeartbeat(DaemonHeartbeat said, long nowNs) {
+    Daemon daemon = daemons.get(Convert.uuid(said.getDaemon()));
+    hear(daemon, said.getReplicasList(), nowNs);
+    daemon.capacityBytes = said.getCapacityBytes();
+    daemon.freeBytes = said.getFreeBytes();
+    daemon.usedBytes = said.getUsedBytes();
+    daemon.inodes = said.getInodes();
+    daemon.zone = said.getZone();
+    if (!said.getDiskError().isEmpty()) {
+      daemon.diskError = said.getDiskError();
+      daemon.diskErrorNs = nowNs;
+    }
+  }
+
+  /** Compares the clock of a daemon with that of this master. */
+  public void onClock(DaemonHeartbeat said, long masterMs) {
+    Daemon daemon = daemons.get(Convert.uuid(said.getDaemon()));
+    if (daemon != null && said.getClockMs() != 0) {
+      daemon.clockAheadMs = said.getClockMs() - masterMs;
+    }
+  }
+
+  /** Whether to call this daemon now. There is one call at a time. */
+  public boolean tryCall(UUID id) {
+    Daemon daemon = daemons.get(id);
+    if (daemon == null || daemon.called) {
+      return false;
+    }
+    daemon.called = true;
+    return true;
+  }
+
+  /**
+   * The call that {@link #tryCall} allowed has ended.
+   *
+   * @param why the daemon cannot be reached; empty = it has answered
+   */
+  public void onCalled(UUID id, String why, long nowNs) {
+    Daemon daemon = daemons.get(id);
+    if (daemon == null) {
+      return;
+    }
+    daemon.called = false;
+    if (why.isEmpty()) {
+      daemon.failedCalls = 0;
+      daemon.unreachable = "";
+      return;
+    }
+    if (daemon.failedCalls == 0) {
+      daemon.failingSinceNs = nowNs;
+    }
+    daemon.failedCalls++;
+    if (daemon.failedCalls >= UNREACHABLE_CALLS
+        && nowNs - daemon.failingSinceNs >= UNREACHABLE_NS) {
+      if (daemon.unreachable.isEmpty()) {
+        LOG.warn(
+            "{} is heard, but cannot be called at {}: {}", daemon.name(), daemon.address(), why);
+      }
+      daemon.unreachable = why;
+    }
+  }
+
+  /** Why this master cannot call a daemon that it hears; empty = it can. */
+  public String unreachable(UUID id) {
+    Daemon daemon = daemons.get(id);
+    return daemon == null ? "" : daemon.unreachable;
+  }
+
+  private static void hear(Daemon daemon, List<ReplicaRow> replicas, long nowNs) {
+    daemon.heard = true;
+    daemon.heardNs = nowNs;
+    daemon.replicas = List.copyOf(replicas);
+  }
+
+  /**
+   * Returns the name that users see for a daemon: the one that it asks for. The beginning of its id
+   * is appended if another daemon has that name, and is the name if it asks for none.
+   */
+  public String uniqueName(UUID id, String proposed) {
+    String beginning = id.toString().substring(0, ID_SHOWN);
+    if (proposed.isEmpty()) {
+      return beginning;
+    }
+    boolean taken =
+        daemons.values().stream()
+            .anyMatch(other -> !other.id().equals(id) && other.record.getName().equals(proposed));
+    return taken ? PlacementOperations.secondName(proposed, id) : proposed;
+  }
+
+  /** The daemon, or null if it never registered. */
+  public Daemon get(UUID id) {
+    return daemons.get(id);
+  }
+
+  /** The least free space of all daemons. Ignores daemons that never reported theirs. */
+  public long leastFreeBytes() {
+    return daemons.values().stream()
+        .filter(each -> each.capacityBytes > 0)
+        .mapToLong(Daemon::bytesForNewFiles)
+        .min()
+        .orElse(Long.MAX_VALUE);
+  }
+
+  public String address(UUID id) {
+    Daemon daemon = daemons.get(id);
+    return daemon == null ? null : daemon.address();
+  }
+
+  public Map<UUID, String> addresses() {
+    Map<UUID, String> addresses = new HashMap<>();
+    daemons.forEach((id, daemon) -> addresses.put(id, daemon.address()));
+    return addresses;
+  }
+
+  public boolean isAlive(UUID id, long nowNs) {
+    Daemon daemon = daemons.get(id);
+    return daemon != null && daemon.heard && nowNs - daemon.heardNs <= heardNs;
+  }
+
+  /**
+   * Chooses daemons for the replicas of a new set: those with the most free space, each on another
+   * machine, and in another zone if there is one. Returns fewer than {@code count} if too few are
+   * alive.
+   */
+  List<Daemon> choose(int count, long nowNs) {
+    Collection<PlacementRules.Place> all = places(nowNs).values();
+    List<Daemon> chosen = new ArrayList<>();
+    List<PlacementRules.Place> taken = new ArrayList<>();
+    while (chosen.size() < count) {
+      Optional<PlacementRules.Place> next = PlacementRules.best(all.stream(), taken);
+      if (next.isEmpty()) {
+        break;
+      }
+      taken.add(next.get());
+      chosen.add(daemons.get(next.get().daemon()));
+    }
+    return chosen;
+  }
+
+  /** The rows of the cluster status, sorted by name. */
+  public List<DaemonRow> rows(long nowNs) {
+    return daemons.values().stream()
+        .sorted(
+            Comparator.comparing((Daemon each) -> each.record.getName()).thenComparing(Daemon::id))
+        .map(
+            each ->
+                DaemonRow.newBuilder()
+                    .setDaemon(each.record.getDaemon())
+                    .setAddress(each.address())
+                    .setIncarnation(each.incarnation())
+                    .setAlive(isAlive(each.id(), nowNs))
+                    .setHeardMsAgo(each.heard ? (nowNs - each.heardNs) / 1_000_000 : 0)
+                    .setVersion(each.record.getVersion())
+                    .setMachine(each.record.getMachine())
+                    .setZone(each.zone)
+                    .setName(each.record.getName())
+                    .setCapacityBytes(each.capacityBytes)
+                    .setFreeBytes(each.freeBytes)
+                    .setInodes(each.inodes)
+                    .setUnreachable(each.unreachable)
+                    .setClockAheadMs(each.clockAheadMs)
+                    .setDiskError(each.diskError)
+                    .setDiskErrorMsAgo(
+                        each.diskError.isEmpty() ? 0 : (nowNs - each.diskErrorNs) / 1_000_000)
+                    .addAllReplicas(each.replicas)
+                    .build())
+        .toList();
+  }
+}

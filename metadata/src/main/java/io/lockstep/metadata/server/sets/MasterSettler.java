@@ -1,0 +1,511 @@
+package io.lockstep.metadata.server.sets;
+
+import io.lockstep.core.Agent;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Member;
+import io.lockstep.core.MemberMode;
+import io.lockstep.core.SetConfig;
+import io.lockstep.core.Token;
+import io.lockstep.lockd.server.Lockd;
+import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.metadata.server.context.RepeatedLines;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.ListMarks;
+import io.lockstep.wire.message.ListMarksReply;
+import io.lockstep.wire.message.ObjectState;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import java.util.ArrayDeque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.LongConsumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Settles objects after unclean ends (P1): one object when lockd asks for it, all dirty objects of
+ * a closed set, and dirty objects that no lease covers. An object that takes long, or fails, holds
+ * up only itself: lockd withholds it, and the others go on.
+ *
+ * <p>Confined to the master agent.
+ */
+public final class MasterSettler {
+  private static final Logger LOG = LoggerFactory.getLogger(MasterSettler.class);
+  private static final int AT_ONCE_MAX = 16;
+  private static final int WAITING_MAX = 1 << 17;
+  private static final int MARKS_PER_PAGE = 512;
+  private static final long RETRY_NS = TimeUnit.MILLISECONDS.toNanos(200);
+
+  private static final long RETRY_MAX_NS = TimeUnit.SECONDS.toNanos(5);
+
+  /** How long a new lockd, or a closed set, waits for dirty objects. */
+  private static final long WAIT_NS = TimeUnit.SECONDS.toNanos(1);
+
+  /** The same for later sweeps, which hold up nobody. */
+  private static final long LATER_WAIT_NS = TimeUnit.SECONDS.toNanos(10);
+
+  /** Since when a closed set has been settling at this epoch. */
+  private record Closed(long epoch, long sinceNs) {}
+
+  private final MasterContext ports;
+  private final Lockd lockd;
+  private final Map<Long, Closed> closed = new HashMap<>();
+  private final Namespace namespace;
+  private final ArrayDeque<Runnable> waiting = new ArrayDeque<>();
+  private final long patienceNs;
+  private final RepeatedLines lines = new RepeatedLines();
+  private ReplicaSets board;
+  private LongConsumer onHalfCopy = copy -> {};
+  private int running;
+  private long beginNs;
+  private boolean swept;
+
+  /**
+   * @param patienceNs how long a new leader waits before it reports members as failed
+   */
+  public MasterSettler(MasterContext ports, Namespace namespace, Lockd lockd, long patienceNs) {
+    this.lockd = lockd;
+    this.ports = ports;
+    this.namespace = namespace;
+    this.patienceNs = patienceNs;
+  }
+
+  /** Called when this master begins to lead. */
+  public void begin() {
+    beginNs = ports.nowNs();
+    swept = false;
+    closed.clear();
+  }
+
+  /** Connects the replica sets, which call {@link #settleAll} for closed sets. */
+  public void wire(ReplicaSets sets) {
+    board = sets;
+  }
+
+  /**
+   * @param then gets each copy for a snapshot that is not whole. It is never settled: nobody reads
+   *     it, and it may be large.
+   */
+  public void onHalfCopies(LongConsumer then) {
+    onHalfCopy = then;
+  }
+
+  private boolean isHalfCopy(long inode) {
+    boolean half = Boolean.TRUE.equals(ports.read(state -> namespace.isHalfCopy(state, inode)));
+    if (half) {
+      onHalfCopy.accept(inode);
+    }
+    return half;
+  }
+
+  /**
+   * Settles one object of an open set. Retries until the deadline, also when the configuration
+   * changes. A member that does not answer is reported as failed.
+   */
+  public void settleInode(
+      long inode, long set, Token token, long deadlineNs, Consumer<Reply> then) {
+    new Sealed(inode, set, token, deadlineNs, then).next();
+  }
+
+  /** All tries to settle one object under one token. Confined to the master agent. */
+  private final class Sealed {
+    private final long inode;
+    private final long set;
+    private final Token token;
+    private final long deadlineNs;
+    private final Consumer<Reply> then;
+    private int failures;
+
+    Sealed(long inode, long set, Token token, long deadlineNs, Consumer<Reply> then) {
+      this.inode = inode;
+      this.set = set;
+      this.token = token;
+      this.deadlineNs = deadlineNs;
+      this.then = then;
+    }
+
+    void next() {
+      SetConfig config = board.config(set);
+      if (config == null
+          || ports.read(state -> namespace.attributes(state, inode)) == null
+          || isHalfCopy(inode)) {
+        ports.stalls().onAdvanced(set, inode);
+        then.accept(Replies.OK);
+      } else if (!config.open()) {
+        retry(ErrorCode.SET_CLOSED, RETRY_NS);
+      } else {
+        new Try(config, inode, result -> onResult(config, result))
+            .enqueue(config.writers(), token, this::isInTime);
+      }
+    }
+
+    private void onResult(SetConfig config, ObjectSettling.Result result) {
+      ErrorCode code = result.code();
+      if (code.isOk()) {
+        then.accept(Replies.OK);
+      } else if (code == ErrorCode.STALE_TOKEN) {
+        then.accept(Replies.failure(code, "inode " + inode + " has a newer token than " + token));
+      } else {
+        // The first pauses are short: most failures end with the next configuration.
+        long pauseNs = Math.min(RETRY_MAX_NS, RETRY_NS << Math.min(failures++ / 4, 5));
+        if (result.failed() == null) {
+          retry(code, pauseNs);
+        } else {
+          blame(config, result.failed(), code, reply -> retry(code, pauseNs));
+        }
+      }
+    }
+
+    private void retry(ErrorCode code, long pauseNs) {
+      if (isInTime()) {
+        ports.after(pauseNs, this::next);
+      } else {
+        then.accept(Replies.failure(code, "inode " + inode + " is not settled yet"));
+      }
+    }
+
+    private boolean isInTime() {
+      return ports.nowNs() - deadlineNs < 0;
+    }
+  }
+
+  /**
+   * One try in the queue. If it takes long, it gives its place to the next. Confined to the master
+   * agent.
+   */
+  private final class Try implements ObjectSettling.Listener {
+    private final SetConfig config;
+    private final long inode;
+    private final Consumer<ObjectSettling.Result> then;
+    private boolean hasPlace = true;
+    private long leftBytes;
+
+    Try(SetConfig config, long inode, Consumer<ObjectSettling.Result> then) {
+      this.config = config;
+      this.inode = inode;
+      this.then = then;
+    }
+
+    void enqueue(List<Member> members, Token token, BooleanSupplier wanted) {
+      Runnable refuse =
+          () ->
+              then.accept(new ObjectSettling.Result(ErrorCode.BUSY, null, "too many objects wait"));
+      Runnable start =
+          () -> {
+            if (wanted.getAsBoolean()) {
+              new ObjectSettling(ports, namespace, config, members, inode, token, this).start();
+            } else {
+              ports.enter(this::maybeLeave);
+              refuse.run();
+            }
+          };
+      if (running < AT_ONCE_MAX) {
+        running++;
+        start.run();
+      } else if (waiting.size() < WAITING_MAX) {
+        waiting.add(start);
+      } else {
+        refuse.run();
+      }
+    }
+
+    @Override
+    public void onProgress(long nowLeftBytes) {
+      if (hasPlace) {
+        LOG.info("inode {} is being settled: {} bytes left to compare", inode, nowLeftBytes);
+      }
+      if (nowLeftBytes < leftBytes) {
+        ports.stalls().onAdvanced(config.set(), inode);
+      }
+      leftBytes = nowLeftBytes;
+      maybeLeave();
+    }
+
+    @Override
+    public void onEnded(ObjectSettling.Result result) {
+      maybeLeave();
+      if (result.code().isOk()) {
+        ports.stalls().onAdvanced(config.set(), inode);
+      } else if (result.code() != ErrorCode.STALE_TOKEN) {
+        LOG.debug("inode {} is not settled: {}", inode, result.cause());
+        info("set " + config.set() + ": an object is not settled: " + result.code());
+        ports.stalls().onFailed(config.set(), inode, result.cause(), ports.nowNs());
+      }
+      then.accept(result);
+    }
+
+    private void maybeLeave() {
+      if (!hasPlace) {
+        return;
+      }
+      hasPlace = false;
+      Runnable next = waiting.poll();
+      if (next == null) {
+        running--;
+      } else {
+        next.run();
+      }
+    }
+  }
+
+  /**
+   * Settles every object of a closed set that is dirty on one of {@code members} (P3).
+   *
+   * @param then gets true if the set may open: each object is settled, or no session can use it
+   */
+  public void settleAll(SetConfig config, List<Member> members, Consumer<Boolean> then) {
+    listDirty(
+        config,
+        members,
+        listed -> {
+          if (listed.failed() != null) {
+            then.accept(false);
+            return;
+          }
+          listed.inodes().removeIf(this::isHalfCopy);
+          info(
+              String.format(
+                  "set %d: %d objects to settle before it opens",
+                  config.set(), listed.inodes().size()));
+          SettleRound round =
+              new SettleRound(
+                  ports, WAIT_NS, (left, taken) -> holdBackClosed(config, left, taken), then);
+          round.start(
+              listed.inodes(),
+              (inode, done) ->
+                  new Try(config, inode, result -> done.accept(result.code().isOk()))
+                      .enqueue(members, Token.NONE, () -> isCurrent(config)));
+        });
+  }
+
+  private boolean isCurrent(SetConfig config) {
+    return board.epoch(config.set()) == config.epoch();
+  }
+
+  /** Mounts that hold these files keep their leases for a while: settling may end before. */
+  private void holdBackClosed(SetConfig config, List<Long> inodes, Consumer<Boolean> then) {
+    // An older daemon would let a late post-op clear the marks of an unsettled object.
+    if (ports.level() < FeatureLevel.SECOND || !isCurrent(config)) {
+      then.accept(false);
+      return;
+    }
+    Closed since =
+        closed.merge(
+            config.set(),
+            new Closed(config.epoch(), ports.nowNs()),
+            (known, now) -> known.epoch() == now.epoch() ? known : now);
+    boolean force = ports.nowNs() - since.sinceNs() >= ports.times().operationNs() / 2;
+    lockd.holdBack(config.set(), inodes, force, code -> then.accept(code.isOk()));
+  }
+
+  /**
+   * Settles every dirty object that no lease covers, or has lockd withhold it.
+   *
+   * @param then gets the sets that could not be examined in time
+   */
+  public void settleOrphans(
+      Set<Long> leased, Token seal, long deadlineNs, Consumer<Set<Long>> then) {
+    Sweep sweep = new Sweep(leased, seal, swept ? LATER_WAIT_NS : WAIT_NS, then);
+    // lockd grants nothing before the end of its first sweep.
+    sweep.start(swept ? deadlineNs - ports.nowNs() : 2 * WAIT_NS);
+    swept = true;
+  }
+
+  /** One sweep over all sets at once. Confined to the master agent. */
+  private final class Sweep {
+    private final Set<Long> leased;
+    private final Token seal;
+    private final long waitNs;
+    private final Consumer<Set<Long>> then;
+    private final Set<Long> awaited = new TreeSet<>();
+    private final Set<Long> unswept = new TreeSet<>();
+    private Agent.Timer timer;
+
+    Sweep(Set<Long> leased, Token seal, long waitNs, Consumer<Set<Long>> then) {
+      this.leased = leased;
+      this.seal = seal;
+      this.waitNs = waitNs;
+      this.then = then;
+    }
+
+    void start(long timeoutNs) {
+      List<Long> sets = board.configs().stream().map(SetConfig::set).toList();
+      if (sets.isEmpty()) {
+        then.accept(unswept);
+        return;
+      }
+      awaited.addAll(sets);
+      timer = ports.after(timeoutNs, () -> sets.forEach(set -> end(set, false)));
+      sets.forEach(this::list);
+    }
+
+    private void list(long set) {
+      SetConfig config = board.config(set);
+      if (config != null && config.open()) {
+        listDirty(config, config.writers(), listed -> onListed(config, listed));
+      } else {
+        // A closed set is settled before it opens.
+        end(set, config == null);
+      }
+    }
+
+    private void onListed(SetConfig config, Listed listed) {
+      long set = config.set();
+      Member failed = listed.failed();
+      if (!awaited.contains(set)) {
+        return;
+      }
+      if (failed == null) {
+        listed.inodes().removeAll(leased);
+        settle(set, listed.inodes());
+      } else if (config.readers().size() == 1 && failed.mode() == MemberMode.RW) {
+        // The last member in step failed, so this set cannot be read or written. It closes when
+        // that member starts again.
+        end(set, false);
+      } else {
+        blame(config, failed, listed.code(), reply -> ports.after(RETRY_NS, () -> list(set)));
+      }
+    }
+
+    /** A lease that was granted meanwhile is no obstacle: its holder will clear the mark. */
+    private void settle(long set, Set<Long> dirty) {
+      if (!dirty.isEmpty()) {
+        LOG.info("set {}: {} objects with marks of ended leases to settle", set, dirty.size());
+      }
+      long deadlineNs = ports.nowNs() + waitNs;
+      SettleRound.Step<List<Long>> holdBack =
+          (left, taken) ->
+              lockd.holdBack(
+                  set,
+                  left,
+                  false,
+                  code -> taken.accept(code.isOk() || code == ErrorCode.CONFLICT));
+      SettleRound.Step<Long> settle =
+          (inode, done) ->
+              settleInode(
+                  inode,
+                  set,
+                  seal,
+                  deadlineNs,
+                  reply ->
+                      done.accept(
+                          Replies.isOk(reply) || Replies.code(reply) == ErrorCode.STALE_TOKEN));
+      new SettleRound(ports, waitNs, holdBack, complete -> end(set, complete)).start(dirty, settle);
+    }
+
+    private void end(long set, boolean complete) {
+      if (!awaited.remove(set)) {
+        return;
+      }
+      if (!complete) {
+        unswept.add(set);
+      }
+      if (awaited.isEmpty()) {
+        timer.cancel();
+        then.accept(unswept);
+      }
+    }
+  }
+
+  /** Reports a member that failed (P1). It becomes ERR if the rules for reports allow it (P8). */
+  public void blame(SetConfig config, Member failed, ErrorCode code, Consumer<Reply> then) {
+    info("set " + config.set() + ": member " + failed.id() + " answered " + code);
+    boolean early = ports.nowNs() - beginNs < patienceNs;
+    if (early) {
+      // A daemon that started with this master may not have announced its address yet.
+      then.accept(Replies.OK);
+    } else {
+      board.onReport(config.set(), config.epoch(), failed.id(), failed.incarnation(), code, then);
+    }
+  }
+
+  /**
+   * The dirty objects that members listed.
+   *
+   * @param inodes that are dirty on one of the members; incomplete if a member failed
+   * @param failed a member that did not answer, or null
+   */
+  public record Listed(Set<Long> inodes, Member failed, ErrorCode code) {}
+
+  public void listDirty(SetConfig config, List<Member> members, Consumer<Listed> then) {
+    Set<Long> dirty = new TreeSet<>();
+    int[] left = {members.size()};
+    Listed[] failure = {null};
+    for (Member member : members) {
+      listDirty(
+          config,
+          member,
+          0,
+          dirty,
+          code -> {
+            if (!code.isOk()) {
+              failure[0] = new Listed(dirty, member, code);
+            }
+            left[0]--;
+            if (left[0] == 0) {
+              if (failure[0] == null) {
+                ports.stalls().onAdvanced(config.set(), 0);
+              }
+              then.accept(failure[0] == null ? new Listed(dirty, null, code) : failure[0]);
+            }
+          });
+    }
+  }
+
+  private void listDirty(
+      SetConfig config, Member member, long cursor, Set<Long> dirty, Consumer<ErrorCode> then) {
+    Request request =
+        Request.newBuilder()
+            .setListMarks(
+                ListMarks.newBuilder()
+                    .setSet(config.set())
+                    .setEpoch(config.epoch())
+                    .setCursor(cursor)
+                    .setEntriesMax(MARKS_PER_PAGE))
+            .build();
+    ports.ask(
+        member.daemon(),
+        request,
+        ports.times().memberCallNs(),
+        reply -> {
+          if (!Replies.isOk(reply)) {
+            String cause =
+                String.format(
+                    "member %d lists no marks: %s %s",
+                    member.id(), Replies.code(reply), reply.getMessage());
+            info("set " + config.set() + ": " + cause);
+            ports.stalls().onFailed(config.set(), 0, cause, ports.nowNs());
+            then.accept(Replies.code(reply));
+            return;
+          }
+          ListMarksReply marks = reply.getListMarks();
+          for (ObjectState state : marks.getObjectsList()) {
+            if (state.getDirty() || ObjectSettling.isHalfSettled(member, state)) {
+              dirty.add(state.getInode());
+            }
+          }
+          if (marks.getEnd() || marks.getObjectsCount() == 0) {
+            then.accept(ErrorCode.OK);
+          } else {
+            long last = marks.getObjects(marks.getObjectsCount() - 1).getInode();
+            listDirty(config, member, last, dirty, then);
+          }
+        });
+  }
+
+  /** Logs a line. A line that repeats is logged once a minute. */
+  private void info(String line) {
+    String next = lines.next(line, ports.nowNs());
+    if (next != null) {
+      LOG.info("{}", next);
+    }
+  }
+}

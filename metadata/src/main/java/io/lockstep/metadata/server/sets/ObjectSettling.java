@@ -1,0 +1,502 @@
+package io.lockstep.metadata.server.sets;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Member;
+import io.lockstep.core.MemberMode;
+import io.lockstep.core.SetConfig;
+import io.lockstep.core.Token;
+import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.ClearDirty;
+import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.ObjectContext;
+import io.lockstep.wire.message.ObjectState;
+import io.lockstep.wire.message.PreOp;
+import io.lockstep.wire.message.RefreshInodes;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SealObject;
+import io.lockstep.wire.message.SettleObject;
+import io.lockstep.wire.message.StatObject;
+import io.lockstep.wire.message.SyncObjects;
+import java.util.Comparator;
+import java.util.List;
+import java.util.LongSummaryStatistics;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Tries once to make the copies of one object equal after an unclean end (P1), at one epoch:
+ *
+ * <pre>
+ * seal (or only look, if the set is closed) -> no member dirty, no RW member half repaired: done
+ *   -> if all RW copies are half repaired: keep one of them as it is
+ *   -> the other members copy from the newest -> sync the newest -> size to the master
+ *   -> pending marks for the absent members -> clear the dirty marks
+ * </pre>
+ *
+ * <p>Every step may be repeated. A try that ends early leaves the marks, so the next try continues.
+ * A member that copies for long reports what is left, and is asked again as long as that shrinks.
+ *
+ * <p>Confined to the master agent.
+ */
+final class ObjectSettling {
+  /** A member that copies must get further within the time of this many calls. */
+  private static final int PULL_CALLS = 15;
+
+  private static final int REPORT_MS = 1000;
+
+  /** Hears how a try goes. */
+  interface Listener {
+    /** The members are still copying. The slowest has so many bytes left to compare. */
+    void onProgress(long leftBytes);
+
+    void onEnded(Result result);
+  }
+
+  /**
+   * How a try ended.
+   *
+   * @param code OK = the object is settled, or needed no settling
+   * @param failed the member that did not do its part, or null
+   * @param cause of a failure, for people
+   */
+  record Result(ErrorCode code, Member failed, String cause) {
+    static final Result SETTLED = new Result(ErrorCode.OK, null, "");
+  }
+
+  private final MasterContext ports;
+  private final Namespace namespace;
+  private final SetConfig config;
+  private final List<Member> members;
+  private final long inode;
+  private final boolean seal;
+  private final Listener then;
+  private final Map<Integer, ObjectState> states = new TreeMap<>();
+  private Token token;
+  private long leftBytes = Long.MAX_VALUE;
+  private long advancedNs;
+
+  /**
+   * @param members that take part, RW ones among them
+   * @param token to seal with; NONE = nobody can write, so the newest token of the members is used
+   */
+  ObjectSettling(
+      MasterContext ports,
+      Namespace namespace,
+      SetConfig config,
+      List<Member> members,
+      long inode,
+      Token token,
+      Listener then) {
+    this.ports = ports;
+    this.namespace = namespace;
+    this.config = config;
+    this.members = members;
+    this.inode = inode;
+    this.token = token;
+    this.seal = !token.equals(Token.NONE);
+    this.then = then;
+  }
+
+  void start() {
+    Request request = seal ? sealRequest() : statRequest();
+    ports.askAll(members, member -> request, ports.times().memberCallNs(), this::onStates);
+  }
+
+  private Request sealRequest() {
+    return Request.newBuilder()
+        .setSealObject(
+            SealObject.newBuilder()
+                .setSet(config.set())
+                .setEpoch(config.epoch())
+                .setInode(inode)
+                .setToken(Convert.message(token)))
+        .build();
+  }
+
+  private Request statRequest() {
+    return Request.newBuilder()
+        .setStatObject(
+            StatObject.newBuilder().setSet(config.set()).setInode(inode).setSettling(true))
+        .build();
+  }
+
+  private void onStates(Map<Integer, Reply> replies) {
+    if (endedByFailure(replies)) {
+      return;
+    }
+    replies.forEach((member, reply) -> states.put(member, reply.getObjectState()));
+    if (states.values().stream().anyMatch(ObjectState::getTombstone)) {
+      then.onEnded(Result.SETTLED);
+      return;
+    }
+    if (members.stream().allMatch(this::isSettled)) {
+      onClean();
+      return;
+    }
+    if (!seal) {
+      token =
+          states.values().stream()
+              .map(state -> Convert.token(state.getNewestToken()))
+              .max(Comparator.naturalOrder())
+              .orElse(Token.NONE);
+    }
+    Member source = source();
+    if (states.get(source.id()).getHalfRepaired()) {
+      ports.askAll(
+          List.of(source),
+          member -> settleRequest(source, 0),
+          ports.times().memberCallNs(),
+          kept -> onKept(source, kept));
+    } else {
+      pull(source);
+    }
+  }
+
+  /** Whether a broken-off settling left this RW member a mixed copy. A WO member heals anyway. */
+  static boolean isHalfSettled(Member member, ObjectState state) {
+    return state.getHalfRepaired() && member.mode() == MemberMode.RW;
+  }
+
+  private boolean isSettled(Member member) {
+    ObjectState state = states.get(member.id());
+    return !state.getDirty() && !isHalfSettled(member, state);
+  }
+
+  private void onKept(Member source, Map<Integer, Reply> replies) {
+    if (!endedByFailure(replies)) {
+      states.put(source.id(), replies.get(source.id()).getObjectState());
+      pull(source);
+    }
+  }
+
+  private Request settleRequest(Member source, int reportMs) {
+    return Request.newBuilder()
+        .setSettleObject(
+            SettleObject.newBuilder()
+                .setSet(config.set())
+                .setEpoch(config.epoch())
+                .setInode(inode)
+                .setToken(Convert.message(token))
+                .setReportAfterMs(reportMs)
+                .setSource(source.id())
+                .setSourceAddress(ports.address(source.daemon())))
+        .build();
+  }
+
+  private void pull(Member source) {
+    pull(source, members.stream().filter(member -> member.id() != source.id()).toList());
+  }
+
+  private void pull(Member source, List<Member> copying) {
+    Request pull = settleRequest(source, REPORT_MS);
+    // Older daemons answer only at the end.
+    int calls = ports.level() >= FeatureLevel.SECOND ? 1 : PULL_CALLS;
+    ports.askAll(
+        copying,
+        member -> pull,
+        TimeUnit.MILLISECONDS.toNanos(REPORT_MS) + calls * ports.times().memberCallNs(),
+        pulled -> onPulled(source, copying, pulled));
+  }
+
+  /**
+   * Ends a try that found no dirty mark. The master may still have an old size, because marks also
+   * go when each member in turn was healed from another. So after a lease, if the RW members agree
+   * on another size, the master takes size and time from them.
+   */
+  private void onClean() {
+    List<ObjectState> readers =
+        members.stream()
+            .filter(member -> member.mode() == MemberMode.RW)
+            .map(member -> states.get(member.id()))
+            .toList();
+    boolean equal =
+        !readers.isEmpty()
+            && readers.stream().allMatch(ObjectState::getExists)
+            && readers.stream().mapToLong(ObjectState::getSize).distinct().count() == 1;
+    Attributes known = ports.read(state -> namespace.attributes(state, inode));
+    if (seal && equal && known != null && known.getSize() != readers.get(0).getSize()) {
+      refresh(readers.get(0), () -> then.onEnded(Result.SETTLED));
+    } else {
+      // The master keeps its times: an application may have set them, and members know only writes.
+      then.onEnded(Result.SETTLED);
+    }
+  }
+
+  /**
+   * Chooses the RW member that the others copy from: a complete copy before a half repaired one,
+   * then the newest dirty mark, then the longest copy.
+   */
+  private Member source() {
+    return members.stream()
+        .filter(member -> member.mode() == MemberMode.RW)
+        .max(
+            Comparator.comparing((Member m) -> !states.get(m.id()).getHalfRepaired())
+                .thenComparing(this::dirtyToken)
+                .thenComparingLong(member -> states.get(member.id()).getDirtyCycle())
+                .thenComparingLong(member -> states.get(member.id()).getSize()))
+        .orElse(members.get(0));
+  }
+
+  private Token dirtyToken(Member member) {
+    ObjectState state = states.get(member.id());
+    return state.getDirty() ? Convert.token(state.getDirtyToken()) : Token.NONE;
+  }
+
+  private void onPulled(Member source, List<Member> copying, Map<Integer, Reply> replies) {
+    for (Member member : copying) {
+      Reply reply = replies.get(member.id());
+      ErrorCode code = Replies.code(reply);
+      if (!code.isOk() && code != ErrorCode.IO_ERROR && code != ErrorCode.NO_SPACE) {
+        // The source itself may have failed. The seal of the next try shows which member it is.
+        then.onEnded(
+            code == ErrorCode.OBJECT_DELETED
+                ? Result.SETTLED
+                : new Result(code, null, cause(member, reply)));
+        return;
+      }
+    }
+    if (endedByFailure(replies)) {
+      return;
+    }
+    replies.forEach((member, reply) -> states.put(member, reply.getObjectState()));
+    List<Member> busy =
+        copying.stream().filter(member -> states.get(member.id()).hasLeftBytes()).toList();
+    if (busy.isEmpty()) {
+      sync(source);
+    } else {
+      onBusy(source, busy);
+    }
+  }
+
+  private void onBusy(Member source, List<Member> busy) {
+    LongSummaryStatistics left =
+        busy.stream()
+            .mapToLong(member -> states.get(member.id()).getLeftBytes())
+            .summaryStatistics();
+    if (left.getSum() != leftBytes) {
+      leftBytes = left.getSum();
+      advancedNs = ports.nowNs();
+    }
+    if (ports.nowNs() - advancedNs > PULL_CALLS * ports.times().memberCallNs()) {
+      then.onEnded(
+          new Result(ErrorCode.TIMED_OUT, null, name(busy.get(0)) + " does not get further"));
+    } else {
+      then.onProgress(left.getMax());
+      pull(source, busy);
+    }
+  }
+
+  private void sync(Member source) {
+    Request sync =
+        Request.newBuilder()
+            .setSyncObjects(
+                SyncObjects.newBuilder()
+                    .setSet(config.set())
+                    .setEpoch(config.epoch())
+                    .addInodes(inode))
+            .build();
+    ports.askAll(
+        List.of(source),
+        member -> sync,
+        ports.times().memberCallNs(),
+        synced -> onSynced(source, synced));
+  }
+
+  private void onSynced(Member source, Map<Integer, Reply> replies) {
+    if (endedByFailure(replies)) {
+      return;
+    }
+    Reply reply = replies.get(source.id());
+    if (reply.getSyncObjects().getFailuresCount() > 0) {
+      int code = reply.getSyncObjects().getFailures(0).getCode();
+      then.onEnded(
+          new Result(ErrorCode.ofNumber(code), source, name(source) + " cannot sync its copy"));
+      return;
+    }
+    refresh(states.get(source.id()), this::standForAbsent);
+  }
+
+  /**
+   * Updates the master's size if the settled copy has another. The time of the last write counts
+   * only if the master knows of no later write, and no application chose another one. The latter is
+   * decided in the log, because a mount may report its choice meanwhile.
+   */
+  private void refresh(ObjectState settled, Runnable next) {
+    Attributes now = ports.read(state -> namespace.attributes(state, inode));
+    if (now == null) {
+      // The inode was deleted meanwhile. Its object will be deleted, too.
+      then.onEnded(Result.SETTLED);
+      return;
+    }
+    // A chmod or rename raises the ctime alone, and an application may choose a future mtime.
+    long knownNs = Math.min(Convert.nanos(now.getMtime()), Convert.nanos(now.getCtime()));
+    boolean newer = settled.hasMtime() && Convert.nanos(settled.getMtime()) > knownNs;
+    if (now.getSize() == settled.getSize() && !newer) {
+      next.run();
+      return;
+    }
+    RefreshInodes.Update.Builder update =
+        RefreshInodes.Update.newBuilder()
+            .setInode(inode)
+            .setToken(Convert.message(token))
+            .setSize(settled.getSize());
+    if (settled.hasAllocated()) {
+      update.setAllocated(settled.getAllocated());
+    }
+    if (newer) {
+      Token writer = members.stream().map(this::dirtyToken).max(Token::compareTo).orElseThrow();
+      update.setMtime(settled.getMtime()).setCtime(settled.getMtime());
+      update.setCopyWrittenUnder(Convert.message(writer));
+    }
+    ports.log(
+        LogOperation.newBuilder()
+            .setMutation(
+                Request.newBuilder()
+                    .setRefreshInodes(RefreshInodes.newBuilder().addUpdates(update))),
+        reply -> {
+          if (Replies.isOk(reply)) {
+            next.run();
+          } else {
+            then.onEnded(
+                new Result(
+                    Replies.code(reply), null, "the size is not logged: " + reply.getMessage()));
+          }
+        });
+  }
+
+  /** Ensures pending marks for all absent members before the dirty marks are cleared (P2). */
+  private void standForAbsent() {
+    List<Integer> absent = absent();
+    boolean stand =
+        states.values().stream()
+            .allMatch(
+                state ->
+                    absent.stream()
+                        .allMatch(
+                            id ->
+                                state.getPendingList().stream()
+                                    .anyMatch(mark -> mark.getMember() == id)));
+    if (stand) {
+      clear(Map.of());
+      return;
+    }
+    long cycle = 1 + states.values().stream().mapToLong(ObjectState::getDirtyCycle).max().orElse(0);
+    Request mark =
+        Request.newBuilder()
+            .setPreOp(
+                PreOp.newBuilder()
+                    .setContext(
+                        ObjectContext.newBuilder()
+                            .setSet(config.set())
+                            .setInode(inode)
+                            .setEpoch(config.epoch())
+                            .setToken(Convert.message(token))
+                            .setCycle(cycle)
+                            .addAllAbsent(absent)))
+            .build();
+    ports.askAll(
+        members,
+        member -> mark,
+        ports.times().memberCallNs(),
+        replies -> {
+          if (replies.values().stream().allMatch(Replies::isOk)) {
+            Map<Integer, ClearDirty.Item> marks = new TreeMap<>();
+            members.forEach(member -> marks.put(member.id(), item(token, cycle)));
+            clear(marks);
+          } else {
+            endedByFailure(replies);
+          }
+        });
+  }
+
+  private List<Integer> absent() {
+    return config.members().stream()
+        .map(Member::id)
+        .filter(id -> members.stream().noneMatch(member -> member.id() == id))
+        .toList();
+  }
+
+  private ClearDirty.Item item(ObjectState state) {
+    return item(Convert.token(state.getDirtyToken()), state.getDirtyCycle());
+  }
+
+  private ClearDirty.Item item(Token of, long cycle) {
+    return ClearDirty.Item.newBuilder()
+        .setInode(inode)
+        .setToken(Convert.message(of))
+        .setCycle(cycle)
+        .build();
+  }
+
+  /**
+   * Clears the given marks. Without them, clears each member's own mark, and the newest mark on
+   * every member: a heal that learned of it elsewhere must not set it again.
+   */
+  private void clear(Map<Integer, ClearDirty.Item> marks) {
+    ObjectState newest =
+        states.values().stream()
+            .filter(ObjectState::getDirty)
+            .max(
+                Comparator.comparing((ObjectState state) -> Convert.token(state.getDirtyToken()))
+                    .thenComparingLong(ObjectState::getDirtyCycle))
+            .orElse(ObjectState.getDefaultInstance());
+    ports.askAll(
+        members,
+        member -> {
+          ClearDirty.Builder clear =
+              ClearDirty.newBuilder()
+                  .setSet(config.set())
+                  .setEpoch(config.epoch())
+                  .addAllAbsent(absent());
+          ObjectState own = states.get(member.id());
+          if (marks.containsKey(member.id())) {
+            clear.addItems(marks.get(member.id()));
+          } else {
+            clear.addItems(item(newest));
+            if (own.getDirty() && !item(own).equals(item(newest))) {
+              clear.addItems(item(own));
+            }
+          }
+          return Request.newBuilder().setClearDirty(clear).build();
+        },
+        ports.times().memberCallNs(),
+        replies -> {
+          if (!endedByFailure(replies)) {
+            then.onEnded(Result.SETTLED);
+          }
+        });
+  }
+
+  private String name(Member member) {
+    return "the daemon at " + ports.address(member.daemon());
+  }
+
+  private String cause(Member member, Reply reply) {
+    return name(member) + " answers " + Replies.code(reply) + ": " + reply.getMessage();
+  }
+
+  private boolean endedByFailure(Map<Integer, Reply> replies) {
+    for (Member member : members) {
+      Reply reply = replies.get(member.id());
+      if (reply == null || Replies.isOk(reply)) {
+        continue;
+      }
+      ErrorCode code = Replies.code(reply);
+      switch (code) {
+        case OBJECT_DELETED -> then.onEnded(Result.SETTLED);
+        case STALE_TOKEN, STALE_EPOCH, BUSY, SET_CLOSED ->
+            then.onEnded(new Result(code, null, cause(member, reply)));
+        default -> then.onEnded(new Result(code, member, cause(member, reply)));
+      }
+      return true;
+    }
+    return false;
+  }
+}

@@ -1,0 +1,373 @@
+package io.lockstep.metadata.server.sets;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Member;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.SetConfig;
+import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.AdoptObjects;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.ChangeSet;
+import io.lockstep.wire.message.ListMarks;
+import io.lockstep.wire.message.ListMarksReply;
+import io.lockstep.wire.message.ListObjects;
+import io.lockstep.wire.message.ListSetInodes;
+import io.lockstep.wire.message.ListSetInodesReply;
+import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.ObjectState;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetRecord;
+import java.util.ArrayDeque;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Opens the replica sets of a master that was restored from a backup. The members know more than
+ * the backup, so before a set opens, the master takes over from them:
+ *
+ * <pre>
+ * closed at epoch 0 -> ask the members for the newest configuration: it says who was in step
+ *   -> closed at an epoch above all others -> compare all objects with the names
+ *   -> settle what is dirty, as after a restart of all members -> open
+ * </pre>
+ *
+ * <p>Each step can be repeated. A set that was not restored is only settled. Nothing is deleted.
+ *
+ * <p>Confined to the master agent.
+ */
+public final class RestoredSets implements ReplicaSets.SettleAll {
+  private static final Logger LOG = LoggerFactory.getLogger(RestoredSets.class);
+  private static final int OBJECTS_PER_PAGE = 512;
+  private static final int MISSING_LOGGED_MAX = 10_000;
+
+  /** Behind all inodes. */
+  private static final long END = Long.MAX_VALUE;
+
+  /** The comparison of one member, which speaks for all if it is the first. Immutable. */
+  private record Pass(long set, int member, boolean first) {}
+
+  /** Up to which inode each pass has logged its findings. A set stays closed between two tries. */
+  private final Map<Pass, Long> compared = new HashMap<>();
+
+  private final MasterContext ports;
+  private final Namespace namespace;
+  private final ReplicaSets.SettleAll settler;
+
+  /**
+   * @param settler settles the dirty objects of any closed set
+   */
+  public RestoredSets(MasterContext ports, Namespace namespace, ReplicaSets.SettleAll settler) {
+    this.ports = ports;
+    this.namespace = namespace;
+    this.settler = settler;
+  }
+
+  @Override
+  public void settle(SetConfig config, List<Member> members, Consumer<Boolean> then) {
+    SetRecord record = ports.catalogue(catalogue -> catalogue.set(config.set()));
+    if (record == null || config.reopenedEpoch() >= record.getRestoredEpoch()) {
+      settler.settle(config, members, then);
+    } else if (config.epoch() < record.getRestoredEpoch()) {
+      findNewest(record, config, config, Set.of(), then);
+    } else {
+      new Comparison(record, config, members, then).next();
+    }
+  }
+
+  // ---- who was in step
+
+  /**
+   * Asks all members of {@code newest} for their configuration, and those of a newer one again.
+   *
+   * @param known the daemons that have answered
+   */
+  private void findNewest(
+      SetRecord record,
+      SetConfig restored,
+      SetConfig newest,
+      Set<UUID> known,
+      Consumer<Boolean> then) {
+    // Every epoch is newer than 0, so each member refuses and adds its own configuration.
+    Request ask =
+        Request.newBuilder()
+            .setListMarks(ListMarks.newBuilder().setSet(restored.set()).setEntriesMax(1))
+            .build();
+    ports.askAll(
+        newest.members(),
+        member -> ask,
+        ports.times().memberCallNs(),
+        replies -> {
+          Set<UUID> answered = new HashSet<>(known);
+          SetConfig found = newest;
+          for (Member member : newest.members()) {
+            SetConfig own = configIn(replies.get(member.id()));
+            if (own != null) {
+              answered.add(member.daemon());
+              found = own.epoch() > found.epoch() ? own : found;
+            }
+          }
+          if (!daemons(newest.members()).containsAll(daemons(found.members()))) {
+            findNewest(record, restored, found, answered, then);
+          } else {
+            takeOver(record, restored, found, answered, then);
+          }
+        });
+  }
+
+  private static SetConfig configIn(Reply reply) {
+    try {
+      return Replies.code(reply) == ErrorCode.STALE_EPOCH && reply.hasConfig()
+          ? Convert.config(reply.getConfig())
+          : null;
+    } catch (Outcome e) {
+      LOG.warn("a member has a configuration that cannot be read: {}", e.getMessage());
+      return null;
+    }
+  }
+
+  private static Set<UUID> daemons(Collection<Member> members) {
+    return members.stream().map(Member::daemon).collect(Collectors.toSet());
+  }
+
+  private void takeOver(
+      SetRecord record,
+      SetConfig restored,
+      SetConfig newest,
+      Set<UUID> answered,
+      Consumer<Boolean> then) {
+    List<Member> readers = newest.readers();
+    long heard = readers.stream().filter(member -> answered.contains(member.daemon())).count();
+    // With fewer, there may be a newer configuration under which clients have written.
+    int needed = Math.max(1, Math.min(newest.minReplicas(), readers.size()));
+    if (newest.epoch() == 0 || heard < needed) {
+      LOG.info("restored set {} waits: {} of {} members answer", restored.set(), heard, needed);
+      then.accept(false);
+      return;
+    }
+    SetConfig next =
+        new SetConfig(
+            newest.set(),
+            record.getRestoredEpoch(),
+            newest.minReplicas(),
+            false,
+            newest.reopenedEpoch(),
+            newest.members().stream().map(member -> member.with(member.mode(), 0)).toList());
+    ports.log(
+        LogOperation.newBuilder()
+            .setChangeSet(
+                ChangeSet.newBuilder()
+                    .setExpectedEpoch(restored.epoch())
+                    .setConfig(Convert.message(next, Map.of()))
+                    .setReason("restored; the members were at epoch " + newest.epoch())),
+        reply -> then.accept(false));
+  }
+
+  // ---- what they hold
+
+  /**
+   * Compares the objects of the members in step with the inodes of the set, page by page. Confined
+   * to the master agent.
+   */
+  private final class Comparison {
+    private final SetRecord record;
+    private final SetConfig config;
+    private final List<Member> members;
+    private final Consumer<Boolean> then;
+    private final ArrayDeque<Member> left;
+
+    /** Up to this inode, the objects of the first of {@link #left} are compared. */
+    private long cursor;
+
+    private long changed;
+    private long nameless;
+    private long missing;
+
+    Comparison(SetRecord record, SetConfig config, List<Member> members, Consumer<Boolean> then) {
+      this.record = record;
+      this.config = config;
+      this.members = members;
+      this.then = then;
+      this.left = new ArrayDeque<>(members);
+    }
+
+    void next() {
+      Member member = left.peek();
+      if (member == null) {
+        LOG.info(
+            "restored set {}: {} files have changed since the backup, {} that it does not know are"
+                + " in lost+found, {} have lost their bytes",
+            config.set(),
+            changed,
+            nameless,
+            missing);
+        settler.settle(config, members, then);
+        return;
+      }
+      cursor = compared.getOrDefault(pass(), 0L);
+      if (cursor == END) {
+        left.remove();
+        next();
+        return;
+      }
+      Request list =
+          Request.newBuilder()
+              .setListObjects(
+                  ListObjects.newBuilder()
+                      .setSet(config.set())
+                      .setCursor(cursor)
+                      .setEntriesMax(OBJECTS_PER_PAGE))
+              .build();
+      ports.ask(member.daemon(), list, ports.times().memberCallNs(), this::onPage);
+    }
+
+    private Pass pass() {
+      return new Pass(config.set(), left.element().id(), left.size() == members.size());
+    }
+
+    private void onCompared(long last) {
+      compared.merge(pass(), last, Math::max);
+      next();
+    }
+
+    private void onPage(Reply reply) {
+      if (!Replies.isOk(reply)) {
+        LOG.info(
+            "restored set {}: member {} lists no objects: {} {}",
+            config.set(),
+            left.element().id(),
+            Replies.code(reply),
+            reply.getMessage());
+        then.accept(false);
+        return;
+      }
+      ListMarksReply page = reply.getListMarks();
+      ListSetInodesReply inodes = inodes(cursor);
+      long last = Math.min(last(page), last(inodes));
+      AdoptObjects adopt = compare(page.getObjectsList(), inodes.getRowsList(), last);
+      if (adopt.getItemsCount() == 0) {
+        onCompared(last);
+        return;
+      }
+      ports.log(
+          LogOperation.newBuilder().setAdoptObjects(adopt),
+          logged -> {
+            if (Replies.isOk(logged)) {
+              onCompared(last);
+            } else {
+              then.accept(false);
+            }
+          });
+    }
+
+    private static long last(ListMarksReply page) {
+      int count = page.getObjectsCount();
+      return page.getEnd() || count == 0 ? END : page.getObjects(count - 1).getInode();
+    }
+
+    private static long last(ListSetInodesReply page) {
+      int count = page.getRowsCount();
+      return page.getEnd() || count == 0 ? END : page.getRows(count - 1).getAttributes().getInode();
+    }
+
+    /** Compares a page of objects with a page of inodes, up to {@code last}. */
+    private AdoptObjects compare(
+        List<ObjectState> page, List<ListSetInodesReply.Row> rows, long last) {
+      Map<Long, ObjectState> objects = new TreeMap<>();
+      page.stream()
+          .filter(object -> object.getInode() <= last)
+          .forEach(object -> objects.put(object.getInode(), object));
+      AdoptObjects.Builder adopt = AdoptObjects.newBuilder().setSet(config.set());
+      // Clean copies are equal, and dirty ones will be settled: the first member speaks for all.
+      boolean first = pass().first();
+      for (ListSetInodesReply.Row row : rows) {
+        long inode = row.getAttributes().getInode();
+        if (inode > last) {
+          break;
+        }
+        ObjectState object = objects.remove(inode);
+        if (first && (object == null || object.getTombstone())) {
+          onMissing(row, adopt);
+        } else if (first && object.getExists() && hasChanged(row.getAttributes(), object)) {
+          // A record without a file says nothing: the other members may have the bytes.
+          changed++;
+          adopt.addItems(item(object));
+        }
+      }
+      for (ObjectState object : objects.values()) {
+        boolean dead =
+            Boolean.TRUE.equals(
+                ports.catalogue(catalogue -> catalogue.isDead(config.set(), object.getInode())));
+        if (!dead && (object.getExists() || object.getTombstone())) {
+          nameless += object.getTombstone() ? 0 : 1;
+          adopt.addItems(item(object));
+        }
+      }
+      return adopt.build();
+    }
+
+    private ListSetInodesReply inodes(long after) {
+      Request list =
+          Request.newBuilder()
+              .setListSetInodes(
+                  ListSetInodes.newBuilder()
+                      .setSet(config.set())
+                      .setCursor(after)
+                      .setEntriesMax(OBJECTS_PER_PAGE))
+              .build();
+      Reply reply = ports.read(state -> namespace.query(state, list));
+      return reply == null
+          ? ListSetInodesReply.newBuilder().setEnd(true).build()
+          : reply.getListSetInodes();
+    }
+
+    /** Times that were set by an application before the backup stay. */
+    private boolean hasChanged(Attributes known, ObjectState object) {
+      long modifiedNs = Convert.nanos(object.getMtime());
+      return known.getSize() != object.getSize()
+          || (modifiedNs > record.getRestoredNs() && modifiedNs > Convert.nanos(known.getMtime()));
+    }
+
+    /** Makes the file empty. With its old size, it would read as so many zeros. */
+    private void onMissing(ListSetInodesReply.Row row, AdoptObjects.Builder adopt) {
+      Attributes known = row.getAttributes();
+      long size = known.getSize();
+      if (size == 0 || row.getPath().isEmpty()) {
+        return;
+      }
+      adopt.addItemsBuilder().setInode(known.getInode()).setSize(0).setMtime(known.getMtime());
+      missing++;
+      if (missing <= MISSING_LOGGED_MAX) {
+        LOG.warn(
+            "restored set {}: no member has the {} bytes of {}: it was deleted after the backup,"
+                + " and is empty now",
+            config.set(),
+            size,
+            row.getPath().toStringUtf8());
+      }
+    }
+
+    private static AdoptObjects.Item item(ObjectState object) {
+      return AdoptObjects.Item.newBuilder()
+          .setInode(object.getInode())
+          .setSize(object.getSize())
+          .setMtime(object.getMtime())
+          .setToken(object.getNewestToken())
+          .setTombstone(object.getTombstone())
+          .build();
+    }
+  }
+}

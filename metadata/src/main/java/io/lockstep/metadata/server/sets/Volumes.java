@@ -1,0 +1,394 @@
+package io.lockstep.metadata.server.sets;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
+import io.lockstep.core.Member;
+import io.lockstep.core.MemberMode;
+import io.lockstep.core.SetConfig;
+import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.VolumeOperations;
+import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.AddVolume;
+import io.lockstep.wire.message.CreateVolume;
+import io.lockstep.wire.message.DeleteReplica;
+import io.lockstep.wire.message.DeleteVolume;
+import io.lockstep.wire.message.EnsureReplica;
+import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.MemberMessage;
+import io.lockstep.wire.message.PublishVolume;
+import io.lockstep.wire.message.RemoveVolume;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.RetireVolume;
+import io.lockstep.wire.message.SetRecord;
+import io.lockstep.wire.message.VolumeRecord;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Creates and deletes volumes. The steps are in the log; between them, daemons create or delete the
+ * replicas. A new leader continues with unfinished volumes. Confined to the master agent.
+ */
+public final class Volumes {
+  private static final Logger LOG = LoggerFactory.getLogger(Volumes.class);
+  private static final long RETRY_NS = TimeUnit.MILLISECONDS.toNanos(500);
+
+  /** Creation is tried this long. The command waits a little longer, to learn why it failed. */
+  private static final long CREATE_NS = TimeUnit.SECONDS.toNanos(25);
+
+  private static final long DELETE_RETRY_NS = TimeUnit.SECONDS.toNanos(5);
+  private static final int ROWS_PER_ENTRY = 1000;
+
+  private final MasterContext ports;
+  private final Daemons daemons;
+  private final Set<Long> underWay = new HashSet<>();
+
+  /** The callers that wait for a volume that is being created. */
+  private final Map<Long, List<Consumer<Reply>>> making = new HashMap<>();
+
+  private long run;
+
+  public Volumes(MasterContext ports, Daemons daemons) {
+    this.ports = ports;
+    this.daemons = daemons;
+  }
+
+  /** Called when this master begins or stops leading. Continues with volumes that are half done. */
+  public void begin(List<VolumeRecord> volumes) {
+    run++;
+    underWay.clear();
+    making.clear();
+    for (VolumeRecord volume : volumes) {
+      if (volume.getState() == VolumeRecord.State.CREATING) {
+        make(volume, ports.nowNs() + CREATE_NS, reply -> {});
+      } else if (volume.getState() == VolumeRecord.State.DELETING) {
+        remove(volume);
+      }
+    }
+  }
+
+  // ---- create
+
+  public void create(CreateVolume request, long timeoutNs, Consumer<Reply> then) {
+    int replicas = request.getReplicas();
+    int minReplicas = VolumeOperations.minReplicas(replicas, request.getMinReplicas());
+    String bad = VolumeOperations.badName(request.getName());
+    if (bad == null && (replicas < 1 || replicas > Limits.MEMBERS_MAX)) {
+      bad = "a volume has 1 to " + Limits.MEMBERS_MAX + " replicas, not " + replicas;
+    }
+    if (bad == null) {
+      bad = VolumeOperations.badMinReplicas(replicas, minReplicas);
+    }
+    if (bad != null) {
+      then.accept(Replies.failure(ErrorCode.INVALID_ARGUMENT, bad));
+      return;
+    }
+    long requestId = request.getRequestId();
+    VolumeRecord there = ports.catalogue(catalogue -> catalogue.volume(request.getName()));
+    if (there != null && !VolumeOperations.isMadeFor(there, requestId)) {
+      then.accept(
+          Replies.failure(
+              ErrorCode.EXISTS, "there is a volume named '" + request.getName() + "' already"));
+      return;
+    }
+    // A client repeats a request with the same id, so the timeout of the first one is no limit.
+    boolean limited = requestId == 0 && timeoutNs > 0;
+    long deadlineNs = ports.nowNs() + (limited ? Math.min(timeoutNs, CREATE_NS) : CREATE_NS);
+    if (there != null) {
+      make(there, deadlineNs, then);
+      return;
+    }
+    String objection = daemons.foreign().objection();
+    List<VolumeRecord> all = objection == null ? null : ports.catalogue(Catalogue::volumes);
+    if (all != null && all.isEmpty()) {
+      then.accept(Replies.failure(ErrorCode.WRONG_CLUSTER, objection));
+      return;
+    }
+    List<Daemons.Daemon> chosen = daemons.choose(replicas, ports.nowNs());
+    if (chosen.size() < replicas) {
+      then.accept(
+          Replies.failure(
+              ErrorCode.NOT_ENOUGH_REPLICAS,
+              String.format(
+                  "volume '%s' with %d replicas needs %d storage daemons on different machines, %d are"
+                      + " running",
+                  request.getName(), replicas, replicas, chosen.size())));
+      return;
+    }
+    AddVolume.Builder add =
+        AddVolume.newBuilder()
+            .setName(request.getName())
+            .setReplicas(replicas)
+            .setMinReplicas(minReplicas)
+            .setRequestId(requestId);
+    if (request.hasRoot()) {
+      add.setRoot(request.getRoot());
+    }
+    for (Daemons.Daemon daemon : chosen) {
+      add.addMembers(
+          MemberMessage.newBuilder()
+              .setId(add.getMembersCount() + 1)
+              .setDaemon(Convert.message(daemon.id()))
+              .setMode(MemberMode.RW.number())
+              .setIncarnation(daemon.incarnation()));
+    }
+    ports.log(
+        LogOperation.newBuilder().setAddVolume(add),
+        reply -> {
+          if (!Replies.isOk(reply)) {
+            then.accept(reply);
+            return;
+          }
+          long id = reply.getVolume().getVolume().getVolume();
+          make(ports.catalogue(catalogue -> catalogue.volume(id)), deadlineNs, then);
+        });
+  }
+
+  /**
+   * Ensures the replicas of a volume that is being created, then publishes it. Requests that arrive
+   * meanwhile get the same answer.
+   */
+  private void make(VolumeRecord volume, long deadlineNs, Consumer<Reply> then) {
+    if (volume.getState() == VolumeRecord.State.LIVE) {
+      then.accept(made(volume));
+      return;
+    }
+    long id = volume.getVolume();
+    List<Consumer<Reply>> waiting = making.get(id);
+    if (waiting != null) {
+      waiting.add(then);
+      return;
+    }
+    List<Consumer<Reply>> all = new ArrayList<>(List.of(then));
+    making.put(id, all);
+    Consumer<Reply> answer =
+        reply -> {
+          if (making.get(id) == all) {
+            making.remove(id);
+          }
+          all.forEach(each -> each.accept(reply));
+        };
+    ensureAll(volume, deadlineNs, ensured -> onEnsured(volume, ensured, answer));
+  }
+
+  /** Has the daemons make the replicas of a clone. The answer is OK when all exist. */
+  public void ensureReplicas(VolumeRecord volume, Consumer<Reply> then) {
+    ensureAll(volume, ports.nowNs() + CREATE_NS, then);
+  }
+
+  private Reply made(VolumeRecord volume) {
+    return ports.catalogue(catalogue -> VolumeOperations.reply(catalogue, volume));
+  }
+
+  private void ensureAll(VolumeRecord volume, long deadlineNs, Consumer<Reply> then) {
+    List<SetConfig> sets = configs(volume);
+    int[] left = {sets.stream().mapToInt(set -> set.members().size()).sum()};
+    Reply[] result = {Replies.OK};
+    for (SetConfig set : sets) {
+      for (Member member : set.members()) {
+        ensure(
+            volume,
+            set,
+            member,
+            deadlineNs,
+            reply -> {
+              if (!Replies.isOk(reply)) {
+                result[0] = reply;
+              }
+              left[0]--;
+              if (left[0] == 0) {
+                then.accept(result[0]);
+              }
+            });
+      }
+    }
+  }
+
+  private void ensure(
+      VolumeRecord volume, SetConfig set, Member member, long deadlineNs, Consumer<Reply> then) {
+    Request request =
+        Request.newBuilder()
+            .setEnsureReplica(
+                EnsureReplica.newBuilder()
+                    .setSet(set.set())
+                    .setVolume(volume.getVolume())
+                    .setConfig(Convert.message(set, daemons.addresses())))
+            .build();
+    long started = run;
+    ports.ask(
+        member.daemon(),
+        request,
+        ports.times().memberCallNs(),
+        reply -> {
+          ErrorCode code = Replies.code(reply);
+          boolean again = code.advice() == ErrorCode.Advice.RETRY && ports.nowNs() - deadlineNs < 0;
+          if (again && started == run) {
+            ports.after(RETRY_NS, () -> ensureAgain(volume, set, member, deadlineNs, then));
+          } else if (code.isOk()) {
+            then.accept(reply);
+          } else {
+            then.accept(
+                Replies.failure(
+                    ErrorCode.NOT_ENOUGH_REPLICAS,
+                    String.format(
+                        "daemon %s at %s cannot make a replica: %s %s",
+                        name(member.daemon()),
+                        ports.address(member.daemon()),
+                        code,
+                        reply.getMessage())));
+          }
+        });
+  }
+
+  /** A replica that is made after its volume was deleted would stay for ever. */
+  private void ensureAgain(
+      VolumeRecord volume, SetConfig set, Member member, long deadlineNs, Consumer<Reply> then) {
+    VolumeRecord now = ports.catalogue(catalogue -> catalogue.volume(volume.getVolume()));
+    if (now == null || now.getState() == VolumeRecord.State.DELETING) {
+      then.accept(
+          Replies.failure(ErrorCode.NOT_FOUND, "volume '" + volume.getName() + "' was deleted"));
+    } else {
+      ensure(volume, set, member, deadlineNs, then);
+    }
+  }
+
+  private String name(UUID id) {
+    Daemons.Daemon daemon = daemons.get(id);
+    return daemon == null || daemon.name().isEmpty() ? id.toString() : daemon.name();
+  }
+
+  private void onEnsured(VolumeRecord volume, Reply ensured, Consumer<Reply> then) {
+    if (Replies.isOk(ensured)) {
+      ports.log(
+          LogOperation.newBuilder()
+              .setPublishVolume(PublishVolume.newBuilder().setVolume(volume.getVolume())),
+          then);
+      return;
+    }
+    VolumeRecord now = ports.catalogue(catalogue -> catalogue.volume(volume.getVolume()));
+    if (now != null && now.getState() == VolumeRecord.State.LIVE) {
+      // The volume was published after all, and may be in use.
+      then.accept(made(now));
+      return;
+    }
+    LOG.warn("volume '{}' is not made: {}", volume.getName(), ensured.getMessage());
+    retire(volume, true, reply -> then.accept(ensured));
+  }
+
+  // ---- delete
+
+  public void delete(DeleteVolume request, Consumer<Reply> then) {
+    VolumeRecord volume = ports.catalogue(catalogue -> catalogue.volume(request.getName()));
+    boolean gone = volume == null || volume.getVolume() != request.getVolume();
+    if (gone && request.getVolume() != 0) {
+      // It was deleted by an earlier try.
+      then.accept(Reply.getDefaultInstance());
+    } else if (volume == null) {
+      then.accept(
+          Replies.failure(
+              ErrorCode.NOT_FOUND, "there is no volume named '" + request.getName() + "'"));
+    } else {
+      retire(volume, request.getForce(), then);
+    }
+  }
+
+  /** Logs the deletion. The volume can no longer be opened; the rest follows in the background. */
+  private void retire(VolumeRecord volume, boolean force, Consumer<Reply> then) {
+    ports.log(
+        LogOperation.newBuilder()
+            .setRetireVolume(
+                RetireVolume.newBuilder().setVolume(volume.getVolume()).setForce(force)),
+        reply -> {
+          if (Replies.isOk(reply)) {
+            remove(volume);
+          }
+          then.accept(reply);
+        });
+  }
+
+  /** Deletes the replicas and rows of a volume that is DELETING, unless that is under way. */
+  public void remove(VolumeRecord volume) {
+    if (underWay.add(volume.getVolume())) {
+      List<Runnable> deletions = new ArrayList<>();
+      int[] left = {0};
+      for (SetConfig set : configs(volume)) {
+        for (Member member : set.members()) {
+          left[0]++;
+          deletions.add(
+              () ->
+                  deleteReplica(
+                      set.set(),
+                      member.daemon(),
+                      run,
+                      () -> {
+                        left[0]--;
+                        if (left[0] == 0) {
+                          removeInodes(volume, run);
+                        }
+                      }));
+        }
+      }
+      deletions.forEach(Runnable::run);
+    }
+  }
+
+  /** Deletes a replica. Retries until the daemon confirms it, even after a long absence. */
+  private void deleteReplica(long set, UUID daemon, long started, Runnable then) {
+    if (started != run) {
+      return;
+    }
+    ports.ask(
+        daemon,
+        Request.newBuilder().setDeleteReplica(DeleteReplica.newBuilder().setSet(set)).build(),
+        ports.times().memberCallNs(),
+        reply -> {
+          ErrorCode code = Replies.code(reply);
+          boolean forgotten = daemons.get(daemon) == null;
+          if (code.isOk() || code == ErrorCode.NO_REPLICA || forgotten) {
+            then.run();
+          } else {
+            ports.after(DELETE_RETRY_NS, () -> deleteReplica(set, daemon, started, then));
+          }
+        });
+  }
+
+  private void removeInodes(VolumeRecord volume, long started) {
+    if (started != run) {
+      return;
+    }
+    ports.log(
+        LogOperation.newBuilder()
+            .setRemoveVolume(
+                RemoveVolume.newBuilder().setVolume(volume.getVolume()).setRowsMax(ROWS_PER_ENTRY)),
+        reply -> {
+          if (Replies.isOk(reply)) {
+            underWay.remove(volume.getVolume());
+          } else {
+            long pauseNs = Replies.code(reply) == ErrorCode.BUSY ? 0 : RETRY_NS;
+            ports.after(pauseNs, () -> removeInodes(volume, started));
+          }
+        });
+  }
+
+  private List<SetConfig> configs(VolumeRecord volume) {
+    List<SetConfig> configs = new ArrayList<>();
+    for (long id : volume.getSetsList()) {
+      SetRecord record = ports.catalogue(catalogue -> catalogue.set(id));
+      if (record != null) {
+        configs.add(Catalogue.config(record));
+      }
+    }
+    return configs;
+  }
+}

@@ -1,0 +1,249 @@
+package io.lockstep.metadata.server.snapshots;
+
+import io.lockstep.core.Member;
+import io.lockstep.core.MemberMode;
+import io.lockstep.core.SetConfig;
+import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.namespace.Cloning;
+import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.metadata.server.sets.Daemons;
+import io.lockstep.metadata.server.sets.MasterSettler;
+import io.lockstep.metadata.server.sets.ReplicaSets;
+import io.lockstep.metadata.server.sets.Volumes;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.AdoptConfig;
+import io.lockstep.wire.message.AdvanceClone;
+import io.lockstep.wire.message.ChangeSet;
+import io.lockstep.wire.message.CloneRecord;
+import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetRecord;
+import io.lockstep.wire.message.VolumeRecord;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Logs the steps of each clone that is under way, and has the daemons make the replicas and copies
+ * that a step asks for ({@link Cloning}). All progress is in the log, so a new leader simply does
+ * the next step.
+ *
+ * <p>The new set has no controller before the clone is done. Each copy needs all members, and is
+ * durable on all before it counts. So a daemon that restarts has missed nothing: the clone waits
+ * until it can share blocks again, and logs its new run as in step.
+ *
+ * <p>Confined to the master agent.
+ */
+public final class Clones {
+  private static final Logger LOG = LoggerFactory.getLogger(Clones.class);
+  private static final int ROWS_PER_ENTRY = 256;
+  private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(500);
+
+  /**
+   * Long enough for a machine to restart. Then the clone tries with what there is, and may fail.
+   */
+  private static final long AWAIT_NS = TimeUnit.MINUTES.toNanos(10);
+
+  private final MasterContext ports;
+  private final Volumes volumes;
+  private final ReplicaSets board;
+  private final MasterSettler settler;
+  private final Daemons daemons;
+
+  /** By new volume. A run that is not here any more does nothing. */
+  private final Map<Long, Run> runs = new HashMap<>();
+
+  public Clones(
+      MasterContext ports,
+      Volumes volumes,
+      ReplicaSets board,
+      MasterSettler settler,
+      Daemons daemons) {
+    this.ports = ports;
+    this.volumes = volumes;
+    this.board = board;
+    this.settler = settler;
+    this.daemons = daemons;
+  }
+
+  /** Called when this master begins or stops leading. */
+  public void begin() {
+    runs.clear();
+  }
+
+  /** Called about every half second for each clone that is under way. */
+  public void tick(CloneRecord clone) {
+    if (runs.containsKey(clone.getNewVolume())) {
+      return;
+    }
+    VolumeRecord volume = ports.catalogue(catalogue -> catalogue.volume(clone.getNewVolume()));
+    SetRecord set = ports.catalogue(catalogue -> catalogue.set(clone.getNewSet()));
+    if (volume == null || set == null) {
+      return;
+    }
+    LOG.info("volume {}: clone of '{}' is {}", volume.getName(), clone.getName(), clone.getPhase());
+    Run run = new Run(volume, Catalogue.config(set));
+    runs.put(volume.getVolume(), run);
+    if (clone.getPhase() == CloneRecord.Phase.PREPARING) {
+      volumes.ensureReplicas(volume, run::onEnsured);
+    } else if (clone.getPhase() == CloneRecord.Phase.COPYING) {
+      run.awaitMembers(AdvanceClone.newBuilder());
+    } else {
+      run.log(AdvanceClone.newBuilder());
+    }
+  }
+
+  /** One clone under one leader. Confined to the master agent. */
+  private final class Run {
+    private final VolumeRecord volume;
+    private SetConfig config;
+    private CopyRounds rounds;
+
+    /** Since when a member is missing; null = none is. */
+    private @Nullable Long missingSinceNs;
+
+    Run(VolumeRecord volume, SetConfig config) {
+      this.volume = volume;
+      use(config);
+    }
+
+    /** The failures so far no longer count. */
+    private void use(SetConfig next) {
+      config = next;
+      rounds = new CopyRounds(ports, board, settler, config, this::isCurrent);
+    }
+
+    private boolean isCurrent() {
+      return runs.get(volume.getVolume()) == this;
+    }
+
+    void onEnsured(Reply reply) {
+      log(AdvanceClone.newBuilder().setFailure(Replies.isOk(reply) ? "" : reply.getMessage()));
+    }
+
+    void log(AdvanceClone.Builder step) {
+      if (isCurrent()) {
+        step.setVolume(volume.getVolume()).setRowsMax(ROWS_PER_ENTRY);
+        ports.log(LogOperation.newBuilder().setAdvanceClone(step), this::onLogged);
+      }
+    }
+
+    private void onLogged(Reply reply) {
+      if (!isCurrent()) {
+        return;
+      }
+      CloneRecord clone = reply.getClone().getClone();
+      if (!Replies.isOk(reply)) {
+        // If the clone is still under way, the next tick begins another run.
+        runs.remove(volume.getVolume());
+      } else if (!Cloning.isUnderWay(clone)) {
+        LOG.info(
+            "volume {}: clone is {} {}", volume.getName(), clone.getPhase(), clone.getFailure());
+        runs.remove(volume.getVolume());
+      } else if (reply.getClone().getCopiesCount() == 0) {
+        log(AdvanceClone.newBuilder());
+      } else {
+        rounds.run(reply.getClone().getCopiesList(), this::onCopied);
+      }
+    }
+
+    private void onCopied(CopyRounds.Round round) {
+      AdvanceClone.Builder next = AdvanceClone.newBuilder().addAllWhole(round.whole());
+      if (!round.failure().isEmpty()) {
+        log(next.setFailed(round.broken().get(0)).setFailure(round.failure()));
+      } else if (round.broken().isEmpty()) {
+        log(next);
+      } else {
+        awaitMembers(next);
+      }
+    }
+
+    /** Logs the step when all members are there and know their configuration. */
+    void awaitMembers(AdvanceClone.Builder step) {
+      VolumeRecord now = ports.catalogue(catalogue -> catalogue.volume(volume.getVolume()));
+      VolumeRecord origin = ports.catalogue(catalogue -> catalogue.volume(volume.getOrigin()));
+      if (!isCurrent()
+          || now == null
+          || now.getState() != VolumeRecord.State.CLONING
+          || origin == null) {
+        runs.remove(volume.getVolume(), this);
+        return;
+      }
+      SetConfig source = board.config(origin.getSets(0));
+      boolean ready =
+          source != null
+              && source.open()
+              && config.members().stream().allMatch(member -> isReady(member, source));
+      if (ready && missingSinceNs != null) {
+        missingSinceNs = null;
+        use(config);
+      } else if (!ready && missingSinceNs == null) {
+        LOG.info(
+            "volume {}: clone waits for the replicas of {}", volume.getName(), origin.getName());
+        missingSinceNs = ports.nowNs();
+      }
+      if (ready || ports.nowNs() - missingSinceNs >= AWAIT_NS) {
+        nameNewRuns(step);
+      } else {
+        ports.after(POLL_NS, () -> awaitMembers(step));
+      }
+    }
+
+    private boolean isReady(Member member, SetConfig source) {
+      Member lender = source.memberOn(member.daemon());
+      return daemons.isAlive(member.daemon(), ports.nowNs())
+          && (lender == null || lender.equals(inStep(lender)));
+    }
+
+    private Member inStep(Member member) {
+      Daemons.Daemon daemon = daemons.get(member.daemon());
+      return daemon == null ? member : member.with(MemberMode.RW, daemon.incarnation());
+    }
+
+    private void nameNewRuns(AdvanceClone.Builder step) {
+      List<Member> members = config.members().stream().map(this::inStep).toList();
+      if (members.equals(config.members())) {
+        tellMembers(step);
+        return;
+      }
+      SetConfig next =
+          new SetConfig(
+              config.set(),
+              config.epoch() + 1,
+              config.minReplicas(),
+              true,
+              config.reopenedEpoch(),
+              members);
+      ChangeSet.Builder change =
+          ChangeSet.newBuilder()
+              .setExpectedEpoch(config.epoch())
+              .setConfig(Convert.message(next, Map.of()))
+              .setReason("a member has restarted during the clone");
+      ports.log(
+          LogOperation.newBuilder().setChangeSet(change),
+          reply -> {
+            if (Replies.isOk(reply)) {
+              use(next);
+              tellMembers(step);
+            } else {
+              runs.remove(volume.getVolume(), this);
+            }
+          });
+    }
+
+    /** A member that misses this fails its next copy, and is told again. */
+    private void tellMembers(AdvanceClone.Builder step) {
+      AdoptConfig.Builder adopt =
+          AdoptConfig.newBuilder().setConfig(Convert.message(config, daemons.addresses()));
+      Request request = Request.newBuilder().setAdoptConfig(adopt).build();
+      ports.askAll(
+          config.members(), member -> request, ports.times().memberCallNs(), replies -> log(step));
+    }
+  }
+}

@@ -1,0 +1,132 @@
+package io.lockstep.metadata.server.snapshots;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.SetConfig;
+import io.lockstep.core.Token;
+import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.metadata.server.sets.MasterSettler;
+import io.lockstep.metadata.server.sets.ReplicaSets;
+import io.lockstep.wire.message.FileCopy;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Has the members make the copies that the steps of one revert or clone ask for, one round for each
+ * step. Confined to the master agent.
+ */
+final class CopyRounds {
+  private static final long RETRY_NS = TimeUnit.MILLISECONDS.toNanos(500);
+
+  // Each try has a new object, so these tokens need only be older than all that lockd gives out.
+  private static final Token COPYING = new Token(0, 1);
+  private static final Token COPIED = new Token(0, 2);
+
+  /**
+   * The end of a round. Immutable.
+   *
+   * @param broken the copies that have failed
+   * @param failure why the first of them is not worth another try; empty = all are
+   */
+  record Round(List<FileCopy> whole, List<FileCopy> broken, String failure) {}
+
+  private final MasterContext ports;
+  private final ReplicaSets board;
+  private final MasterSettler settler;
+  private final @Nullable SetConfig target;
+  private final BooleanSupplier wanted;
+  private final CopyPatience patience = new CopyPatience();
+
+  /** The copies that the present round has started. */
+  private final List<ObjectCopy> started = new ArrayList<>();
+
+  /**
+   * @param target the set that gets the copies; null = that of their sources
+   * @param wanted false ends the copies under way
+   */
+  CopyRounds(
+      MasterContext ports,
+      ReplicaSets board,
+      MasterSettler settler,
+      @Nullable SetConfig target,
+      BooleanSupplier wanted) {
+    this.ports = ports;
+    this.board = board;
+    this.settler = settler;
+    this.target = target;
+    this.wanted = wanted;
+  }
+
+  /** Tries each copy once. If one has failed, {@code then} is called after a pause. */
+  void run(List<FileCopy> copies, Consumer<Round> then) {
+    started.clear();
+    Map<FileCopy, ErrorCode> results = new LinkedHashMap<>();
+    for (FileCopy copy : copies) {
+      copy(
+          copy,
+          code -> {
+            results.put(copy, code);
+            if (results.size() == copies.size()) {
+              Round round = judge(results);
+              ports.after(round.broken().isEmpty() ? 0 : RETRY_NS, () -> then.accept(round));
+            }
+          });
+    }
+  }
+
+  private void copy(FileCopy copy, Consumer<ErrorCode> then) {
+    SetConfig origin = board.config(copy.getSet());
+    SetConfig config = target == null ? origin : target;
+    if (origin == null || !config.isWritable()) {
+      then.accept(ErrorCode.NOT_ENOUGH_REPLICAS);
+      return;
+    }
+    ObjectCopy.Order order =
+        new ObjectCopy.Order(origin, copy.getFrom(), copy.getTo(), copy.getSize(), COPYING, COPIED);
+    // At another epoch, a heal may rewrite a source. The members check only the target's epoch.
+    BooleanSupplier valid =
+        () -> wanted.getAsBoolean() && board.epoch(origin.set()) == origin.epoch();
+    ObjectCopy next = new ObjectCopy(ports, settler, config, order, valid, then);
+    started.add(next);
+    next.start();
+  }
+
+  private Round judge(Map<FileCopy, ErrorCode> results) {
+    if (results.containsValue(ErrorCode.OK)) {
+      patience.onAdvanced();
+    } else if (started.stream().anyMatch(ObjectCopy::hasProgressed)) {
+      patience.onBroken(ports.nowNs());
+    } else {
+      patience.onStalled(ports.nowNs());
+    }
+    boolean tooLong = patience.isOver(ports.nowNs());
+    List<FileCopy> whole = new ArrayList<>();
+    List<FileCopy> broken = new ArrayList<>();
+    String failure = "";
+    for (Map.Entry<FileCopy, ErrorCode> result : results.entrySet()) {
+      ErrorCode code = result.getValue();
+      if (code.isOk()) {
+        whole.add(result.getKey());
+      } else if (tooLong || code == ErrorCode.NO_SPACE || code == ErrorCode.CORRUPT) {
+        broken.add(0, result.getKey());
+        failure = describe(code);
+      } else {
+        broken.add(result.getKey());
+      }
+    }
+    return new Round(whole, broken, failure);
+  }
+
+  private static String describe(ErrorCode code) {
+    return switch (code) {
+      case NO_SPACE -> "a disk is full, so delete files or other snapshots";
+      case CORRUPT -> "it is damaged on all replicas, so copy the other files out of .snapshots";
+      default -> "the replicas keep failing (" + code + "), see lockstep heal status";
+    };
+  }
+}

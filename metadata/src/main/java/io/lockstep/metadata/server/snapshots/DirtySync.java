@@ -1,0 +1,144 @@
+package io.lockstep.metadata.server.snapshots;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Member;
+import io.lockstep.core.SetConfig;
+import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.metadata.server.sets.MasterSettler;
+import io.lockstep.metadata.server.sets.ReplicaSets;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SyncObjects;
+import io.lockstep.wire.message.SyncObjectsReply;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+
+/**
+ * Makes durable what members in step may have in memory only: the bytes of all objects with a dirty
+ * mark. If a member fails, it is reported, and the set begins again with the others. Confined to
+ * the master agent.
+ */
+public final class DirtySync {
+  private static final long RETRY_NS = TimeUnit.MILLISECONDS.toNanos(200);
+  private static final int OBJECTS_AT_ONCE = 256;
+
+  /** A busy disk may need long for so many, so a member gets the time of this many calls. */
+  private static final int SYNC_CALLS = 5;
+
+  private final MasterContext ports;
+  private final ReplicaSets board;
+  private final MasterSettler settler;
+
+  public DirtySync(MasterContext ports, ReplicaSets board, MasterSettler settler) {
+    this.ports = ports;
+    this.board = board;
+    this.settler = settler;
+  }
+
+  /**
+   * @param then gets OK, or the last failure when the time is over
+   */
+  void sync(Collection<Long> sets, long deadlineNs, Consumer<ErrorCode> then) {
+    new Run(sets, deadlineNs, then).next();
+  }
+
+  /** One run over some sets, one after another. Confined to the master agent. */
+  private final class Run {
+    private final ArrayDeque<Long> sets;
+    private final long deadlineNs;
+    private final Consumer<ErrorCode> then;
+
+    Run(Collection<Long> sets, long deadlineNs, Consumer<ErrorCode> then) {
+      this.sets = new ArrayDeque<>(sets);
+      this.deadlineNs = deadlineNs;
+      this.then = then;
+    }
+
+    void next() {
+      Long set = sets.peek();
+      SetConfig config = set == null ? null : board.config(set);
+      if (set == null) {
+        then.accept(ErrorCode.OK);
+      } else if (config == null || !config.open()) {
+        // All members have restarted. What they had in memory only is lost.
+        then.accept(ErrorCode.SET_CLOSED);
+      } else {
+        settler.listDirty(
+            config,
+            config.readers(),
+            listed -> {
+              if (listed.failed() == null) {
+                sync(config, new ArrayList<>(listed.inodes()));
+              } else {
+                again(config, listed.failed(), listed.code());
+              }
+            });
+      }
+    }
+
+    private void sync(SetConfig config, List<Long> dirty) {
+      if (dirty.isEmpty()) {
+        sets.remove();
+        next();
+        return;
+      }
+      List<Long> some = dirty.subList(0, Math.min(OBJECTS_AT_ONCE, dirty.size()));
+      Request request =
+          Request.newBuilder()
+              .setSyncObjects(
+                  SyncObjects.newBuilder()
+                      .setSet(config.set())
+                      .setEpoch(config.epoch())
+                      .addAllInodes(some))
+              .build();
+      ports.askAll(
+          config.readers(),
+          member -> request,
+          SYNC_CALLS * ports.times().memberCallNs(),
+          replies -> {
+            if (!failed(config, replies)) {
+              sync(config, dirty.subList(some.size(), dirty.size()));
+            }
+          });
+    }
+
+    private boolean failed(SetConfig config, Map<Integer, Reply> replies) {
+      for (Member member : config.readers()) {
+        ErrorCode code = outcome(replies.get(member.id()));
+        if (!code.isOk()) {
+          again(config, member, code);
+          return true;
+        }
+      }
+      return false;
+    }
+
+    private void again(SetConfig config, Member failed, ErrorCode code) {
+      if (ports.nowNs() - deadlineNs >= 0) {
+        then.accept(code);
+        return;
+      }
+      switch (code) {
+        case STALE_EPOCH, BUSY, SET_CLOSED -> ports.after(RETRY_NS, this::next);
+        default -> settler.blame(config, failed, code, reply -> ports.after(RETRY_NS, this::next));
+      }
+    }
+  }
+
+  /** The first failure. An object that was deleted meanwhile has nothing to lose. */
+  private static ErrorCode outcome(Reply reply) {
+    for (SyncObjectsReply.Failure failure : reply.getSyncObjects().getFailuresList()) {
+      ErrorCode code = ErrorCode.ofNumber(failure.getCode());
+      if (code != ErrorCode.OBJECT_DELETED) {
+        return code;
+      }
+    }
+    return reply.getSyncObjects().getFailuresCount() > 0 ? ErrorCode.OK : Replies.code(reply);
+  }
+}

@@ -1,0 +1,212 @@
+package io.lockstep.metadata.server.snapshots;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.SetConfig;
+import io.lockstep.core.Token;
+import io.lockstep.metadata.catalogue.SnapshotOperations;
+import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.metadata.server.sets.MasterSettler;
+import io.lockstep.metadata.server.sets.ReplicaSets;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.KeepObject;
+import io.lockstep.wire.message.KeepObjectReply;
+import io.lockstep.wire.message.KeptObject;
+import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.Reply;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+
+/**
+ * Keeps the bytes of files for snapshots (P16). lockd asks for it before it lets a session write a
+ * file for the first time since the newest snapshot:
+ *
+ * <pre>
+ * log KeepObject: the copy has a number -> the members copy the file ({@link ObjectCopy})
+ *   -> log KeptObject: the copy is whole -> OK
+ * </pre>
+ *
+ * <p>Nobody can write the file before the answer is OK. If a try fails, its copy is deleted, and
+ * lockd asks again with a newer token.
+ *
+ * <p>Confined to the master agent.
+ */
+public final class ObjectKeeper {
+  private static final long RETRY_NS = TimeUnit.MILLISECONDS.toNanos(200);
+
+  /** Of one replica set: they share the disks of its members. */
+  private static final int AT_ONCE_MAX = 4;
+
+  private static final int WAITING_MAX = 1 << 14;
+
+  /** The copies of one replica set. Confined to the master agent. */
+  private static final class Line {
+    private final ArrayDeque<Copying> waiting = new ArrayDeque<>();
+    private int running;
+  }
+
+  private final MasterContext ports;
+  private final Namespace namespace;
+  private final ReplicaSets board;
+  private final MasterSettler settler;
+  private final Map<Long, Line> lines = new TreeMap<>();
+
+  /** Copies that are being made. */
+  private final Set<Long> underWay = new HashSet<>();
+
+  /** Rises with each term of lockd. A try of an older one logs nothing more. */
+  private long run;
+
+  public ObjectKeeper(
+      MasterContext ports, Namespace namespace, ReplicaSets board, MasterSettler settler) {
+    this.ports = ports;
+    this.namespace = namespace;
+    this.board = board;
+    this.settler = settler;
+    settler.onHalfCopies(this::maybeGiveUp);
+  }
+
+  /** Deletes a half copy, unless it is still being made: a former leader did not end it. */
+  private void maybeGiveUp(long copy) {
+    if (underWay.contains(copy)) {
+      return;
+    }
+    Long inode = ports.read(state -> SnapshotOperations.copiedFrom(namespace, state, copy));
+    if (inode != null && inode != 0) {
+      giveUp(inode, copy, () -> {});
+    }
+  }
+
+  private void giveUp(long inode, long copy, Runnable then) {
+    KeptObject none =
+        KeptObject.newBuilder().setInode(inode).setObject(copy).setGivenUp(true).build();
+    ports.log(
+        LogOperation.newBuilder().setKeptObject(none),
+        reply -> {
+          if (Replies.code(reply) == ErrorCode.BUSY) {
+            ports.after(RETRY_NS, () -> giveUp(inode, copy, then));
+          } else {
+            then.run();
+          }
+        });
+  }
+
+  /** Called when a term of lockd begins or ends. */
+  public void begin() {
+    run++;
+    List<Copying> dropped = new ArrayList<>();
+    for (Line line : lines.values()) {
+      dropped.addAll(line.waiting);
+      line.waiting.clear();
+    }
+    dropped.forEach(copying -> copying.then.accept(ErrorCode.CLOSING));
+  }
+
+  /**
+   * See {@link io.lockstep.lockd.server.Master#keep}.
+   *
+   * @param token newer than those of all tries before
+   * @param seal newer than {@code token}
+   */
+  public void keep(long inode, Token token, Token seal, Consumer<ErrorCode> then) {
+    Long set =
+        ports.read(
+            state ->
+                SnapshotOperations.isWanted(namespace, state, inode)
+                    ? namespace.attributes(state, inode).getSet()
+                    : 0L);
+    if (set == null) {
+      then.accept(ErrorCode.CLOSING);
+      return;
+    }
+    if (set == 0) {
+      then.accept(ErrorCode.OK);
+      return;
+    }
+    Line line = lines.computeIfAbsent(set, key -> new Line());
+    Copying copying = new Copying(inode, token, seal, line, then);
+    if (line.running < AT_ONCE_MAX) {
+      line.running++;
+      copying.start();
+    } else if (line.waiting.size() < WAITING_MAX) {
+      line.waiting.add(copying);
+    } else {
+      then.accept(ErrorCode.BUSY);
+    }
+  }
+
+  private static void leave(Line line) {
+    Copying next = line.waiting.poll();
+    if (next == null) {
+      line.running--;
+    } else {
+      next.start();
+    }
+  }
+
+  /** One try to copy one file. Confined to the master agent. */
+  private final class Copying {
+    private final long inode;
+    private final Token token;
+    private final Token seal;
+    private final Line line;
+    private final Consumer<ErrorCode> then;
+    private final long started = run;
+    private long copy;
+
+    Copying(long inode, Token token, Token seal, Line line, Consumer<ErrorCode> then) {
+      this.inode = inode;
+      this.token = token;
+      this.seal = seal;
+      this.line = line;
+      this.then = then;
+    }
+
+    void start() {
+      ports.log(
+          LogOperation.newBuilder().setKeepObject(KeepObject.newBuilder().setInode(inode)),
+          this::onNumbered);
+    }
+
+    private void onNumbered(Reply reply) {
+      KeepObjectReply numbered = reply.getKeepObject();
+      if (!Replies.isOk(reply) || numbered.getObject() == 0) {
+        end(Replies.code(reply));
+        return;
+      }
+      copy = numbered.getObject();
+      underWay.add(copy);
+      SetConfig config = board.config(numbered.getSet());
+      ObjectCopy.Order order =
+          new ObjectCopy.Order(config, inode, copy, numbered.getSize(), token, seal);
+      new ObjectCopy(ports, settler, config, order, () -> started == run, this::onCopied).start();
+    }
+
+    private void onCopied(ErrorCode code) {
+      if (!code.isOk()) {
+        giveUp(code);
+        return;
+      }
+      KeptObject kept = KeptObject.newBuilder().setInode(inode).setObject(copy).build();
+      ports.log(LogOperation.newBuilder().setKeptObject(kept), reply -> end(Replies.code(reply)));
+    }
+
+    /** Deletes the copy. It may be half on some members, and others could not heal it then. */
+    private void giveUp(ErrorCode code) {
+      ObjectKeeper.this.giveUp(inode, copy, () -> end(code));
+    }
+
+    private void end(ErrorCode code) {
+      underWay.remove(copy);
+      leave(line);
+      then.accept(code);
+    }
+  }
+}

@@ -1,0 +1,121 @@
+package io.lockstep.metadata.server.snapshots;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.NamedObjects;
+import io.lockstep.metadata.catalogue.SnapshotOperations;
+import io.lockstep.metadata.kv.KvReader;
+import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.namespace.SnapshotSpace;
+import io.lockstep.metadata.namespace.SnapshotView;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.ListSnapshotsReply;
+import io.lockstep.wire.message.MeasureSnapshot;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SessionRecord;
+import io.lockstep.wire.message.SnapshotRecord;
+import io.lockstep.wire.message.VolumeRecord;
+import io.lockstep.wire.message.VolumeSnapshotsRecord;
+import java.util.List;
+
+/**
+ * Lists and measures snapshots, and answers queries as of one (P16). A session sees only the
+ * snapshots of its own volume. No lease is asked for or granted. Immutable.
+ */
+public final class SnapshotReads {
+  private static final int FILES_PER_ANSWER = 10_000;
+
+  private final Namespace namespace;
+
+  public SnapshotReads(Namespace namespace) {
+    this.namespace = namespace;
+  }
+
+  public static boolean serves(Request request) {
+    return request.getSnapshot() != 0 || request.hasListSnapshots() || request.hasMeasureSnapshot();
+  }
+
+  public Reply read(KvReader state, Request request) {
+    return switch (request.getBodyCase()) {
+      case LIST_SNAPSHOTS -> list(state, request);
+      case MEASURE_SNAPSHOT -> measure(state, request.getMeasureSnapshot());
+      default -> query(state, request);
+    };
+  }
+
+  private static long volumeOf(Catalogue catalogue, long session) {
+    SessionRecord record = session == 0 ? null : catalogue.session(session);
+    return record == null ? 0 : record.getVolume();
+  }
+
+  private static Reply list(KvReader state, Request request) {
+    Catalogue catalogue = new Catalogue(state);
+    String name = request.getListSnapshots().getVolume();
+    VolumeRecord volume =
+        name.isEmpty()
+            ? catalogue.volume(volumeOf(catalogue, request.getSession()))
+            : catalogue.volume(name);
+    if (volume == null) {
+      return Replies.failure(ErrorCode.NOT_FOUND, "there is no volume named '" + name + "'");
+    }
+    VolumeSnapshotsRecord all = catalogue.snapshots(volume.getVolume());
+    ListSnapshotsReply.Builder list = ListSnapshotsReply.newBuilder();
+    all.getSnapshotsList().forEach(each -> list.addSnapshots(SnapshotOperations.row(each)));
+    list.addAllSchedules(all.getSchedulesList()).setRevert(all.getRevert());
+    if (!name.isEmpty()) {
+      // Clones are other volumes, of which a client of this one must learn nothing.
+      list.addAllClones(all.getClonesList());
+    }
+    return Reply.newBuilder().setListSnapshots(list).build();
+  }
+
+  /** A snapshot that has gone since it was listed uses no space. */
+  private static Reply measure(KvReader state, MeasureSnapshot request) {
+    Catalogue catalogue = new Catalogue(state);
+    VolumeRecord volume = catalogue.volume(request.getVolume());
+    List<SnapshotRecord> all =
+        volume == null ? List.of() : catalogue.snapshots(volume.getVolume()).getSnapshotsList();
+    Reply.Builder reply = Reply.newBuilder();
+    for (SnapshotRecord each : all) {
+      if (each.getSlot() == request.getSlot()) {
+        SnapshotSpace space = new SnapshotSpace(state, all, each.getSnapshot());
+        reply.setMeasureSnapshot(space.measure(request.getCursor(), FILES_PER_ANSWER));
+      }
+    }
+    return reply.build();
+  }
+
+  private Reply query(KvReader state, Request request) {
+    Catalogue catalogue = new Catalogue(state);
+    long volume = volumeOf(catalogue, request.getSession());
+    List<SnapshotRecord> snapshots = catalogue.snapshots(volume).getSnapshotsList();
+    SnapshotRecord snapshot =
+        snapshots.stream()
+            .filter(each -> each.getSlot() == request.getSnapshot())
+            .filter(each -> each.getState() == SnapshotRecord.State.READY && !each.getRestored())
+            .findFirst()
+            .orElse(null);
+    NamedObjects named = NamedObjects.of(request);
+    if (snapshot == null || named == null) {
+      return Replies.failure(ErrorCode.STALE_HANDLE, "the snapshot is not there any more");
+    }
+    SnapshotView view = new SnapshotView(state, snapshots, snapshot.getSnapshot());
+    for (long inode : named.inodes()) {
+      // Rows that have not changed since are not kept apart from those of other volumes.
+      Attributes attributes = namespace.attributes(view, inode);
+      if (attributes == null || attributes.getVolume() != volume) {
+        return Replies.failure(
+            ErrorCode.STALE_HANDLE, "inode " + inode + " is not in snapshot " + snapshot.getName());
+      }
+    }
+    Reply reply = namespace.query(view, request);
+    if (!reply.hasAttributes()) {
+      return reply;
+    }
+    Reply.Builder located = reply.toBuilder();
+    located.getAttributesBuilder().setObject(view.objectOf(reply.getAttributes().getAttributes()));
+    return located.build();
+  }
+}

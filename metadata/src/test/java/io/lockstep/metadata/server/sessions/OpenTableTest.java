@@ -1,0 +1,56 @@
+package io.lockstep.metadata.server.sessions;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** Tests what is kept for the session of a successor (P17). */
+class OpenTableTest {
+  private static final long KEPT = 10;
+  private static final long CLOSED = 11;
+  private static final long OTHER = 12;
+
+  private final OpenTable table = new OpenTable();
+
+  private void replace(long former, long next) {
+    table.inherit(next, former);
+    table.remove(former);
+  }
+
+  @Test
+  void silentSuccessorsKeepOnlyWhatTheirPredecessorHadOpen() {
+    table.add(1);
+    table.open(1, KEPT);
+    table.open(1, CLOSED);
+    replace(1, 2);
+    replace(2, 3);
+    assertThat(table.tryCondemn(OTHER)).isTrue();
+    assertThat(table.tryCondemn(CLOSED)).isFalse();
+
+    table.tell(3, List.of(KEPT), true);
+    assertThat(table.tryCondemn(CLOSED)).isTrue();
+    assertThat(table.tryCondemn(KEPT)).isFalse();
+
+    replace(3, 4);
+    table.remove(4);
+    assertThat(table.tryCondemn(KEPT)).isTrue();
+  }
+
+  @Test
+  void successorOfNoSessionIsAskedButNotAwaited() {
+    table.inherit(1, 0);
+    assertThat(table.isComplete(1)).isFalse();
+    assertThat(table.isComplete()).isTrue();
+  }
+
+  @Test
+  void newLeaderAwaitsTheSuccessorOfASessionThatHadNotReported() {
+    table.begin(List.of(1L));
+    replace(1, 2);
+    replace(1, 2);
+    assertThat(table.tryCondemn(OTHER)).isFalse();
+    table.tell(2, List.of(), true);
+    assertThat(table.tryCondemn(OTHER)).isTrue();
+  }
+}
