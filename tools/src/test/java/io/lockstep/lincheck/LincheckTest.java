@@ -57,7 +57,7 @@ class LincheckTest {
           "replication.reads.ChunkCache",
           "replication.buffer.WriteBuffer",
           "replication.pages.WritesUnderWay",
-          "storage.server.BatchReply",
+          "storage.server.objects.BatchReply",
           "storage.store.BufferPool",
           "storage.store.Loans",
           "storage.store.DiskSpace",
@@ -83,7 +83,7 @@ class LincheckTest {
           "metadata.raft.LeaderLease",
           "metadata.raft.Votes",
           "wire.master.Leader",
-          "storage.server.BatchReply",
+          "storage.server.objects.BatchReply",
           "storage.store.DiskSpace");
 
   /**

@@ -49,8 +49,8 @@ class ModulesTest {
   private static final Set<String> CIRCLES =
       Set.of(
           // An agent, and the operations that it runs on its own state.
-          "storage.server.DiskAgent",
-          "storage.server.DiskOperation",
+          "storage.server.disk.DiskAgent",
+          "storage.server.disk.DiskOperation",
           // Objects, and the table that bounds how many are in memory and have an open file.
           "storage.store.ObjectTable",
           "storage.store.StoredObject",

@@ -7,21 +7,21 @@ import java.util.concurrent.atomic.LongAdder;
 
 /** The counters of a storage daemon since its start. Guarded by its adders. */
 public final class DaemonCounters {
-  final ObjectTable.Counters objects = new ObjectTable.Counters();
-  final LongAdder writes = new LongAdder();
-  final LongAdder writeBytes = new LongAdder();
-  final LongAdder reads = new LongAdder();
-  final LongAdder readBytes = new LongAdder();
-  final LongAdder syncs = new LongAdder();
-  final LongAdder markCommits = new LongAdder();
+  public final ObjectTable.Counters objects = new ObjectTable.Counters();
+  public final LongAdder writes = new LongAdder();
+  public final LongAdder writeBytes = new LongAdder();
+  public final LongAdder reads = new LongAdder();
+  public final LongAdder readBytes = new LongAdder();
+  public final LongAdder syncs = new LongAdder();
+  public final LongAdder markCommits = new LongAdder();
   final LongAdder staleEpochs = new LongAdder();
-  final LongAdder staleTokens = new LongAdder();
-  final LongAdder busy = new LongAdder();
+  public final LongAdder staleTokens = new LongAdder();
+  public final LongAdder busy = new LongAdder();
   final LongAdder badRequests = new LongAdder();
-  final LongAdder healedObjects = new LongAdder();
-  final LongAdder healedBytes = new LongAdder();
-  final LongAdder settledObjects = new LongAdder();
-  final LongAdder quarantined = new LongAdder();
+  public final LongAdder healedObjects = new LongAdder();
+  public final LongAdder healedBytes = new LongAdder();
+  public final LongAdder settledObjects = new LongAdder();
+  public final LongAdder quarantined = new LongAdder();
 
   DaemonCounters() {}
 

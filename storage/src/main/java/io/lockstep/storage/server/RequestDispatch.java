@@ -2,7 +2,17 @@ package io.lockstep.storage.server;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
-import io.lockstep.storage.server.RequestOperation.Call;
+import io.lockstep.storage.server.disk.DaemonContext;
+import io.lockstep.storage.server.disk.DiskOperation;
+import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.storage.server.objects.BatchReply;
+import io.lockstep.storage.server.objects.Changes;
+import io.lockstep.storage.server.objects.ItemOperation;
+import io.lockstep.storage.server.objects.Listings;
+import io.lockstep.storage.server.objects.Reads;
+import io.lockstep.storage.server.objects.RequestOperation;
+import io.lockstep.storage.server.objects.RequestOperation.Call;
+import io.lockstep.storage.server.repair.Settlings;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Responder;

@@ -2,6 +2,8 @@ package io.lockstep.storage.server;
 
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Totals;
+import io.lockstep.storage.server.disk.DaemonContext;
+import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.store.DiskSpace;
 import io.lockstep.wire.message.DiskInodes;
 import io.lockstep.wire.message.ReplicaRow;

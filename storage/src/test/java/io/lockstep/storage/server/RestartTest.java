@@ -3,6 +3,7 @@ package io.lockstep.storage.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.MemberMode;
+import io.lockstep.storage.server.replicas.Census;
 import io.lockstep.storage.store.GeneratedReplica;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.ReplicaDirectory;

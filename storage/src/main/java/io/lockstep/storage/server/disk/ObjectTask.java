@@ -1,0 +1,74 @@
+package io.lockstep.storage.server.disk;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.StoredObject;
+import java.io.IOException;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs one step of a scrub on an object, and takes the result to the control agent. Confined to one
+ * disk agent once it is submitted.
+ */
+public final class ObjectTask<T> extends DiskOperation {
+  /** One step. */
+  public interface Step<T> {
+    T run(StoredObject object) throws IOException, Outcome;
+  }
+
+  private final DaemonContext context;
+  private final ObjectKey key;
+  private final Step<T> step;
+  private final BiConsumer<@Nullable T, ErrorCode> then;
+
+  private ObjectTask(
+      DaemonContext context, ObjectKey key, Step<T> step, BiConsumer<@Nullable T, ErrorCode> then) {
+    this.context = context;
+    this.key = key;
+    this.step = step;
+    this.then = then;
+  }
+
+  /**
+   * Runs the step on the object's disk agent.
+   *
+   * @param then called on the control agent, with the result or the reason why there is none
+   */
+  public static <T> void run(
+      DaemonContext context, ObjectKey key, Step<T> step, BiConsumer<@Nullable T, ErrorCode> then) {
+    context.disk(key.inode()).submit(new ObjectTask<>(context, key, step, then));
+  }
+
+  /** Makes what the steps have written durable. */
+  public static void sync(DaemonContext context, ObjectKey key, Consumer<ErrorCode> then) {
+    DiskAgent disk = context.disk(key.inode());
+    run(
+        context,
+        key,
+        object -> {
+          disk.sync(object, (code, message) -> context.toControl(() -> then.accept(code)));
+          return true;
+        },
+        (done, code) -> {
+          if (!code.isOk()) {
+            then.accept(code);
+          }
+        });
+  }
+
+  @Override
+  public boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
+    T result = step.run(agent.table().object(key));
+    context.toControl(() -> then.accept(result, ErrorCode.OK));
+    return false;
+  }
+
+  @Override
+  public void onFailed(ErrorCode code, String message) {
+    context.toControl(() -> then.accept(null, code));
+  }
+}

@@ -1,0 +1,138 @@
+package io.lockstep.storage.server.disk;
+
+import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.ScrubPosition;
+import io.lockstep.wire.message.ScrubRow;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * How far the scrub of one replica is, and what scrubs and reads have found. Confined to the
+ * control agent.
+ */
+public final class ScrubState {
+  private static final Logger LOG = LoggerFactory.getLogger(ScrubState.class);
+
+  /** Stands for the time of the last scrub if the replica was rebuilt or found damaged since. */
+  public static final long UNVERIFIED = -1;
+
+  /** Limit of lost blocks that are counted. */
+  private static final int LOST_MAX = 10_000;
+
+  /** A block that no member has right. Immutable. */
+  private record Lost(ObjectKey object, long block) {}
+
+  private final Set<Lost> lost = new HashSet<>();
+  private final ScrubRow.Builder row;
+
+  /** The blocks that were lost when the scrub began. They count until it has read everything. */
+  private int lostBefore;
+
+  private int restores;
+
+  ScrubState(long set) {
+    this.row = ScrubRow.newBuilder().setSet(set);
+  }
+
+  public ScrubRow row() {
+    long inode = lost.isEmpty() ? 0 : lost.iterator().next().object().inode();
+    return row.setLostBlocks(Math.max(lostBefore, lost.size())).setLostInode(inode).build();
+  }
+
+  public boolean isDamaged() {
+    return lostBefore > 0 || !lost.isEmpty();
+  }
+
+  /** When the last complete scrub has ended, in ms since 1970; 0 = none since it was built. */
+  public long finishedMs() {
+    return row.getFinishedMs();
+  }
+
+  /**
+   * @param finishedMs as stored; or {@link #UNVERIFIED}
+   */
+  public void onOpened(long finishedMs) {
+    row.setRebuilt(finishedMs == UNVERIFIED).setFinishedMs(Math.max(0, finishedMs));
+  }
+
+  public void onQueued() {
+    row.setRunning(true);
+  }
+
+  public void onBegun(ScrubPosition from) {
+    lostBefore = Math.max(lostBefore, lost.size());
+    lost.clear();
+    row.setRunning(true)
+        .setObjectsDone(from.objectsDone())
+        .setBytesDone(from.bytesDone())
+        .setProblem("");
+  }
+
+  /** The size of the replica now. It changes during a scrub. */
+  public void onTotals(long objects, long bytes) {
+    row.setObjectsTotal(Math.max(row.getObjectsDone(), objects))
+        .setBytesTotal(Math.max(row.getBytesDone(), bytes));
+  }
+
+  public ScrubPosition position(long inode, long offset) {
+    return new ScrubPosition(inode, offset, row.getObjectsDone(), row.getBytesDone());
+  }
+
+  /** Whether a {@code FileRestore} has a temporary file among the objects. */
+  public boolean isRestoring() {
+    return restores > 0;
+  }
+
+  public void countRestores(int more) {
+    restores += more;
+  }
+
+  public void onObject() {
+    row.setObjectsDone(row.getObjectsDone() + 1);
+  }
+
+  public void onBytes(long bytes) {
+    row.setBytesDone(row.getBytesDone() + bytes);
+  }
+
+  /**
+   * @param nowMs 0 if it did not get to the end
+   */
+  public void onEnded(long nowMs) {
+    row.setRunning(false).setFinished(row.getFinished() + 1);
+    if (nowMs != 0) {
+      lostBefore = 0;
+      row.setFinishedMs(nowMs).setRebuilt(false);
+    }
+  }
+
+  public void onWrong(ObjectKey key, List<Long> found) {
+    // Each read of a lost block finds it again.
+    List<Long> blocks =
+        found.stream().filter(block -> !lost.contains(new Lost(key, block))).toList();
+    if (!blocks.isEmpty()) {
+      LOG.warn(
+          "object {}: {} blocks are wrong, the first is {}", key, blocks.size(), blocks.get(0));
+      row.setWrongBlocks(row.getWrongBlocks() + blocks.size());
+    }
+  }
+
+  public void onRepaired(ObjectKey key, long block, boolean done) {
+    if (done) {
+      LOG.info("object {}: block {} is repaired", key, block);
+      row.setRepairedBlocks(row.getRepairedBlocks() + 1);
+      lost.remove(new Lost(key, block));
+    } else if (lost.size() < LOST_MAX && lost.add(new Lost(key, block))) {
+      onProblem(
+          "object " + key + ", block " + block + ": no other member in step has the right bytes");
+    }
+  }
+
+  public void onProblem(String problem) {
+    LOG.warn("{}", problem);
+    row.setProblem(problem);
+  }
+}

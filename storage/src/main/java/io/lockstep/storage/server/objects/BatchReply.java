@@ -1,0 +1,88 @@
+package io.lockstep.storage.server.objects;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.wire.Responder;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.SyncObjectsReply;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Collects the outcomes of a request that names many objects, and answers when the last is known.
+ * The {@link SyncObjectsReply} names the objects that failed. Guarded by its own lock.
+ */
+public final class BatchReply {
+  private final Replica replica;
+  private final Responder responder;
+  private final boolean failWhole;
+  private final ReentrantLock lock = new ReentrantLock();
+
+  @GuardedBy("lock")
+  private final SyncObjectsReply.Builder body = SyncObjectsReply.newBuilder();
+
+  @GuardedBy("lock")
+  private int missing;
+
+  @GuardedBy("lock")
+  private ErrorCode first = ErrorCode.OK;
+
+  @GuardedBy("lock")
+  private @Nullable String firstMessage;
+
+  /**
+   * @param failWhole whether the reply as a whole also fails, with the code of the first failure
+   */
+  public BatchReply(Replica replica, Responder responder, int count, boolean failWhole) {
+    this.replica = replica;
+    this.responder = responder;
+    this.missing = count;
+    this.failWhole = failWhole;
+    if (count == 0) {
+      responder.reply(
+          Reply.newBuilder().setSyncObjects(SyncObjectsReply.getDefaultInstance()).build());
+    }
+  }
+
+  /** Must be called before the outcome of the same object. */
+  void noteAllocated(long inode, long bytes) {
+    lock.lock();
+    try {
+      body.addAllocated(SyncObjectsReply.Allocated.newBuilder().setInode(inode).setBytes(bytes));
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  void onOutcome(long inode, ErrorCode code, String message) {
+    Reply answer = null;
+    lock.lock();
+    try {
+      if (!code.isOk()) {
+        body.addFailures(
+            SyncObjectsReply.Failure.newBuilder().setInode(inode).setCode(code.number()));
+        if (first.isOk()) {
+          first = code;
+          firstMessage = message;
+        }
+      }
+      missing--;
+      if (missing == 0) {
+        // An outdated epoch concerns the whole request, not one object.
+        boolean whole = failWhole || first == ErrorCode.STALE_EPOCH;
+        answer =
+            (whole && !first.isOk()
+                    ? RequestOperation.failure(replica, first, firstMessage).toBuilder()
+                    : Reply.newBuilder())
+                .setSyncObjects(body)
+                .build();
+      }
+    } finally {
+      lock.unlock();
+    }
+    if (answer != null) {
+      responder.reply(answer);
+    }
+  }
+}

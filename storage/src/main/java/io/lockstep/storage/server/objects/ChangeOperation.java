@@ -1,0 +1,189 @@
+package io.lockstep.storage.server.objects;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
+import io.lockstep.core.MemberMode;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Token;
+import io.lockstep.storage.heal.TakenRanges;
+import io.lockstep.storage.marks.Decision;
+import io.lockstep.storage.marks.Regions;
+import io.lockstep.storage.marks.WriteContext;
+import io.lockstep.storage.server.disk.DiskAgent;
+import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.store.StoredObject;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.Durability;
+import io.lockstep.wire.message.ObjectContext;
+import java.io.IOException;
+import java.util.function.Consumer;
+
+/**
+ * A client's change of one object. Checks the epoch, the member's mode and the token, updates the
+ * marks, then changes the bytes. Subclasses define the change. Confined to one disk agent once it
+ * is submitted.
+ */
+abstract class ChangeOperation extends RequestOperation {
+
+  private final ObjectContext context;
+  private StoredObject object;
+  private Replica.View view;
+  private boolean synced;
+
+  ChangeOperation(Call call, ObjectContext context) {
+    super(call);
+    this.context = context;
+  }
+
+  /** Whether the change touches bytes, not only marks. */
+  abstract boolean touchesData();
+
+  /** The bytes that may change (I13). The zeros by which the object grows do not count. */
+  abstract Regions changedBytes(StoredObject target);
+
+  /** How many more bytes the change may need on the disk; never negative. */
+  abstract long bytesNeeded(StoredObject target);
+
+  /** Refuses arguments that are invalid for any object. */
+  abstract void checkArguments() throws Outcome;
+
+  /** Changes the bytes, and records the changed ranges with {@link #take}. */
+  abstract void apply(StoredObject target) throws Outcome;
+
+  /** Whether the object's earlier changes should be durable before this one begins. */
+  boolean wantsSyncFirst(StoredObject target) throws IOException {
+    return false;
+  }
+
+  /** How durable the change must be before it is answered. */
+  Durability durability() {
+    return Durability.RECEIVED;
+  }
+
+  @Override
+  public final boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
+    checkDeadline(agent);
+    view =
+        touchesData()
+            ? replica().checkWriter(context.getEpoch())
+            : replica().checkSettling(context.getEpoch());
+    checkArguments();
+    Token token = Convert.token(context.getToken());
+    if (token.equals(Token.NONE)) {
+      throw new Outcome(ErrorCode.BAD_REQUEST, "a change needs the token of its lease");
+    }
+    object = object(agent, context.getInode());
+    if (ObjectReset.holds(agent, replica(), object, this)) {
+      return false;
+    }
+    if (!synced && wantsSyncFirst(object)) {
+      synced = true;
+      agent.sync(object, (code, message) -> agent.resume(this));
+      return false;
+    }
+    Decision decision =
+        agent
+            .markRules()
+            .onWrite(
+                object.marks(),
+                new WriteContext(
+                    token, context.getCycle(), 0, view.epoch(), context.getAbsentList()),
+                touchesData(),
+                changedBytes(object),
+                object.sizeBytes());
+    if (decision instanceof Decision.Refuse refuse) {
+      onRefused(agent, token, refuse.code());
+    }
+    checkObject(agent);
+    Decision.Admit admit = (Decision.Admit) decision;
+    if (admit.persist()) {
+      agent.putMarks(replica(), object, admit.marks(), batch, true);
+    } else {
+      object.setMarks(admit.marks());
+    }
+    object.admit();
+    return true;
+  }
+
+  private void onRefused(DiskAgent agent, Token token, ErrorCode code) throws Outcome {
+    if (code == ErrorCode.STALE_TOKEN) {
+      agent.counters().staleTokens.increment();
+    }
+    throw new Outcome(
+        code,
+        "object "
+            + object.key()
+            + " knows token "
+            + object.marks().newest()
+            + ", this change has "
+            + token);
+  }
+
+  private void checkObject(DiskAgent agent) throws Outcome {
+    if (object.failure() != null) {
+      throw new Outcome(
+          ErrorCode.IO_ERROR, "object " + object.key() + " stopped: " + object.failure());
+    }
+    if (object.isDamaged()) {
+      throw new Outcome(ErrorCode.CORRUPT, "object " + object.key() + " is damaged");
+    }
+    checkInode(agent);
+    long needed = bytesNeeded(object);
+    if (needed > 0 && !agent.space().tryTake(needed, agent.nowNs())) {
+      throw new Outcome(ErrorCode.NO_SPACE, "the disk of this member is full");
+    }
+    if (view.mode() == MemberMode.WO && agent.table().hasTooMuchTaken()) {
+      throw new Outcome(
+          ErrorCode.IO_ERROR, "too much was written while this member heals: it begins anew");
+    }
+  }
+
+  private void checkInode(DiskAgent agent) throws Outcome {
+    if (touchesData() && !object.exists()) {
+      agent.space().inodes().checkRoom(1);
+    }
+  }
+
+  @Override
+  public final void onCommitted(DiskAgent agent) throws Outcome {
+    object.onExecuted();
+    // Earlier changes of this batch may have used up the inodes.
+    checkInode(agent);
+    take(taken -> {});
+    apply(object);
+    if (durability() == Durability.RECEIVED) {
+      reply(Replies.OK);
+      agent.maybeWriteOut(object);
+      return;
+    }
+    agent.sync(
+        object,
+        durability() == Durability.DATA_AND_TIMES,
+        (code, message) -> {
+          if (code.isOk()) {
+            reply(Replies.OK);
+          } else {
+            onFailed(code, message);
+          }
+        });
+  }
+
+  /** P10: records what a client changed on a WO member, so that heal does not overwrite it. */
+  final void take(Consumer<TakenRanges> change) {
+    if (view.mode() == MemberMode.WO) {
+      object.repair().take(view.epoch(), Convert.token(context.getToken()), change);
+    }
+  }
+
+  static void checkRange(long offset, long length) throws Outcome {
+    if (offset < 0 || length < 0) {
+      throw new Outcome(
+          ErrorCode.BAD_REQUEST, "range at offset " + offset + " of " + length + " bytes");
+    }
+    if (offset > Limits.FILE_BYTES_MAX || length > Limits.FILE_BYTES_MAX - offset) {
+      throw new Outcome(ErrorCode.FILE_TOO_BIG, "beyond " + Limits.FILE_BYTES_MAX + " bytes");
+    }
+  }
+}

@@ -1,0 +1,207 @@
+package io.lockstep.storage.server.objects;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
+import io.lockstep.storage.marks.Regions;
+import io.lockstep.storage.server.DaemonCounters;
+import io.lockstep.storage.server.disk.DiskOperation;
+import io.lockstep.storage.server.objects.RequestOperation.Call;
+import io.lockstep.storage.store.StoredObject;
+import io.lockstep.wire.WrittenRanges;
+import io.lockstep.wire.message.AllocateObject;
+import io.lockstep.wire.message.Durability;
+import io.lockstep.wire.message.PreOp;
+import io.lockstep.wire.message.TruncateObject;
+import io.lockstep.wire.message.WriteObject;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+
+/** The changes that a client can make: write, pre-op, truncate and allocate. Immutable. */
+public final class Changes {
+  private Changes() {}
+
+  public static DiskOperation write(Call call, WriteObject request, DaemonCounters counters) {
+    return new ChangeOperation(call, request.getContext()) {
+      private final int length = call.payload().sizeBytes();
+      private List<Range> ranges = List.of();
+
+      @Override
+      boolean touchesData() {
+        return length > 0;
+      }
+
+      @Override
+      Regions changedBytes(StoredObject target) {
+        return Regions.of(ranges);
+      }
+
+      @Override
+      long bytesNeeded(StoredObject target) {
+        return length;
+      }
+
+      @Override
+      void checkArguments() throws Outcome {
+        ranges = WrittenRanges.of(request, length);
+        for (Range range : ranges) {
+          checkRange(range.offset(), range.length());
+        }
+      }
+
+      @Override
+      void apply(StoredObject target) throws Outcome {
+        ByteBuffer[] rest = call.payload().buffers();
+        for (Range range : ranges) {
+          take(taken -> taken.add(range.offset(), range.end()));
+          target.write(range.offset(), cut(rest, (int) range.length()));
+        }
+        counters.writes.increment();
+        counters.writeBytes.add(length);
+      }
+
+      @Override
+      Durability durability() {
+        return request.getDurability();
+      }
+    };
+  }
+
+  /** Returns views of the next {@code length} bytes of the buffers, and moves on behind them. */
+  private static ByteBuffer[] cut(ByteBuffer[] buffers, int length) {
+    List<ByteBuffer> views = new ArrayList<>(buffers.length);
+    int missing = length;
+    for (ByteBuffer buffer : buffers) {
+      int count = Math.min(missing, buffer.remaining());
+      if (count > 0) {
+        views.add(buffer.slice(buffer.position(), count));
+        buffer.position(buffer.position() + count);
+        missing -= count;
+      }
+    }
+    return views.toArray(ByteBuffer[]::new);
+  }
+
+  public static DiskOperation preOp(Call call, PreOp request) {
+    return new ChangeOperation(call, request.getContext()) {
+      @Override
+      boolean touchesData() {
+        return false;
+      }
+
+      @Override
+      Regions changedBytes(StoredObject target) {
+        return Regions.NONE;
+      }
+
+      @Override
+      long bytesNeeded(StoredObject target) {
+        return 0;
+      }
+
+      @Override
+      void checkArguments() {}
+
+      @Override
+      void apply(StoredObject target) {}
+    };
+  }
+
+  public static DiskOperation truncate(Call call, TruncateObject request) {
+    return new ChangeOperation(call, request.getContext()) {
+      @Override
+      boolean touchesData() {
+        return true;
+      }
+
+      @Override
+      long bytesNeeded(StoredObject target) {
+        return 0;
+      }
+
+      @Override
+      void checkArguments() throws Outcome {
+        checkRange(request.getSize(), 0);
+      }
+
+      @Override
+      boolean wantsSyncFirst(StoredObject target) throws IOException {
+        return target.wantsSyncBeforeCut(request.getSize());
+      }
+
+      @Override
+      Regions changedBytes(StoredObject target) {
+        // An admitted change may still make the object longer.
+        return Regions.of(
+            request.getSize(), target.hasAdmitted() ? Long.MAX_VALUE : target.sizeBytes());
+      }
+
+      @Override
+      void apply(StoredObject target) throws Outcome {
+        take(taken -> taken.truncate(request.getSize()));
+        target.truncate(request.getSize());
+      }
+    };
+  }
+
+  /**
+   * fallocate. Reserves no blocks: a later write can still find the disk full. In a zeroed range,
+   * it writes zeros where the bytes are not zero. The blocks of a punched range are returned to the
+   * disk.
+   */
+  public static DiskOperation allocate(Call call, AllocateObject request) {
+    return new ChangeOperation(call, request.getContext()) {
+      private final boolean zeroes = request.getPunchHole() || request.getZeroRange();
+      private final boolean extend = !request.getKeepSize() && !request.getPunchHole();
+
+      @Override
+      boolean touchesData() {
+        return true;
+      }
+
+      @Override
+      long bytesNeeded(StoredObject target) {
+        long end = request.getOffset() + request.getLength();
+        return request.getPunchHole() ? 0 : Math.max(0, end - target.sizeBytes());
+      }
+
+      @Override
+      void checkArguments() throws Outcome {
+        checkRange(request.getOffset(), request.getLength());
+        if (request.getLength() == 0) {
+          throw new Outcome(ErrorCode.INVALID_ARGUMENT, "nothing to allocate");
+        }
+      }
+
+      @Override
+      Regions changedBytes(StoredObject target) {
+        return zeroes
+            ? Regions.of(request.getOffset(), request.getOffset() + request.getLength())
+            : Regions.NONE;
+      }
+
+      @Override
+      void apply(StoredObject target) throws Outcome {
+        long end = request.getOffset() + request.getLength();
+        if (zeroes) {
+          take(taken -> taken.zero(request.getOffset(), end));
+        }
+        if (request.getPunchHole()) {
+          target.punch(request.getOffset(), end);
+        } else if (zeroes) {
+          target.zero(request.getOffset(), end);
+        }
+        if (extend) {
+          take(taken -> taken.extend(end));
+        }
+        if (extend && end > target.sizeBytes()) {
+          target.truncate(end);
+        } else if (!target.exists()) {
+          target.truncate(0);
+        }
+      }
+    };
+  }
+}

@@ -1,0 +1,116 @@
+package io.lockstep.storage.server.objects;
+
+import io.lockstep.core.Outcome;
+import io.lockstep.storage.heal.Found;
+import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.ReplicaDb;
+import io.lockstep.storage.store.ReplicaDirectory;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.message.ListMarksReply;
+import io.lockstep.wire.message.ObjectState;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+
+/** Lists the objects of a replica in pages, read from the database on an I/O thread. Immutable. */
+public final class Listings {
+  private static final int ENTRIES_MAX = 1024;
+
+  /** Limit of rows that one page reads, so that a page with few hits ends too. */
+  private static final int ROWS_MAX = 65_536;
+
+  private final ReplicaDb db;
+  private final ReplicaDirectory directories;
+
+  public Listings(ReplicaDb db, ReplicaDirectory directories) {
+    this.db = db;
+    this.directories = directories;
+  }
+
+  /** Objects that are dirty, half repaired, or have a pending mark for that member (0 = none). */
+  public ListMarksReply marked(long set, long cursor, int forMember, int entriesMax)
+      throws IOException, Outcome {
+    Predicate<ObjectMarks> wanted =
+        marks -> !marks.isSettled() || (forMember != 0 && marks.hasPendingFor(forMember));
+    return page(set, cursor, true, entriesMax, wanted);
+  }
+
+  /** Lists all objects and tombstones. */
+  public ListMarksReply all(long set, long cursor, int entriesMax) throws IOException, Outcome {
+    return page(set, cursor, false, entriesMax, marks -> true);
+  }
+
+  private ListMarksReply page(
+      long set, long cursor, boolean markedOnly, int entriesMax, Predicate<ObjectMarks> wanted)
+      throws IOException, Outcome {
+    ListMarksReply.Builder reply = ListMarksReply.newBuilder();
+    int max = entriesMax <= 0 ? ENTRIES_MAX : Math.min(entriesMax, ENTRIES_MAX);
+    boolean[] more = new boolean[1];
+    List<ObjectKey> keys = new ArrayList<>();
+    List<ObjectMarks> found = new ArrayList<>();
+    db.scan(
+        set,
+        cursor,
+        markedOnly,
+        (key, marks) -> {
+          if (!wanted.test(marks)) {
+            return true;
+          }
+          if (keys.size() >= max) {
+            more[0] = true;
+            return false;
+          }
+          keys.add(key);
+          found.add(marks);
+          return true;
+        });
+    for (int i = 0; i < keys.size(); i++) {
+      reply.addObjects(state(keys.get(i), found.get(i)));
+    }
+    return reply.setEnd(!more[0]).build();
+  }
+
+  private ObjectState state(ObjectKey key, ObjectMarks marks) {
+    try {
+      BasicFileAttributes file =
+          Files.readAttributes(directories.object(key), BasicFileAttributes.class);
+      long modifiedNs = file.lastModifiedTime().to(TimeUnit.NANOSECONDS);
+      return Replica.state(key.inode(), marks, true, file.size())
+          .setMtime(Convert.timestamp(modifiedNs))
+          .build();
+    } catch (IOException e) {
+      return Replica.state(key.inode(), marks, false, 0).build();
+    }
+  }
+
+  /** One page of local objects that a heal of this replica has to repair. */
+  public record OwnPage(List<Found> objects, boolean end) {}
+
+  public OwnPage own(long set, long cursor) throws IOException, Outcome {
+    List<Found> found = new ArrayList<>();
+    boolean[] more = new boolean[1];
+    int[] rows = new int[1];
+    db.scan(
+        set,
+        cursor,
+        true,
+        (key, marks) -> {
+          rows[0]++;
+          if (found.size() >= ENTRIES_MAX || (rows[0] > ROWS_MAX && !found.isEmpty())) {
+            more[0] = true;
+            return false;
+          }
+          if (!marks.isSettled()) {
+            found.add(new Found(key.inode(), 0, marks.dirty()));
+          }
+          return true;
+        });
+    return new OwnPage(found, !more[0]);
+  }
+}

@@ -1,0 +1,222 @@
+package io.lockstep.storage.server.objects;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Token;
+import io.lockstep.storage.marks.Decision;
+import io.lockstep.storage.marks.MarkedRegions;
+import io.lockstep.storage.marks.Regions;
+import io.lockstep.storage.server.disk.DiskAgent;
+import io.lockstep.storage.server.disk.DiskOperation;
+import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.storage.server.objects.RequestOperation.Call;
+import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.store.StoredObject;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.Payload;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.HashObject;
+import io.lockstep.wire.message.HashObjectReply;
+import io.lockstep.wire.message.ObjectContext;
+import io.lockstep.wire.message.ObjectState;
+import io.lockstep.wire.message.PullObject;
+import io.lockstep.wire.message.ReadObject;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.SealObject;
+import io.lockstep.wire.message.SeekObject;
+import io.lockstep.wire.message.SeekObjectReply;
+import io.lockstep.wire.message.StatObject;
+import java.io.IOException;
+
+/** Operations that read or seal an object, for clients, members and the master. Immutable. */
+public final class Reads {
+  /** Limit of blocks in one HashObject: 16 MiB. */
+  static final int HASH_BLOCKS_MAX = 4096;
+
+  private Reads() {}
+
+  /** A client's read of an object. Only an RW member answers it (I4). */
+  private abstract static class ClientRead extends RequestOperation {
+    private final ObjectContext context;
+
+    ClientRead(Call call, ObjectContext context) {
+      super(call);
+      this.context = context;
+    }
+
+    abstract void answer(DiskAgent agent, StoredObject object) throws Outcome;
+
+    @Override
+    public final boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
+      checkDeadline(agent);
+      replica().checkReader(context.getEpoch());
+      StoredObject object = object(agent, context.getInode());
+      if (object.marks().tombstone()) {
+        throw new Outcome(ErrorCode.OBJECT_DELETED, "object " + object.key() + " is dead");
+      }
+      answer(agent, object);
+      return false;
+    }
+  }
+
+  /** Reads bytes for a client. */
+  public static DiskOperation read(Call call, ReadObject request) {
+    return new ClientRead(call, request.getContext()) {
+      @Override
+      void answer(DiskAgent agent, StoredObject object) throws Outcome {
+        checkRead(request.getOffset(), request.getLength());
+        Payload bytes = object.read(request.getOffset(), request.getLength());
+        agent.counters().reads.increment();
+        agent.counters().readBytes.add(bytes.sizeBytes());
+        reply(Replies.OK, bytes);
+      }
+    };
+  }
+
+  /** Finds the next data or hole for a client. The rules of a read apply. */
+  public static DiskOperation seek(Call call, SeekObject request) {
+    return new ClientRead(call, request.getContext()) {
+      @Override
+      void answer(DiskAgent agent, StoredObject object) throws Outcome {
+        checkRead(request.getOffset(), 0);
+        long found = object.seek(request.getOffset(), request.getHole());
+        SeekObjectReply.Builder body = SeekObjectReply.newBuilder();
+        if (found >= 0) {
+          body.setOffset(found);
+        }
+        reply(Reply.newBuilder().setSeekObject(body).build());
+      }
+    };
+  }
+
+  /**
+   * Reads bytes for heal and settling, and says whether they are dirty. A member in any mode
+   * answers.
+   */
+  public static DiskOperation pull(Call call, PullObject request) {
+    return new RequestOperation(call) {
+      @Override
+      public boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
+        checkDeadline(agent);
+        checkRead(request.getOffset(), request.getLength());
+        StoredObject object = object(agent, request.getInode());
+        Regions pulled = Regions.of(request.getOffset(), request.getOffset() + request.getLength());
+        boolean dirty = !pulled.narrowedTo(object.marks().regions().unsettled()).isEmpty();
+        reply(
+            Reply.newBuilder().setObjectState(ObjectState.newBuilder().setDirty(dirty)).build(),
+            object.read(request.getOffset(), request.getLength()));
+        return false;
+      }
+    };
+  }
+
+  /** Returns an object's state. CORRUPT if damaged, so that no member heals from it (P15). */
+  public static DiskOperation stat(Call call, StatObject request) {
+    return new RequestOperation(call) {
+      @Override
+      public boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
+        StoredObject object = object(agent, request.getInode());
+        if (object.failure() != null) {
+          throw new Outcome(ErrorCode.IO_ERROR, "stopped: " + object.failure());
+        }
+        object.refresh();
+        boolean halfRepaired = object.marks().healing() && !request.getSettling();
+        if (object.isDamaged() || halfRepaired) {
+          throw new Outcome(
+              ErrorCode.CORRUPT,
+              "object "
+                  + object.key()
+                  + " is damaged or half repaired: its record says "
+                  + object.marks().size()
+                  + " bytes, the disk "
+                  + object.sizeBytes());
+        }
+        Reply.Builder reply = state(object).toBuilder();
+        ObjectState.Builder state =
+            reply.getObjectStateBuilder().setStamp(object.repair().stamp(agent.nowNs()));
+        if (agent.marksRegions()) {
+          MarkedRegions regions = object.marks().regions();
+          state
+              .setUnsettledRegions(ByteString.copyFrom(regions.unsettled().encode()))
+              .setMissedRegions(ByteString.copyFrom(regions.missed().encode()));
+        }
+        reply(reply.build());
+        return false;
+      }
+    };
+  }
+
+  public static DiskOperation hash(Call call, HashObject request) {
+    return new RequestOperation(call) {
+      @Override
+      public boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
+        checkDeadline(agent);
+        if (request.getOffset() < 0 || request.getOffset() % Limits.BLOCK_BYTES != 0) {
+          throw new Outcome(
+              ErrorCode.BAD_REQUEST, "offset " + request.getOffset() + " is in a block");
+        }
+        StoredObject object = object(agent, request.getInode());
+        int blocks = Math.max(0, Math.min(request.getBlocks(), HASH_BLOCKS_MAX));
+        object.refresh();
+        byte[] sums = object.audit().hashDisk(request.getOffset(), blocks);
+        reply(
+            Reply.newBuilder()
+                .setHashObject(
+                    HashObjectReply.newBuilder()
+                        .setSize(object.sizeBytes())
+                        .setCrcs(ByteString.copyFrom(sums))
+                        .setExists(object.exists()))
+                .build());
+        return false;
+      }
+    };
+  }
+
+  /** Stores a newer token as the fence, and makes the old holder's writes durable (P1). */
+  public static DiskOperation seal(Call call, SealObject request) {
+    return new RequestOperation(call) {
+      private StoredObject object;
+
+      @Override
+      public boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
+        // A new run may have lost writes with its power. The master would copy from it (P3).
+        Replica.View view = replica().checkSettling(request.getEpoch());
+        object = object(agent, request.getInode());
+        Token token = Convert.token(request.getToken());
+        Decision decision =
+            agent.markRules().onSeal(object.marks(), token, view.config().absent(), view.epoch());
+        if (decision instanceof Decision.Refuse refuse) {
+          throw new Outcome(
+              refuse.code(), "object " + object.key() + " knows token " + object.marks().newest());
+        }
+        Decision.Admit admit = (Decision.Admit) decision;
+        if (admit.persist()) {
+          agent.putMarks(replica(), object, admit.marks(), batch, true);
+        }
+        return true;
+      }
+
+      @Override
+      public void onCommitted(DiskAgent agent) {
+        agent.sync(
+            object,
+            (code, message) -> {
+              if (code.isOk()) {
+                reply(state(object));
+              } else {
+                onFailed(code, message);
+              }
+            });
+      }
+    };
+  }
+
+  private static void checkRead(long offset, int length) throws Outcome {
+    if (offset < 0 || length < 0 || length > Limits.PAYLOAD_BYTES_MAX) {
+      throw new Outcome(
+          ErrorCode.BAD_REQUEST, "read at offset " + offset + " of " + length + " bytes");
+    }
+  }
+}

@@ -1,0 +1,148 @@
+package io.lockstep.storage.server.repair;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
+import io.lockstep.storage.heal.HealEffect;
+import io.lockstep.storage.server.disk.DaemonContext;
+import io.lockstep.storage.server.disk.DiskAgent;
+import io.lockstep.storage.server.disk.DiskOperation;
+import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.store.Loan;
+import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.StoredObject;
+import java.io.IOException;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Lets one object share a range with another object of the same daemon. The disk agent of the
+ * lender opens a {@link Loan}, and that of the borrower takes it. Each first syncs its object,
+ * once. If either declines, the caller copies the bytes instead. Both act after the commit of their
+ * batch, which may have changed their checksums. Immutable.
+ */
+final class BlockSharing {
+  /** Called on any thread when the sharing has ended. */
+  interface Listener {
+    /**
+     * {@code rest} are the parts that must still be copied; null if nothing was shared. With {@code
+     * whole}, all other ranges were shared, too.
+     */
+    void onEnded(ErrorCode code, @Nullable List<Range> rest, boolean whole);
+  }
+
+  private final DaemonContext context;
+  private final RepairOperation.Owner owner;
+  private final HealEffect.Share share;
+  private final ObjectKey lender;
+  private final Listener listener;
+
+  BlockSharing(
+      DaemonContext context,
+      RepairOperation.Owner owner,
+      HealEffect.Share share,
+      ObjectKey lender,
+      Listener listener) {
+    this.context = context;
+    this.owner = owner;
+    this.share = share;
+    this.lender = lender;
+    this.listener = listener;
+  }
+
+  /** With {@code mayShareWhole}, a large object is shared whole. */
+  void start(boolean mayShareWhole) {
+    boolean whole = mayShareWhole && context.data().level() >= FeatureLevel.SECOND;
+    context.disk(lender.inode()).submit(new Lend(whole));
+  }
+
+  /** Confined to the disk agent of the lender. */
+  private final class Lend extends DiskOperation {
+    private final boolean whole;
+    private boolean synced;
+
+    Lend(boolean whole) {
+      this.whole = whole;
+    }
+
+    @Override
+    public boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
+      owner.replica().checkEpoch(owner.epoch());
+      checkReplica();
+      StoredObject object = agent.table().object(lender);
+      if (!synced && Loan.isWorthIt(context.layers(), object.sizeBytes())) {
+        synced = true;
+        agent.sync(object, (code, message) -> agent.resume(this));
+        return false;
+      }
+      return true;
+    }
+
+    @Override
+    public void onCommitted(DiskAgent agent) throws IOException, Outcome {
+      checkReplica();
+      StoredObject object = agent.table().object(lender);
+      Loan loan = agent.isSyncing(object) ? null : tryOpen(object);
+      if (loan == null) {
+        listener.onEnded(ErrorCode.OK, null, false);
+      } else {
+        context.disk(share.inode()).resume(new Borrow(loan));
+      }
+    }
+
+    private @Nullable Loan tryOpen(StoredObject object) throws IOException, Outcome {
+      Loan loan = whole ? Loan.tryOpenWhole(context.layers(), object) : null;
+      return loan != null ? loan : Loan.tryOpen(context.layers(), object, share.range());
+    }
+
+    private void checkReplica() throws Outcome {
+      if (!context.replicas().containsKey(lender.set())) {
+        throw new Outcome(ErrorCode.NO_REPLICA, "the replica of object " + lender + " is deleted");
+      }
+    }
+
+    @Override
+    public void onFailed(ErrorCode code, String message) {
+      listener.onEnded(code, null, false);
+    }
+  }
+
+  /** Confined to the disk agent of the borrower. */
+  private final class Borrow extends RepairOperation {
+    private final Loan loan;
+    private boolean synced;
+
+    Borrow(Loan loan) {
+      super(BlockSharing.this.owner, share.inode(), (code, sums, object) -> end(loan, code, null));
+      this.loan = loan;
+    }
+
+    @Override
+    boolean onRepair(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
+      checkOwner();
+      if (!synced) {
+        synced = true;
+        agent.sync(object(), (code, message) -> onSynced(agent, code, message));
+        return false;
+      }
+      if (!agent.space().tryTake(loan.rowBytes(), agent.nowNs())) {
+        throw new Outcome(ErrorCode.NO_SPACE, "the disk of this member is full");
+      }
+      return true;
+    }
+
+    @Override
+    public void onCommitted(DiskAgent agent) throws IOException, Outcome {
+      owner.replica().checkEpoch(owner.epoch());
+      checkOwner();
+      boolean given = !agent.isSyncing(object()) && loan.tryGiveTo(object());
+      end(loan, ErrorCode.OK, given ? loan.rest() : null);
+    }
+  }
+
+  private void end(Loan loan, ErrorCode code, @Nullable List<Range> rest) {
+    loan.close();
+    listener.onEnded(code, rest, rest != null && loan.isWhole());
+  }
+}

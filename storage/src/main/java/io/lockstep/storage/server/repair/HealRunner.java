@@ -1,0 +1,340 @@
+package io.lockstep.storage.server.repair;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
+import io.lockstep.core.Member;
+import io.lockstep.core.Outcome;
+import io.lockstep.storage.heal.Found;
+import io.lockstep.storage.heal.HealEffect;
+import io.lockstep.storage.heal.Healer;
+import io.lockstep.storage.heal.SourceState;
+import io.lockstep.storage.marks.DirtyMark;
+import io.lockstep.storage.marks.Regions;
+import io.lockstep.storage.server.disk.DaemonContext;
+import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.storage.server.objects.Listings;
+import io.lockstep.storage.server.replicas.ConfigKeeper;
+import io.lockstep.storage.server.replicas.MasterLink;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.Peer;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.ListMarks;
+import io.lockstep.wire.message.ListMarksReply;
+import io.lockstep.wire.message.ListObjects;
+import io.lockstep.wire.message.ObjectState;
+import io.lockstep.wire.message.PendingMark;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.ReportHealed;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetConfigMessage;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs one {@link Healer} at one epoch. It carries out the healer's effects and returns the answers
+ * to it, until the replica is RW or the epoch has ended. Confined to the control agent.
+ */
+public final class HealRunner implements RepairSteps.Machine {
+  private static final Logger LOG = LoggerFactory.getLogger(HealRunner.class);
+  private static final int PAGE_ENTRIES = 256;
+
+  private final DaemonContext context;
+  private final MasterLink master;
+  private final ConfigKeeper configs;
+  private final Listings listings;
+  private final Replica replica;
+  private final Replica.View view;
+  private final Healer healer;
+  private final RepairSteps steps;
+  private final long beganNs;
+
+  /** The highest offset that any try has reached in each unfinished object. */
+  private final Map<Long, Long> reached = new HashMap<>();
+
+  private boolean stopped;
+  private long counted;
+
+  public HealRunner(
+      DaemonContext context,
+      MasterLink master,
+      ConfigKeeper configs,
+      Listings listings,
+      Replica replica,
+      Replica.View view,
+      long compared) {
+    this.context = context;
+    this.master = master;
+    this.configs = configs;
+    this.listings = listings;
+    this.replica = replica;
+    this.view = view;
+    this.beganNs = context.nowNs();
+    this.healer = new Healer(view.config().readers().stream().map(Member::id).toList(), compared);
+    // Addresses may change within an epoch, so they are looked up for each call.
+    this.steps =
+        new RepairSteps(
+            context, replica, view.epoch(), null, member -> replica.view().address(member), this);
+  }
+
+  public long epoch() {
+    return view.epoch();
+  }
+
+  public long objectsDone() {
+    return healer.objectsDone();
+  }
+
+  public long objectsFound() {
+    return healer.objectsFound();
+  }
+
+  public long ageMs() {
+    return TimeUnit.NANOSECONDS.toMillis(context.nowNs() - beganNs);
+  }
+
+  public void start() {
+    LOG.info(
+        "set {}: heal begins at epoch {} from {}",
+        Long.toHexString(replica.set),
+        view.epoch(),
+        view.config().readers().stream().map(Member::id).toList());
+    run(healer.onStart());
+  }
+
+  /** Ends the heal because another epoch was adopted. Answers that still arrive are ignored. */
+  public void stop() {
+    stopped = true;
+  }
+
+  private void run(List<HealEffect> effects) {
+    if (healer.state() == Healer.State.REPAIRING || healer.state() == Healer.State.REPORTING) {
+      replica.stalls.onAdvanced(replica.set, 0);
+    }
+    context.counters().healedObjects.add(healer.objectsDone() - counted);
+    counted = healer.objectsDone();
+    for (HealEffect effect : effects) {
+      if (effect instanceof HealEffect.ListSource list) {
+        listSource(list);
+      } else if (effect instanceof HealEffect.ListOwn list) {
+        listOwn(list);
+      } else if (effect instanceof HealEffect.Compared compared) {
+        onCompared(compared.inode());
+      } else if (effect instanceof HealEffect.Report) {
+        report();
+      } else if (effect instanceof HealEffect.Pause pause) {
+        context
+            .control()
+            .schedule(
+                pause.delayNs(), () -> ifRunning(() -> run(healer.onPauseOver(pause.sweep()))));
+      } else if (effect instanceof HealEffect.Compare compare) {
+        onReached(compare.inode(), compare.offset());
+        inTurn(effect);
+      } else if (effect instanceof HealEffect.Copy) {
+        inTurn(effect);
+      } else {
+        if (effect instanceof HealEffect.Finish finish) {
+          reached.remove(finish.inode());
+          replica.stalls.onAdvanced(replica.set, finish.inode());
+        }
+        steps.run(effect);
+      }
+    }
+  }
+
+  private void onReached(long inode, long offset) {
+    if (offset > reached.getOrDefault(inode, -1L)) {
+      reached.put(inode, offset);
+      replica.stalls.onAdvanced(replica.set, inode);
+    }
+  }
+
+  /** Runs a step that reads or copies bytes when the rate of the daemon allows it. */
+  private void inTurn(HealEffect effect) {
+    long delayNs = context.healRate().delayNs(context.nowNs());
+    Runnable step = () -> steps.run(effect);
+    if (delayNs == 0) {
+      step.run();
+    } else {
+      context.control().schedule(delayNs, () -> ifRunning(step));
+    }
+  }
+
+  private void onCompared(long inode) {
+    try {
+      context.db().putCompared(replica.set, inode);
+    } catch (IOException e) {
+      replica.note("heal: its progress is not stored: " + e.getMessage());
+    }
+  }
+
+  private void ifRunning(Runnable step) {
+    if (!stopped) {
+      step.run();
+    }
+  }
+
+  private void listSource(HealEffect.ListSource effect) {
+    Request.Builder request = Request.newBuilder();
+    if (effect.all()) {
+      request.setListObjects(
+          ListObjects.newBuilder()
+              .setSet(replica.set)
+              .setCursor(effect.cursor())
+              .setEntriesMax(PAGE_ENTRIES));
+    } else {
+      request.setListMarks(
+          ListMarks.newBuilder()
+              .setSet(replica.set)
+              .setEpoch(view.epoch())
+              .setForMember(view.member())
+              .setCursor(effect.cursor())
+              .setEntriesMax(PAGE_ENTRIES));
+    }
+    Peer source = context.member(replica, effect.member(), replica.view().address(effect.member()));
+    if (source == null) {
+      onListed(effect, Replies.failure(ErrorCode.DISCONNECTED, "it is away"));
+      return;
+    }
+    source.call(
+        request.build(),
+        context.options().callTimeoutNs(),
+        (reply, payload) -> {
+          payload.release();
+          context.toControl(() -> onListed(effect, reply));
+        });
+  }
+
+  private void onListed(HealEffect.ListSource effect, Reply reply) {
+    ErrorCode code = Replies.code(reply);
+    if (!code.isOk()) {
+      onFailure(
+          0,
+          "member "
+              + effect.member()
+              + " does not list its marks: "
+              + code
+              + " "
+              + reply.getMessage());
+      configs.onEpochHeard(replica.set, reply.getConfig().getEpoch());
+    }
+    ListMarksReply page = reply.getListMarks();
+    List<Found> found = new ArrayList<>();
+    for (ObjectState object : page.getObjectsList()) {
+      found.add(new Found(object.getInode(), pendingVersion(object), dirty(object)));
+    }
+    ErrorCode heard = code.isOk() && !reply.hasListMarks() ? ErrorCode.BAD_REQUEST : code;
+    ifRunning(
+        () -> run(healer.onListed(effect.sweep(), effect.member(), heard, found, page.getEnd())));
+  }
+
+  private static @Nullable DirtyMark dirty(ObjectState object) {
+    return object.getDirty()
+        ? new DirtyMark(Convert.token(object.getDirtyToken()), object.getDirtyCycle(), 0)
+        : null;
+  }
+
+  private long pendingVersion(ObjectState object) {
+    for (PendingMark mark : object.getPendingList()) {
+      if (mark.getMember() == view.member()) {
+        return mark.getVersion();
+      }
+    }
+    return 0;
+  }
+
+  private void listOwn(HealEffect.ListOwn effect) {
+    context.onIo(
+        () -> {
+          Listings.OwnPage page = new Listings.OwnPage(List.of(), true);
+          ErrorCode code = ErrorCode.OK;
+          try {
+            page = listings.own(replica.set, effect.cursor());
+          } catch (IOException e) {
+            code = ErrorCode.IO_ERROR;
+          } catch (Outcome e) {
+            code = e.code();
+          }
+          ErrorCode outcome = code;
+          Listings.OwnPage found = page;
+          context.toControl(
+              () ->
+                  ifRunning(
+                      () ->
+                          run(
+                              healer.onOwnListed(
+                                  effect.sweep(), outcome, found.objects(), found.end()))));
+        });
+  }
+
+  private void report() {
+    master.ask(
+        Request.newBuilder()
+            .setReportHealed(
+                ReportHealed.newBuilder()
+                    .setSet(replica.set)
+                    .setEpoch(view.epoch())
+                    .setMember(view.member())
+                    .setIncarnation(context.data().incarnation()))
+            .build(),
+        reply -> ifRunning(() -> onReported(reply)));
+  }
+
+  private void onReported(Reply reply) {
+    ErrorCode code = Replies.code(reply);
+    LOG.info(
+        "set {}: healed {} objects at epoch {}: master says {} {}",
+        Long.toHexString(replica.set),
+        healer.objectsDone(),
+        view.epoch(),
+        code,
+        reply.getMessage());
+    if (code.isOk()) {
+      replica.note("");
+    }
+    run(healer.onReported(code));
+    for (SetConfigMessage config : reply.getSetConfigs().getSetsList()) {
+      configs.adopt(config, (ignored, message) -> {});
+    }
+  }
+
+  @Override
+  public void onStat(long task, ErrorCode code, SourceState found) {
+
+    ifRunning(() -> run(healer.onStat(task, code, found)));
+  }
+
+  @Override
+  public void onCompared(long task, ErrorCode code, byte[] source, byte[] local) {
+
+    // Only the answer says how much there was to read. Copying the same bytes does not count again.
+    long blocks = source.length / Integer.BYTES;
+    context.healRate().onUsed(blocks * Limits.BLOCK_BYTES, context.nowNs());
+    ifRunning(() -> run(healer.onCompared(task, code, source, local)));
+  }
+
+  @Override
+  public void onDone(long task, ErrorCode code) {
+
+    ifRunning(() -> run(healer.onDone(task, code)));
+  }
+
+  @Override
+  public void onBegun(long task, ErrorCode code, Regions scope) {
+    ifRunning(() -> run(healer.onBegun(task, code, scope)));
+  }
+
+  @Override
+  public void onFailure(long inode, String cause) {
+    if (!stopped) {
+      replica.note("heal: " + cause);
+      replica.stalls.onFailed(replica.set, inode, cause, context.nowNs());
+    }
+  }
+}

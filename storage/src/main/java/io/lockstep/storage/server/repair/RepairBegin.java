@@ -1,0 +1,172 @@
+package io.lockstep.storage.server.repair;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
+import io.lockstep.core.Member;
+import io.lockstep.core.MemberMode;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
+import io.lockstep.storage.heal.HealEffect;
+import io.lockstep.storage.heal.HealRules;
+import io.lockstep.storage.heal.SourceState;
+import io.lockstep.storage.marks.Decision;
+import io.lockstep.storage.marks.Regions;
+import io.lockstep.storage.server.disk.DiskAgent;
+import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.store.RepairState;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The first local step of a repair. Takes the object for its task, copies the source's token, marks
+ * and size, and decides which bytes are compared (I13). Confined to one disk agent once it is
+ * submitted.
+ */
+final class RepairBegin extends RepairOperation {
+  private final HealEffect.Begin begin;
+  private final SourceState source;
+  private final BiConsumer<ErrorCode, Regions> then;
+  private Regions scope = Regions.ALL;
+
+  /**
+   * @param then gets the bytes that are still to be compared
+   */
+  RepairBegin(Owner owner, HealEffect.Begin begin, BiConsumer<ErrorCode, Regions> then) {
+    super(owner, begin.inode(), (code, sums, object) -> then.accept(code, Regions.ALL));
+    this.begin = begin;
+    this.source = begin.source();
+    this.then = then;
+  }
+
+  /**
+   * A heal can begin a stopped object anew, but not if a client wrote to it at this epoch: the
+   * source may not have those bytes yet.
+   */
+  @Override
+  boolean servesStopped(DiskAgent agent) {
+    return !owner.settling() && !taken().isTouched() && !agent.isSyncing(object());
+  }
+
+  @Override
+  boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
+    if (object().hasAdmitted()) {
+      agent.resume(this);
+      return false;
+    }
+    checkSeal(object().marks().newest());
+    checkSeal(source.newest());
+    // Tasks of settlers are negative.
+    if (!owner.settling() && object().repairTask() < 0) {
+      throw new Outcome(ErrorCode.CONFLICT, "the object is being settled");
+    }
+    if (!object().exists() && !object().marks().tombstone() && source.sizeBytes() > 0) {
+      agent.space().inodes().checkRoomForRepair();
+    }
+    scope = scope(agent);
+    Decision decision =
+        agent
+            .markRules()
+            .onRepairBegin(
+                object().marks(),
+                source.newest(),
+                object().repair().uncleared(begin.sourceDirty()),
+                outOfStep(),
+                owner.epoch(),
+                scope);
+    if (decision instanceof Decision.Refuse refuse) {
+      throw new Outcome(refuse.code(), "object " + object().key() + " is dead here");
+    }
+    Decision.Admit admit = (Decision.Admit) decision;
+    if (admit.persist()) {
+      agent.putMarks(owner.replica(), object(), admit.marks(), batch, true);
+    }
+    return true;
+  }
+
+  private Regions scope(DiskAgent agent) throws Outcome {
+    if (object().isLost()) {
+      return Regions.ALL;
+    }
+    object().refresh();
+    if (!agent.marksRegions() || object().isDamaged()) {
+      return Regions.ALL;
+    }
+    Replica.View view = owner.replica().view();
+    boolean inStep =
+        view.config().readers().stream().anyMatch(member -> member.id() == view.member());
+    // No mark tells of a file that something else has cut off.
+    Regions tail =
+        Regions.of(
+            Math.min(object().sizeBytes(), source.sizeBytes()),
+            Math.max(object().sizeBytes(), source.sizeBytes()));
+    return agent
+        .healRules()
+        .scope(object().marks().regions(), source, inStep)
+        .union(tail)
+        .alignedTo(Limits.BLOCK_BYTES);
+  }
+
+  /**
+   * Other members that are out of step and that the source has a pending mark about. This copy
+   * needs the same marks: it may become the only one that they can heal from.
+   */
+  private Set<Integer> outOfStep() {
+    Replica.View view = owner.replica().view();
+    Set<Integer> missing = new TreeSet<>();
+    for (Member member : view.config().members()) {
+      boolean other = member.id() != view.member() && member.mode() != MemberMode.RW;
+      if (other && source.missedBy().contains(member.id())) {
+        missing.add(member.id());
+      }
+    }
+    return missing;
+  }
+
+  @Override
+  public void onCommitted(DiskAgent agent) throws Outcome {
+    if (object().isLost()) {
+      if (!scope.equals(Regions.ALL)) {
+        throw new Outcome(ErrorCode.IO_ERROR, "object " + object().key() + " has just failed");
+      }
+      object().renew();
+    }
+    HealRules rules = agent.healRules();
+    boolean superseded = rules.isSuperseded(taken(), source.newest());
+    if (owner.settling() || superseded) {
+      object().repair().clearTaken();
+    }
+    // The last try has left alone what the former holder wrote.
+    long offsetMax = superseded || !rules.keepsPosition() ? 0 : object().sizeBytes();
+    long offset = object().repair().resume(basis(), offsetMax - offsetMax % Limits.BLOCK_BYTES);
+    Regions rest = scope.narrowedTo(Regions.of(offset, Long.MAX_VALUE));
+    if (begin.continues()) {
+      object().continueRepair(owner.task());
+    } else {
+      object().beginRepair(owner.task(), rest);
+    }
+    resize(rules);
+    then.accept(ErrorCode.OK, rest);
+  }
+
+  private RepairState.@Nullable Basis basis() {
+    if (!owner.settling()) {
+      return new RepairState.Basis(false, Math.min(owner.epoch(), owner.replica().unbrokenEpoch()));
+    }
+    return source.stamp() == 0 ? null : new RepairState.Basis(true, source.stamp());
+  }
+
+  private void resize(HealRules rules) throws Outcome {
+    long sourceSize = source.sizeBytes();
+    long target = rules.targetSize(taken(), object().sizeBytes(), sourceSize);
+    if (target != object().sizeBytes()) {
+      object().truncate(target);
+    }
+    // Bytes beyond the source's end that no client wrote are left over from older contents.
+    for (Range stale : rules.writable(taken(), sourceSize, Math.max(sourceSize, target))) {
+      object().zero(stale.offset(), stale.end());
+    }
+  }
+}

@@ -1,0 +1,429 @@
+package io.lockstep.storage.server.repair;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.MemberMode;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
+import io.lockstep.core.Token;
+import io.lockstep.storage.heal.TakenRanges;
+import io.lockstep.storage.marks.Copy;
+import io.lockstep.storage.marks.Decision;
+import io.lockstep.storage.marks.DirtyMark;
+import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.marks.Regions;
+import io.lockstep.storage.server.disk.DiskAgent;
+import io.lockstep.storage.server.disk.DiskOperation;
+import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.storage.server.objects.ItemOperation;
+import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.StoredObject;
+import io.lockstep.wire.Payload;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.function.ObjLongConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One local step of healing or settling an object. A task owns the object from its first step on.
+ * Settling can take an object from a heal, but a heal cannot take one from settling. Steps of a
+ * former owner are refused. Confined to one disk agent once it is submitted.
+ */
+abstract class RepairOperation extends DiskOperation {
+  /** Called when a step has ended. */
+  interface Listener {
+    void onEnded(ErrorCode code, byte[] sums, StoredObject object);
+  }
+
+  /**
+   * The repair that a step belongs to. Immutable.
+   *
+   * @param epoch at which the repair began; another epoch ends it
+   * @param task owner of the object
+   * @param seal for settling, the token that the object is sealed with. A newer token means a new
+   *     lease holder, whose writes must not be overwritten. Null for a heal
+   * @param onFailure gets the cause and the inode of each failed step, on any thread
+   */
+  record Owner(
+      Replica replica,
+      long epoch,
+      long task,
+      @Nullable Token seal,
+      ObjLongConsumer<String> onFailure) {
+    boolean settling() {
+      return seal != null;
+    }
+  }
+
+  private static final byte[] NO_SUMS = {};
+
+  final Owner owner;
+  private final long inode;
+  private final Listener listener;
+  private StoredObject object;
+
+  RepairOperation(Owner owner, long inode, Listener listener) {
+    this.owner = owner;
+    this.inode = inode;
+    this.listener = listener;
+  }
+
+  @Override
+  public boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
+    if (followsEpoch()) {
+      owner.replica().checkEpoch(owner.epoch());
+    }
+    object = agent.table().object(new ObjectKey(owner.replica().set, inode));
+    if (object.failure() != null && !servesStopped(agent)) {
+      throw new Outcome(ErrorCode.IO_ERROR, "stopped: " + object.failure());
+    }
+    return onRepair(agent, batch);
+  }
+
+  /** Whether this step is refused at another epoch. */
+  boolean followsEpoch() {
+    return true;
+  }
+
+  /** Whether this step also works on a stopped object. */
+  boolean servesStopped(DiskAgent agent) {
+    return false;
+  }
+
+  abstract boolean onRepair(DiskAgent agent, DbBatch batch) throws IOException, Outcome;
+
+  @Override
+  public final void onFailed(ErrorCode code, String message) {
+    owner.onFailure().accept(message, inode);
+    listener.onEnded(code, NO_SUMS, object);
+  }
+
+  final StoredObject object() {
+    return object;
+  }
+
+  final void done(byte[] sums) {
+    listener.onEnded(ErrorCode.OK, sums, object);
+  }
+
+  final void checkOwner() throws Outcome {
+    if (object.repairTask() != owner.task()) {
+      throw new Outcome(ErrorCode.CONFLICT, "another repair owns object " + object.key());
+    }
+    checkSeal(object.marks().newest());
+  }
+
+  /** Fails if another session was granted the object after it was sealed: settling then ends. */
+  final void checkSeal(Token newest) throws Outcome {
+    if (isOvertaken(newest)) {
+      throw new Outcome(
+          ErrorCode.STALE_TOKEN,
+          "object " + object.key() + " has a holder newer than the seal " + owner.seal());
+    }
+  }
+
+  final boolean isOvertaken(Token newest) {
+    return owner.seal() != null && owner.seal().isOlderThan(newest);
+  }
+
+  /** The ranges that clients changed; empty if this member is not WO. */
+  final TakenRanges taken() {
+    boolean healing = owner.replica().view().mode() == MemberMode.WO && !owner.settling();
+    return healing ? object.repair().taken(owner.epoch()) : new TakenRanges();
+  }
+
+  /** Submits this step again after the sync that it waited for. */
+  final void onSynced(DiskAgent agent, ErrorCode code, String message) {
+    if (code.isOk()) {
+      agent.resume(this);
+    } else {
+      onFailed(code, message);
+    }
+  }
+
+  final void sync(DiskAgent agent) {
+    agent.sync(
+        object,
+        (code, message) -> {
+          if (code.isOk()) {
+            done(NO_SUMS);
+          } else {
+            onFailed(code, message);
+          }
+        });
+  }
+
+  /** Returns the checksums of a range of the local file. */
+  static DiskOperation hash(Owner owner, long inode, long offset, int blocks, Listener listener) {
+    return new RepairOperation(owner, inode, listener) {
+      @Override
+      boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
+        checkOwner();
+        object().repair().advanceTo(offset);
+        done(object().audit().hashAndLearn(offset, blocks));
+        return false;
+      }
+    };
+  }
+
+  /** Writes the source's bytes, except where clients wrote. Releases {@code bytes}. */
+  static DiskOperation write(
+      Owner owner,
+      long inode,
+      long offset,
+      Payload bytes,
+      boolean dirtyAtSource,
+      Listener listener) {
+    Listener releasing =
+        (code, sums, object) -> {
+          bytes.release();
+          listener.onEnded(code, sums, object);
+        };
+    return new RepairOperation(owner, inode, releasing) {
+      @Override
+      boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
+        checkOwner();
+        if (!agent.space().tryTake(bytes.sizeBytes(), agent.nowNs())) {
+          throw new Outcome(ErrorCode.NO_SPACE, "the disk of this member is full");
+        }
+        long end = offset + bytes.sizeBytes();
+        if (dirtyAtSource) {
+          object().repair().noteCopiedDirty(offset, end);
+        }
+        for (Range range : agent.healRules().writable(taken(), offset, end)) {
+          object().write(range.offset(), slice(bytes, range.offset() - offset, range.length()));
+          owner.replica().healedBytes.add(range.length());
+          agent.counters().healedBytes.add(range.length());
+        }
+        done(NO_SUMS);
+        return false;
+      }
+    };
+  }
+
+  private static ByteBuffer[] slice(Payload bytes, long skip, long length) {
+    long at = skip;
+    long rest = length;
+    ByteBuffer[] all = bytes.buffers();
+    for (int i = 0; i < all.length; i++) {
+      int size = all[i].remaining();
+      int from = (int) Math.min(at, size);
+      int count = (int) Math.min(rest, size - from);
+      all[i] = all[i].duplicate();
+      all[i].limit(all[i].position() + from + count).position(all[i].position() + from);
+      at -= from;
+      rest -= count;
+    }
+    return all;
+  }
+
+  static DiskOperation sync(Owner owner, long inode, Listener listener) {
+    return new RepairOperation(owner, inode, listener) {
+      @Override
+      boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
+        checkOwner();
+        // Settling is repeated if another member fails. A heal is repeated for a new mark.
+        object().repair().advanceTo(owner.settling() ? Long.MAX_VALUE : 0);
+        sync(agent);
+        return false;
+      }
+    };
+  }
+
+  /**
+   * Ends a repair after which the object equals the source. Also removes the dirty mark that the
+   * heal found at its begin, unless a client has changed the object since, and any dirty mark of a
+   * lease that has ended.
+   *
+   * @param copy whether the source is another object
+   */
+  static DiskOperation finish(
+      Owner owner,
+      long inode,
+      @Nullable DirtyMark ownDirty,
+      boolean keepsDirty,
+      boolean copy,
+      Listener listener) {
+    return new RepairOperation(owner, inode, listener) {
+      @Override
+      boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
+        checkOwner();
+        ObjectMarks marks = object().marks();
+        Decision.Admit admit =
+            (Decision.Admit) agent.markRules().onRepairEnd(marks, clearable(marks));
+        boolean settled = admit.marks().isSettled();
+        if (settled && object().hasAdmitted()) {
+          agent.resume(this);
+          return false;
+        }
+        if (settled && object().isUnsynced()) {
+          agent.sync(object(), (code, message) -> onSynced(agent, code, message));
+          return false;
+        }
+        ObjectMarks next = admit.marks();
+        Regions copiedDirty = object().repair().takeCopiedDirty();
+        if (copy || !owner.settling()) {
+          next = agent.markRules().onHealed(next, copy ? Regions.NONE : copiedDirty);
+          object().repair().forgetResidue();
+        }
+        if (!next.equals(marks)) {
+          ItemOperation.settle(agent, owner.replica(), object(), next, batch);
+        }
+        object().repair().end();
+        return true;
+      }
+
+      private @Nullable DirtyMark clearable(ObjectMarks marks) {
+        DirtyMark dirty = marks.dirty();
+        if (owner.settling() || dirty == null) {
+          return null;
+        }
+        // If this cycle or a later one was cleared already, no other clear will remove the mark.
+        if (keepsDirty && object().repair().uncleared(dirty) != null) {
+          return null;
+        }
+        if (object().repair().hasResidue() && object().repair().uncleared(dirty) == null) {
+          // The clear of the mount has waited for this heal.
+          return dirty;
+        }
+        boolean ended = dirty.token().isOlderThan(marks.newest());
+        return ended || (dirty.equals(ownDirty) && !taken().isTouched()) ? dirty : null;
+      }
+
+      @Override
+      public void onCommitted(DiskAgent agent) {
+        done(NO_SUMS);
+      }
+    };
+  }
+
+  /**
+   * Declares a half repaired object whole. It is a mix of copies that each had all fsynced bytes,
+   * and no better copy is left.
+   */
+  static DiskOperation keep(Owner owner, long inode, Listener listener) {
+    return new RepairOperation(owner, inode, listener) {
+      private boolean rewritten;
+
+      @Override
+      boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
+        checkSeal(object().marks().newest());
+        if (object().hasAdmitted()) {
+          agent.resume(this);
+          return false;
+        }
+        if (object().marks().copy() == Copy.LOST && !rewritten) {
+          rewritten = true;
+          object().rewrite();
+        }
+        if (object().isUnsynced()) {
+          agent.sync(object(), (code, message) -> onSynced(agent, code, message));
+          return false;
+        }
+        Decision.Admit whole =
+            (Decision.Admit) agent.markRules().onRepairEnd(object().marks(), /* ownDirty= */ null);
+        if (whole.persist()) {
+          ItemOperation.settle(agent, owner.replica(), object(), whole.marks(), batch);
+        }
+        object().repair().end();
+        return true;
+      }
+
+      @Override
+      public void onCommitted(DiskAgent agent) {
+        done(NO_SUMS);
+      }
+    };
+  }
+
+  /**
+   * Gives up a failed repair. The object stays marked, so that another repair can take it. But if a
+   * new lease holder has begun to write, the copies were equal, or the lease would not have been
+   * granted. The object is then whole, and only the holder's own dirty mark stays.
+   */
+  static DiskOperation abandon(Owner owner, long inode, Listener listener) {
+    return new RepairOperation(owner, inode, listener) {
+      /** Most repairs fail because their epoch ended. The next one must find the object free. */
+      @Override
+      boolean followsEpoch() {
+        return false;
+      }
+
+      @Override
+      boolean servesStopped(DiskAgent agent) {
+        return true;
+      }
+
+      @Override
+      boolean onRepair(DiskAgent agent, DbBatch batch) {
+        ObjectMarks marks = object().marks();
+        if (object().repairTask() == owner.task()) {
+          object().repair().end();
+          Decision.Admit whole =
+              (Decision.Admit) agent.markRules().onRepairEnd(marks, /* ownDirty= */ null);
+          boolean usable = hasTakenPart() && object().failure() == null;
+          boolean begun = marks.dirty() != null && isOvertaken(marks.dirty().token());
+          if (usable && begun && whole.persist()) {
+            agent.putMarks(owner.replica(), object(), whole.marks(), batch, true);
+            return true;
+          }
+        }
+        done(NO_SUMS);
+        return false;
+      }
+
+      /**
+       * Whether this member has received what the new holder wrote. A member that was out of step
+       * meanwhile is healed by another task before it becomes RW.
+       */
+      private boolean hasTakenPart() {
+        Replica.View view = owner.replica().view();
+        return view.epoch() == owner.epoch() || view.mode() == MemberMode.RW;
+      }
+
+      @Override
+      public void onCommitted(DiskAgent agent) {
+        done(NO_SUMS);
+      }
+    };
+  }
+
+  /** Deletes an object that is deleted at the source. */
+  static DiskOperation delete(Owner owner, long inode, Token token, Listener listener) {
+    return new RepairOperation(owner, inode, listener) {
+      @Override
+      boolean servesStopped(DiskAgent agent) {
+        return true;
+      }
+
+      @Override
+      boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
+        if (object().hasAdmitted()) {
+          agent.resume(this);
+          return false;
+        }
+        Token newest = object().marks().newest();
+        Decision decision =
+            agent
+                .markRules()
+                .onDelete(object().marks(), token.isOlderThan(newest) ? newest : token);
+        if (decision instanceof Decision.Refuse refuse) {
+          throw new Outcome(refuse.code(), "not deleted");
+        }
+        Decision.Admit admit = (Decision.Admit) decision;
+        if (admit.persist()) {
+          object().clearSums(batch);
+          agent.putMarks(owner.replica(), object(), admit.marks(), batch, true);
+        }
+        return true;
+      }
+
+      @Override
+      public void onCommitted(DiskAgent agent) throws Outcome {
+        object().deleteFile();
+        object().repair().end();
+        done(NO_SUMS);
+      }
+    };
+  }
+}

@@ -1,0 +1,365 @@
+package io.lockstep.storage.server.repair;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.Check;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Token;
+import io.lockstep.storage.heal.HealEffect;
+import io.lockstep.storage.heal.SourceState;
+import io.lockstep.storage.marks.Regions;
+import io.lockstep.storage.server.disk.DaemonContext;
+import io.lockstep.storage.server.disk.DiskOperation;
+import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.storage.server.objects.OwnReads;
+import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.Payload;
+import io.lockstep.wire.Peer;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.ClearPending;
+import io.lockstep.wire.message.HashObject;
+import io.lockstep.wire.message.ObjectState;
+import io.lockstep.wire.message.PendingMark;
+import io.lockstep.wire.message.PullObject;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.StatObject;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Carries out the steps on one object that a healer or settler asks for, at the source and on the
+ * local disk agent. Returns the answers on the control agent. Confined to the control agent.
+ */
+final class RepairSteps {
+  /** The state machine that asked for the steps. */
+  interface Machine {
+    void onStat(long task, ErrorCode code, SourceState found);
+
+    void onBegun(long task, ErrorCode code, Regions scope);
+
+    void onCompared(long task, ErrorCode code, byte[] source, byte[] local);
+
+    void onDone(long task, ErrorCode code);
+
+    /** Says why a step has failed, for people. Its answer follows. */
+    void onFailure(long inode, String cause);
+  }
+
+  /** Where the bytes come from. */
+  interface Source {
+    /** The address of a member, or an empty string. */
+    String address(int member);
+
+    /** The replica set of the source's objects, for objects of {@code set}. */
+    default long set(long set) {
+      return set;
+    }
+
+    /** The object of the source that {@code inode} is made equal to. */
+    default long inode(long inode) {
+      return inode;
+    }
+  }
+
+  private static final byte[] NO_SUMS = {};
+
+  private final DaemonContext context;
+  private final Replica replica;
+  private final long epoch;
+  private final @Nullable Token seal;
+  private final Source source;
+  private final long sourceSet;
+  private final OwnReads own;
+  private final Machine machine;
+
+  /**
+   * @param seal the token of a settling, or null for a heal
+   */
+  RepairSteps(
+      DaemonContext context,
+      Replica replica,
+      long epoch,
+      @Nullable Token seal,
+      Source source,
+      Machine machine) {
+    this.context = context;
+    this.replica = replica;
+    this.epoch = epoch;
+    this.seal = seal;
+    this.source = source;
+    this.sourceSet = source.set(replica.set);
+    this.own = new OwnReads(context, sourceSet);
+    this.machine = machine;
+  }
+
+  void run(HealEffect effect) {
+    if (effect instanceof HealEffect.StatSource stat) {
+      stat(stat);
+    } else if (effect instanceof HealEffect.Begin begin) {
+      submit(
+          begin.inode(),
+          new RepairBegin(
+              owner(begin.task()),
+              begin,
+              (code, scope) ->
+                  context.toControl(() -> machine.onBegun(begin.task(), code, scope))));
+    } else if (effect instanceof HealEffect.DeleteLocal delete) {
+      submit(
+          delete.inode(),
+          RepairOperation.delete(
+              owner(delete.task()), delete.inode(), delete.token(), done(delete.task())));
+    } else if (effect instanceof HealEffect.Compare compare) {
+      new Comparison(compare).start();
+    } else if (effect instanceof HealEffect.Copy copy) {
+      copy(copy);
+    } else if (effect instanceof HealEffect.SyncLocal sync) {
+      submit(
+          sync.inode(), RepairOperation.sync(owner(sync.task()), sync.inode(), done(sync.task())));
+    } else if (effect instanceof HealEffect.ClearPendingAt clear) {
+      clearPending(clear);
+    } else if (effect instanceof HealEffect.Finish finish) {
+      submit(
+          finish.inode(),
+          RepairOperation.finish(
+              owner(finish.task()),
+              finish.inode(),
+              finish.ownDirty(),
+              finish.keepsDirty(),
+              source.inode(finish.inode()) != finish.inode() || sourceSet != replica.set,
+              done(finish.task())));
+    } else {
+      throw Check.unreachable("%s is no step on an object", effect);
+    }
+  }
+
+  /** Shares blocks with the source, which is another object of this member. */
+  void share(HealEffect.Share share, boolean mayShareWhole, BlockSharing.Listener then) {
+    BlockSharing.Listener onControl =
+        (code, rest, whole) -> context.toControl(() -> then.onEnded(code, rest, whole));
+    ObjectKey lender = new ObjectKey(sourceSet, source.inode(share.inode()));
+    new BlockSharing(context, owner(share.task()), share, lender, onControl).start(mayShareWhole);
+  }
+
+  /** Declares a half repaired object whole, as it is. */
+  void keep(long inode, long task, Consumer<ErrorCode> onEnded) {
+    submit(
+        inode,
+        RepairOperation.keep(
+            owner(task),
+            inode,
+            (code, sums, object) -> context.toControl(() -> onEnded.accept(code))));
+  }
+
+  /** Gives up a failed repair, so that another repair can take the object. */
+  void abandon(long inode, long task, Runnable onEnded) {
+    submit(
+        inode,
+        RepairOperation.abandon(
+            owner(task), inode, (code, sums, object) -> context.toControl(onEnded)));
+  }
+
+  private void submit(long inode, DiskOperation operation) {
+    context.disk(inode).submit(operation);
+  }
+
+  private RepairOperation.Owner owner(long task) {
+    return new RepairOperation.Owner(replica, epoch, task, seal, this::onFailure);
+  }
+
+  /** On any thread. */
+  private void onFailure(String cause, long inode) {
+    context.toControl(() -> machine.onFailure(inode, cause));
+  }
+
+  private RepairOperation.Listener done(long task) {
+    return (code, sums, object) -> context.toControl(() -> machine.onDone(task, code));
+  }
+
+  private void ask(long inode, int member, Request.Builder request, Consumer<Reply> onReply) {
+    ask(
+        inode,
+        member,
+        request,
+        (reply, payload) -> {
+          payload.release();
+          context.toControl(() -> onReply.accept(reply));
+        });
+  }
+
+  private void ask(long inode, int member, Request.Builder request, Peer.ReplyHandler then) {
+    Peer.ReplyHandler onReply =
+        (reply, payload) -> {
+          if (!Replies.isOk(reply)) {
+            onFailure(
+                "the daemon at "
+                    + source.address(member)
+                    + " answers "
+                    + Replies.code(reply)
+                    + ": "
+                    + reply.getMessage(),
+                inode);
+          }
+          then.onReply(reply, payload);
+        };
+    if (member == replica.view().member()) {
+      own.ask(request.build(), onReply);
+      return;
+    }
+    Peer peer = context.member(replica, member, source.address(member));
+    if (peer == null) {
+      onReply.onReply(
+          Replies.failure(ErrorCode.DISCONNECTED, "member " + member + " is away"), Payload.EMPTY);
+      return;
+    }
+    peer.call(request.build(), context.options().callTimeoutNs(), onReply);
+  }
+
+  private void stat(HealEffect.StatSource effect) {
+    ask(
+        effect.inode(),
+        effect.member(),
+        Request.newBuilder()
+            .setStatObject(
+                StatObject.newBuilder().setSet(sourceSet).setInode(source.inode(effect.inode()))),
+        reply -> {
+          ObjectState state = reply.getObjectState();
+          machine.onStat(
+              effect.task(),
+              answered(reply, reply.hasObjectState()),
+              new SourceState(
+                  state.getExists(),
+                  state.getTombstone(),
+                  Math.max(0, Math.min(state.getSize(), Limits.FILE_BYTES_MAX)),
+                  Convert.token(state.getNewestToken()),
+                  state.getPendingList().stream()
+                      .map(PendingMark::getMember)
+                      .collect(Collectors.toSet()),
+                  regions(state.getUnsettledRegions()),
+                  regions(state.getMissedRegions()),
+                  state.getStamp()));
+        });
+  }
+
+  /** A source that names no valid regions may differ anywhere. */
+  private static Regions regions(ByteString encoded) {
+    try {
+      return Regions.decode(encoded.asReadOnlyByteBuffer());
+    } catch (Outcome e) {
+      return Regions.ALL;
+    }
+  }
+
+  /** An OK without the requested content counts as BAD_REQUEST. */
+  private static ErrorCode answered(Reply reply, boolean complete) {
+    ErrorCode code = Replies.code(reply);
+    return code.isOk() && !complete ? ErrorCode.BAD_REQUEST : code;
+  }
+
+  private void copy(HealEffect.Copy effect) {
+    ask(
+        effect.inode(),
+        effect.member(),
+        Request.newBuilder()
+            .setPullObject(
+                PullObject.newBuilder()
+                    .setSet(sourceSet)
+                    .setInode(source.inode(effect.inode()))
+                    .setOffset(effect.offset())
+                    .setLength(effect.length())),
+        (reply, payload) -> {
+          ErrorCode code = Replies.code(reply);
+          if (!code.isOk() || payload.sizeBytes() > effect.length()) {
+            payload.release();
+            ErrorCode failure = code.isOk() ? ErrorCode.BAD_REQUEST : code;
+            context.toControl(() -> machine.onDone(effect.task(), failure));
+            return;
+          }
+          submit(
+              effect.inode(),
+              RepairOperation.write(
+                  owner(effect.task()),
+                  effect.inode(),
+                  effect.offset(),
+                  payload,
+                  reply.getObjectState().getDirty(),
+                  done(effect.task())));
+        });
+  }
+
+  private void clearPending(HealEffect.ClearPendingAt effect) {
+    ask(
+        effect.inode(),
+        effect.member(),
+        Request.newBuilder()
+            .setClearPending(
+                ClearPending.newBuilder()
+                    .setSet(replica.set)
+                    .setEpoch(epoch)
+                    .setMember(replica.view().member())
+                    .addItems(
+                        ClearPending.Item.newBuilder()
+                            .setInode(effect.inode())
+                            .setVersion(effect.version()))),
+        reply -> machine.onDone(effect.task(), Replies.code(reply)));
+  }
+
+  /** Waits for both answers of a comparison, in any order. Confined to the control agent. */
+  private final class Comparison {
+    private final HealEffect.Compare effect;
+    private byte[] source;
+    private byte[] local;
+    private ErrorCode failure = ErrorCode.OK;
+    private int missing = 2;
+
+    Comparison(HealEffect.Compare effect) {
+      this.effect = effect;
+    }
+
+    void start() {
+      ask(
+          effect.inode(),
+          effect.member(),
+          Request.newBuilder()
+              .setHashObject(
+                  HashObject.newBuilder()
+                      .setSet(sourceSet)
+                      .setInode(RepairSteps.this.source.inode(effect.inode()))
+                      .setOffset(effect.offset())
+                      .setBlocks(effect.blocks())),
+          reply -> {
+            ByteString sums = reply.getHashObject().getCrcs();
+            source = sums.toByteArray();
+            onHalf(answered(reply, reply.hasHashObject()));
+          });
+      submit(
+          effect.inode(),
+          RepairOperation.hash(
+              owner(effect.task()),
+              effect.inode(),
+              effect.offset(),
+              effect.blocks(),
+              (code, sums, object) ->
+                  context.toControl(
+                      () -> {
+                        local = sums;
+                        onHalf(code);
+                      })));
+    }
+
+    private void onHalf(ErrorCode code) {
+      missing--;
+      failure = failure.isOk() ? code : failure;
+      if (missing == 0) {
+        machine.onCompared(
+            effect.task(),
+            failure,
+            source == null ? NO_SUMS : source,
+            local == null ? NO_SUMS : local);
+      }
+    }
+  }
+}

@@ -1,0 +1,326 @@
+package io.lockstep.storage.server.repair;
+
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.MemberMode;
+import io.lockstep.core.Outcome;
+import io.lockstep.storage.server.disk.DaemonContext;
+import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.storage.server.disk.ScrubState;
+import io.lockstep.storage.server.objects.Listings;
+import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.ScrubPosition;
+import io.lockstep.wire.message.ListMarksReply;
+import io.lockstep.wire.message.ObjectState;
+import io.lockstep.wire.message.ScrubReplicas;
+import io.lockstep.wire.message.ScrubReplicasReply;
+import io.lockstep.wire.message.ScrubRow;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.HashMap;
+import java.util.Iterator;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Scrubs the replicas of this daemon, one after another: each at a limited rate when it is due, and
+ * at full speed when a user asks for it. A block that a read has found wrong is repaired at once.
+ *
+ * <p>A scrub stores its position as it goes, and continues there after a restart or a heal. But
+ * only memory knows which blocks are lost, so the scrub of a damaged replica begins anew.
+ *
+ * <p>Confined to the control agent.
+ */
+public final class Scrubber {
+  private static final Logger LOG = LoggerFactory.getLogger(Scrubber.class);
+  private static final int PAGE_ENTRIES = 256;
+
+  /** A disk needs as long to find a small object as to read so many bytes. */
+  private static final long OBJECT_BYTES = 256 << 10;
+
+  /** The position is stored after so many bytes. */
+  private static final long POSITION_BYTES = 16 << 20;
+
+  /** Limit of blocks that reads have found wrong. The next scrub finds the others. */
+  private static final int URGENT_MAX = 1024;
+
+  /**
+   * A block that could not be repaired is left alone for so long. Each try reads it on the other
+   * members, and if it is wrong there, too, they would ask this one in turn, without end.
+   */
+  private static final long LEAVE_NS = TimeUnit.MINUTES.toNanos(1);
+
+  /** A block that a read has found wrong. Immutable. */
+  private record Wrong(ObjectKey object, long block) {}
+
+  /** One scrub. */
+  private record Job(Replica replica, boolean byHand) {}
+
+  private final DaemonContext context;
+  private final Listings listings;
+  private final ArrayDeque<Job> waiting = new ArrayDeque<>();
+  private final Set<Wrong> urgent = new LinkedHashSet<>();
+
+  /** What could not be repaired, and when. */
+  private final Map<Wrong, Long> unrepaired = new HashMap<>();
+
+  private boolean repairing;
+  private Job running;
+
+  /** The position that the running scrub has stored last, or has begun at. */
+  private ScrubPosition stored = ScrubPosition.START;
+
+  private long unstoredBytes;
+
+  public Scrubber(DaemonContext context, Listings listings) {
+    this.context = context;
+    this.listings = listings;
+  }
+
+  // ---- what a read has found
+
+  /** A read has found this block wrong, or the file of the object. */
+  public void onCorrupt(ObjectKey key, long block) {
+    long nowNs = context.nowNs();
+    unrepaired.values().removeIf(sinceNs -> nowNs - sinceNs >= LEAVE_NS);
+    Wrong wrong = new Wrong(key, block);
+    if (urgent.size() + unrepaired.size() < URGENT_MAX
+        && !unrepaired.containsKey(wrong)
+        && urgent.add(wrong)) {
+      repairNext();
+    }
+  }
+
+  private void repairNext() {
+    Iterator<Wrong> first = urgent.iterator();
+    if (repairing || !first.hasNext()) {
+      return;
+    }
+    Wrong wrong = first.next();
+    Replica replica = context.replicas().get(wrong.object().set());
+    if (replica == null) {
+      first.remove();
+      return;
+    }
+    repairing = true;
+    boolean wasDamaged = replica.scrub.isDamaged();
+    new ObjectScrub(
+            context,
+            replica,
+            wrong.object().inode(),
+            (offset, next) -> context.toControl(next),
+            repaired -> {
+              repairing = false;
+              urgent.remove(wrong);
+              if (!repaired) {
+                unrepaired.put(wrong, context.nowNs());
+                maybeStoreDamage(replica);
+              } else if (wasDamaged
+                  && !replica.scrub.isDamaged()
+                  && !replica.scrub.row().getRebuilt()) {
+                store(replica, replica.scrub.finishedMs());
+              }
+              repairNext();
+            })
+        .startAt(wrong.block());
+  }
+
+  // ---- scrubs
+
+  /** Begins a scrub if the request says so. Returns the state of all. */
+  public ScrubReplicasReply answer(ScrubReplicas request) {
+    ScrubReplicasReply.Builder reply = ScrubReplicasReply.newBuilder();
+    for (Replica replica : context.replicas().values()) {
+      if (request.getSet() == 0 || request.getSet() == replica.set) {
+        if (request.getStart()) {
+          enqueue(replica, true);
+        }
+        reply.addRows(replica.scrub.row());
+      }
+    }
+    return reply.build();
+  }
+
+  /** Begins the scrubs that are due. A rebuilt replica is read back also without a schedule. */
+  public void tick() {
+    long everyMs = TimeUnit.NANOSECONDS.toMillis(context.options().upkeep().scrubEveryNs());
+    for (Replica replica : context.replicas().values()) {
+      long agoMs = nowMs() - replica.scrub.finishedMs();
+      ScrubRow row = replica.scrub.row();
+      boolean due = row.getRebuilt() || (everyMs > 0 && agoMs >= everyMs);
+      if (!row.getRunning() && (due || !position(replica).equals(ScrubPosition.START))) {
+        enqueue(replica, false);
+      }
+    }
+  }
+
+  private long nowMs() {
+    return TimeUnit.NANOSECONDS.toMillis(context.control().clock().wallTimeNs());
+  }
+
+  private void enqueue(Replica replica, boolean byHand) {
+    if (!isInStep(replica)) {
+      return;
+    }
+    if (running != null && running.replica() == replica) {
+      running = new Job(replica, running.byHand() || byHand);
+      return;
+    }
+    waiting.removeIf(job -> job.replica() == replica);
+    if (byHand) {
+      waiting.addFirst(new Job(replica, true));
+    } else {
+      waiting.add(new Job(replica, false));
+    }
+    replica.scrub.onQueued();
+    runNext();
+  }
+
+  private void runNext() {
+    if (running == null && !waiting.isEmpty()) {
+      running = waiting.poll();
+      Replica replica = running.replica();
+      stored = position(replica);
+      unstoredBytes = 0;
+      replica.scrub.onBegun(stored);
+      replica.scrub.onTotals(replica.objects.sum(), replica.bytes.sum());
+      page(stored.inode() == 0 ? 0 : stored.inode() - 1);
+    }
+  }
+
+  private ScrubPosition position(Replica replica) {
+    try {
+      return context.db().scrubPosition(replica.set);
+    } catch (IOException | Outcome e) {
+      LOG.warn(
+          "set {} is scrubbed from its start: {}", Long.toHexString(replica.set), e.getMessage());
+      return ScrubPosition.START;
+    }
+  }
+
+  /** Everything before this offset of this object was read. */
+  private void onReached(long inode, long offset) {
+    Replica replica = running.replica();
+    replica.scrub.onTotals(replica.objects.sum(), replica.bytes.sum());
+    boolean mayStore =
+        context.data().level() >= FeatureLevel.SECOND
+            && isInStep(replica)
+            && !replica.scrub.isDamaged();
+    if (mayStore && unstoredBytes >= POSITION_BYTES) {
+      unstoredBytes = 0;
+      stored = replica.scrub.position(inode, offset);
+      try {
+        context.db().putScrubPosition(replica.set, stored);
+      } catch (IOException e) {
+        warnNotStored(replica, e);
+      }
+    }
+  }
+
+  private static boolean isInStep(Replica replica) {
+    return !replica.isLost() && replica.view().mode() == MemberMode.RW;
+  }
+
+  private void page(long cursor) {
+    Replica replica = running.replica();
+    boolean accepted =
+        context.onIo(
+            () -> {
+              ListMarksReply found = null;
+              try {
+                found = listings.all(replica.set, cursor, PAGE_ENTRIES);
+              } catch (IOException | Outcome e) {
+                LOG.warn("scrub of set {}: {}", Long.toHexString(replica.set), e.getMessage());
+              }
+              ListMarksReply page = found;
+              context.toControl(() -> onPage(page));
+            });
+    if (!accepted) {
+      end(false);
+    }
+  }
+
+  private void onPage(ListMarksReply page) {
+    if (page == null) {
+      end(false);
+    } else {
+      scrub(page, page.getObjectsList().iterator(), 0);
+    }
+  }
+
+  private void scrub(ListMarksReply page, Iterator<ObjectState> rest, long cursor) {
+    Replica replica = running.replica();
+    if (!isInStep(replica) || context.replicas().get(replica.set) != replica) {
+      end(false);
+    } else if (rest.hasNext()) {
+      ObjectState object = rest.next();
+      long from = object.getInode() == stored.inode() ? stored.offset() : 0;
+      onReached(object.getInode(), from);
+      new ObjectScrub(
+              context,
+              replica,
+              object.getInode(),
+              (offset, next) -> pace(object.getInode(), offset, next),
+              repaired -> {
+                replica.scrub.onObject();
+                if (!repaired) {
+                  maybeStoreDamage(replica);
+                }
+                long last = (object.getSize() - 1) % ObjectScrub.STEP_BYTES + 1;
+                replica.scrub.onBytes(last);
+                pause(Math.max(OBJECT_BYTES, last), () -> scrub(page, rest, object.getInode()));
+              })
+          .start(from);
+    } else if (page.getEnd() || page.getObjectsCount() == 0) {
+      end(true);
+    } else {
+      page(cursor);
+    }
+  }
+
+  private void pace(long inode, long offset, Runnable next) {
+    running.replica().scrub.onBytes(ObjectScrub.STEP_BYTES);
+    onReached(inode, offset);
+    pause(ObjectScrub.STEP_BYTES, next);
+  }
+
+  private void pause(long bytes, Runnable next) {
+    unstoredBytes += bytes;
+    long perSecond = context.options().upkeep().scrubBytesPerSecond();
+    long pauseNs = running.byHand() ? 0 : bytes * TimeUnit.SECONDS.toNanos(1) / perSecond;
+    context.control().schedule(pauseNs, next);
+  }
+
+  private void end(boolean complete) {
+    Replica replica = running.replica();
+    running = null;
+    long nowMs = complete ? nowMs() : 0;
+    replica.scrub.onEnded(nowMs);
+    if (complete && !replica.scrub.isDamaged()) {
+      store(replica, nowMs);
+    }
+    runNext();
+  }
+
+  /** Only memory knows which blocks are lost, so the next run of the daemon has to look again. */
+  private void maybeStoreDamage(Replica replica) {
+    if (replica.scrub.isDamaged()) {
+      store(replica, ScrubState.UNVERIFIED);
+    }
+  }
+
+  private void store(Replica replica, long scrubbedMs) {
+    try {
+      context.db().putScrubbed(replica.set, scrubbedMs);
+    } catch (IOException e) {
+      warnNotStored(replica, e);
+    }
+  }
+
+  private static void warnNotStored(Replica replica, IOException e) {
+    LOG.warn("the scrub of set {} is not stored: {}", Long.toHexString(replica.set), e.toString());
+  }
+}

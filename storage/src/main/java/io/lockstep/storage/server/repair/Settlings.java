@@ -1,0 +1,116 @@
+package io.lockstep.storage.server.repair;
+
+import io.lockstep.core.Agent;
+import io.lockstep.storage.server.disk.DaemonContext;
+import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.storage.server.objects.RequestOperation;
+import io.lockstep.wire.Payload;
+import io.lockstep.wire.PeerIdentity;
+import io.lockstep.wire.Responder;
+import io.lockstep.wire.message.ObjectState;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.SettleObject;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The objects that this daemon is settling or copying. Long work outlives the request that began
+ * it: the master hears how much is left, and asks again. Confined to the control agent.
+ */
+public final class Settlings {
+
+  /** Gets the answer of one runner, and passes it to the request that waits, if any. */
+  private final class Running implements Responder {
+    private final SettleObject request;
+    private final Replica replica;
+    private final PeerIdentity master;
+    private final SettleRunner runner;
+    private @Nullable Responder waiting;
+    private Agent.Timer timer = () -> {};
+    private long leftBytes;
+
+    Running(RequestOperation.Call call, SettleObject request) {
+      this.request = request;
+      this.replica = call.replica();
+      this.master = call.responder().peer();
+      this.runner =
+          runner(
+              new RequestOperation.Call(replica, Payload.EMPTY, this, call.deadlineNs()),
+              request,
+              replica.set);
+    }
+
+    void await(Responder responder) {
+      if (waiting != null) {
+        report();
+      }
+      waiting = responder;
+      timer =
+          context
+              .control()
+              .schedule(TimeUnit.MILLISECONDS.toNanos(request.getReportAfterMs()), this::report);
+    }
+
+    private void report() {
+      long left = runner.leftBytes();
+      answer(
+          Reply.newBuilder().setObjectState(ObjectState.newBuilder().setLeftBytes(left)).build(),
+          left);
+    }
+
+    private void answer(Reply reply, long left) {
+      timer.cancel();
+      replica.settleLeftBytes.add(left - leftBytes);
+      leftBytes = left;
+      if (waiting != null) {
+        waiting.reply(reply);
+        waiting = null;
+      }
+    }
+
+    @Override
+    public void reply(Reply reply, Payload payload) {
+      context.toControl(
+          () -> {
+            running.remove(request);
+            answer(reply, 0);
+          });
+    }
+
+    @Override
+    public PeerIdentity peer() {
+      return master;
+    }
+  }
+
+  private final DaemonContext context;
+  private final Map<SettleObject, Running> running = new HashMap<>();
+
+  private final ComparisonTurns turns = new ComparisonTurns();
+  private long lastTask;
+
+  public Settlings(DaemonContext context) {
+    this.context = context;
+  }
+
+  public void onRequest(RequestOperation.Call call, SettleObject request, long fromSet) {
+    if (request.getReportAfterMs() <= 0 || request.getFromInode() != 0) {
+      runner(call, request, fromSet).start();
+      return;
+    }
+    call.payload().release();
+    Running work = running.get(request);
+    if (work == null) {
+      work = new Running(call, request);
+      running.put(request, work);
+      work.runner.start();
+    }
+    work.await(call.responder());
+  }
+
+  private SettleRunner runner(RequestOperation.Call call, SettleObject request, long fromSet) {
+    return new SettleRunner(context, turns, call, request, fromSet, --lastTask);
+  }
+}

@@ -1,0 +1,147 @@
+package io.lockstep.storage.server.repair;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Member;
+import io.lockstep.core.MemberMode;
+import io.lockstep.core.Outcome;
+import io.lockstep.storage.marks.Decision;
+import io.lockstep.storage.marks.Pending;
+import io.lockstep.storage.server.disk.DaemonContext;
+import io.lockstep.storage.server.disk.DiskAgent;
+import io.lockstep.storage.server.disk.DiskOperation;
+import io.lockstep.storage.server.disk.EpochBarrier;
+import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.StoredObject;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Removes outdated pending marks when this member is in step again: those about other members that
+ * are in step too. They were healed while this member was away, so they could not clear their marks
+ * here. They no longer miss anything. Marks about a member that has left the set go, too.
+ *
+ * <p>A mark is removed by its version, so a mark that is renewed meanwhile stays (P10). A mark that
+ * is left over does no harm: the next heal of the member that it names checks one object too many.
+ *
+ * <p>Confined to the control agent.
+ */
+public final class StaleMarks {
+  private static final Logger LOG = LoggerFactory.getLogger(StaleMarks.class);
+
+  private static final int PAGE_MARKS = 256;
+
+  private record Stale(long inode, int member, long version) {}
+
+  private final DaemonContext context;
+
+  /** The member ids of each set, in the configuration that this member adopted last. */
+  private final Map<Long, Set<Integer>> members = new HashMap<>();
+
+  public StaleMarks(DaemonContext context) {
+    this.context = context;
+  }
+
+  /** Called when the replica has become RW in this configuration. */
+  public void onInStep(Replica replica, Replica.View view) {
+    members.put(replica.set, ids(view));
+    clean(replica, view, 0);
+  }
+
+  /** Called when the replica stays RW in another configuration. */
+  public void onMembers(Replica replica, Replica.View view) {
+    Set<Integer> before = members.put(replica.set, ids(view));
+    if (before != null && !ids(view).containsAll(before)) {
+      // Requests under the former configuration may still set marks about the member that left.
+      EpochBarrier.run(context, disk -> {}, () -> clean(replica, view, 0));
+    }
+  }
+
+  private static Set<Integer> ids(Replica.View view) {
+    return view.config().members().stream().map(Member::id).collect(Collectors.toSet());
+  }
+
+  private void clean(Replica replica, Replica.View view, long cursor) {
+    context.onIo(
+        () -> {
+          List<Stale> stale = new ArrayList<>();
+          try {
+            list(replica, view, cursor, stale);
+          } catch (IOException | Outcome e) {
+            LOG.warn("set {}: old marks stay: {}", Long.toHexString(replica.set), e.toString());
+          }
+          stale.forEach(
+              mark -> context.disk(mark.inode()).resume(new Clear(replica, view.epoch(), mark)));
+          if (stale.size() >= PAGE_MARKS) {
+            long last = stale.get(stale.size() - 1).inode();
+            EpochBarrier.run(context, disk -> {}, () -> cleanNext(replica, last));
+          }
+        });
+  }
+
+  private void cleanNext(Replica replica, long cursor) {
+    Replica.View now = replica.view();
+    if (now.mode() == MemberMode.RW && !replica.isLost()) {
+      clean(replica, now, cursor);
+    }
+  }
+
+  private void list(Replica replica, Replica.View view, long cursor, List<Stale> stale)
+      throws IOException, Outcome {
+    context
+        .db()
+        .scan(
+            replica.set,
+            cursor,
+            true,
+            (key, marks) -> {
+              for (Map.Entry<Integer, Pending> mark : marks.pending().entrySet()) {
+                Member about = view.config().member(mark.getKey());
+                boolean misses = about != null && about.mode() != MemberMode.RW;
+                boolean older = Long.compareUnsigned(mark.getValue().epoch(), view.epoch()) < 0;
+                if (!misses && older) {
+                  stale.add(new Stale(key.inode(), mark.getKey(), mark.getValue().version()));
+                }
+              }
+              return stale.size() < PAGE_MARKS;
+            });
+  }
+
+  /** Confined to the disk agent of its object. */
+  private static final class Clear extends DiskOperation {
+    private final Replica replica;
+    private final long epoch;
+    private final Stale mark;
+
+    Clear(Replica replica, long epoch, Stale mark) {
+      this.replica = replica;
+      this.epoch = epoch;
+      this.mark = mark;
+    }
+
+    @Override
+    public boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
+      replica.checkEpoch(epoch);
+      StoredObject object = agent.table().object(new ObjectKey(replica.set, mark.inode()));
+      Decision decision =
+          agent.markRules().onClearPending(object.marks(), mark.member(), mark.version());
+      if (decision instanceof Decision.Admit admit && admit.persist()) {
+        agent.putMarks(replica, object, admit.marks(), batch, false);
+      }
+      return false;
+    }
+
+    @Override
+    public void onFailed(ErrorCode code, String message) {
+      // A newer configuration came. What is still outdated is found when this member is RW again.
+    }
+  }
+}

@@ -1,0 +1,95 @@
+package io.lockstep.storage.server.replicas;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.server.disk.DaemonContext;
+import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.storage.store.ObjectKey;
+import java.io.IOException;
+import java.util.Map;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+
+/**
+ * Counts the objects, marks and bytes of all replicas after a start. A daemon with many objects
+ * serves requests meanwhile, and shows counts that are too low.
+ *
+ * <p>The counts end exact: one scan sees the rows as they were before the first request, and each
+ * later change adds its difference.
+ *
+ * <p>Confined to the thread that opens the daemon, then to one I/O thread.
+ */
+public final class Census {
+  /** So many objects are counted before the daemon starts. */
+  public static final int AT_ONCE_MAX = 10_000;
+
+  private final DaemonContext context;
+  private Map<Long, Replica> replicas = Map.of();
+  private ObjectKey last = new ObjectKey(0, 0);
+  private long counted;
+
+  public Census(DaemonContext context) {
+    this.context = context;
+  }
+
+  /** Counts the first objects. */
+  public void open() throws IOException, Outcome {
+    replicas = Map.copyOf(context.replicas());
+    context
+        .db()
+        .scanAll(
+            last,
+            (key, marks) -> {
+              if (counted++ == AT_ONCE_MAX) {
+                return false;
+              }
+              count(key, marks);
+              last = key;
+              return true;
+            });
+  }
+
+  /**
+   * Counts the other objects in the background. The listeners run on the control agent.
+   *
+   * @param serve called as soon as marks may change
+   */
+  public void start(Runnable serve, BooleanSupplier closing, Consumer<Outcome> onFatal) {
+    if (counted <= AT_ONCE_MAX) {
+      context.toControl(serve);
+    } else {
+      context.onIo(() -> countRest(serve, closing, onFatal));
+    }
+  }
+
+  private void countRest(Runnable serve, BooleanSupplier closing, Consumer<Outcome> onFatal) {
+    counted = 0;
+    try {
+      context
+          .db()
+          .scanAll(
+              last,
+              (key, marks) -> {
+                if (counted++ == 0) {
+                  context.toControl(serve);
+                }
+                count(key, marks);
+                return !closing.getAsBoolean();
+              });
+      if (counted == 0) {
+        context.toControl(serve);
+      }
+    } catch (IOException | Outcome e) {
+      String reason = "data directory " + context.data().root() + ": " + e.getMessage();
+      context.toControl(() -> onFatal.accept(new Outcome(ErrorCode.CORRUPT, reason)));
+    }
+  }
+
+  private void count(ObjectKey key, ObjectMarks marks) {
+    Replica replica = replicas.get(key.set());
+    if (replica != null && !replica.isLost()) {
+      replica.onMarks(ObjectMarks.NONE, marks);
+    }
+  }
+}

@@ -1,0 +1,82 @@
+package io.lockstep.storage.server.replicas;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.IoReason;
+import io.lockstep.storage.server.disk.DaemonContext;
+import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.Quarantine;
+import io.lockstep.wire.Responder;
+import io.lockstep.wire.message.ListQuarantineReply;
+import io.lockstep.wire.message.Reply;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Fills and lists the quarantine of a daemon, and empties it as time passes. Immutable. */
+public final class QuarantineKeeper {
+  private static final Logger LOG = LoggerFactory.getLogger(QuarantineKeeper.class);
+
+  private final DaemonContext context;
+
+  public QuarantineKeeper(DaemonContext context) {
+    this.context = context;
+  }
+
+  /** Moves a file or directory to quarantine. Blocks; any thread. */
+  public void take(Path found, String reason) throws IOException {
+    Path kept =
+        context
+            .directories()
+            .quarantine()
+            .take(found, reason, context.control().clock().wallTimeNs());
+    context.counters().quarantined.increment();
+    LOG.warn("{}: {}; moved to {}", found, reason, kept);
+  }
+
+  /** The same for the file of an object that has no record. */
+  public void takeObject(ObjectKey key) throws IOException {
+    take(
+        context.directories().object(key),
+        "no record of this object in set " + Long.toHexString(key.set()));
+  }
+
+  /** Deletes what was put aside long enough ago. Called every hour. */
+  public void onHour() {
+    long hours = TimeUnit.NANOSECONDS.toHours(context.options().upkeep().quarantineNs());
+    context.onIo(
+        () -> {
+          try {
+            for (String deleted : context.directories().quarantine().onHour(hours)) {
+              LOG.info("deleted from quarantine: {}", deleted);
+            }
+          } catch (IOException e) {
+            LOG.warn("the quarantine cannot be emptied: {}", e.toString());
+          }
+        });
+  }
+
+  /** Answers what is in quarantine, and why. Runs on an I/O thread. */
+  public void list(Responder responder) {
+    ListQuarantineReply.Builder reply = ListQuarantineReply.newBuilder();
+    long nowNs = context.control().clock().wallTimeNs();
+    long keptNs = context.options().upkeep().quarantineNs();
+    try {
+      for (Quarantine.Entry entry : context.directories().quarantine().list()) {
+        reply.addRows(
+            ListQuarantineReply.Row.newBuilder()
+                .setName(entry.path().toString())
+                .setReason(entry.reason())
+                .setBytes(entry.bytes())
+                .setSinceMs(TimeUnit.NANOSECONDS.toMillis(entry.sinceNs()))
+                .setUntilMs(
+                    TimeUnit.NANOSECONDS.toMillis(
+                        nowNs + keptNs - TimeUnit.HOURS.toNanos(entry.hours()))));
+      }
+      responder.reply(Reply.newBuilder().setListQuarantine(reply).build());
+    } catch (IOException e) {
+      responder.fail(ErrorCode.IO_ERROR, IoReason.withFile(e));
+    }
+  }
+}

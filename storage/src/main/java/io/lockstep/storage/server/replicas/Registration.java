@@ -1,0 +1,291 @@
+package io.lockstep.storage.server.replicas;
+
+import io.lockstep.core.Build;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.IoReason;
+import io.lockstep.core.Outcome;
+import io.lockstep.storage.server.StorageDaemonOptions;
+import io.lockstep.storage.server.disk.DaemonContext;
+import io.lockstep.storage.server.disk.DiskLog;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.DaemonHeartbeat;
+import io.lockstep.wire.message.RegisterDaemon;
+import io.lockstep.wire.message.ReplicaRow;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetConfigMessage;
+import java.io.IOException;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Registers this run of the daemon with the master, then sends a heartbeat every second. No object
+ * is served before the first answer (P3). Confined to the control agent.
+ */
+public final class Registration {
+  private static final Logger LOG = LoggerFactory.getLogger(Registration.class);
+  private static final long RETRY_MIN_NS = 100_000_000L;
+
+  /** So often, during some 10 s, a new daemon tries to register if the master cannot call it. */
+  private static final int HIDDEN_TRIES = 10;
+
+  private final DaemonContext context;
+  private final MasterLink master;
+  private final ConfigKeeper configs;
+  private final DiskLog diskLog;
+  private final String address;
+  private final Supplier<List<ReplicaRow>> rows;
+  private final Runnable onRegistered;
+  private final Consumer<List<String>> onRevoked;
+  private final Consumer<Outcome> onFatal;
+  private long retryNs = RETRY_MIN_NS;
+  private boolean known;
+
+  /** How often in a row the master could not call this daemon. */
+  private int uncalled;
+
+  private boolean stopped;
+  private boolean levelFailed;
+
+  /** True while a registration is on its way or waits for a retry: there is never a second one. */
+  private boolean registering;
+
+  private final Refusals registrations = new Refusals("registration");
+  private final Refusals heartbeats = new Refusals("heartbeat");
+
+  public Registration(
+      DaemonContext context,
+      MasterLink master,
+      ConfigKeeper configs,
+      String address,
+      Supplier<List<ReplicaRow>> rows,
+      Runnable onRegistered,
+      Consumer<List<String>> onRevoked,
+      Consumer<Outcome> onFatal) {
+    this.context = context;
+    this.master = master;
+    this.configs = configs;
+    this.diskLog = new DiskLog(context);
+    this.address = address;
+    this.rows = rows;
+    this.onRegistered = onRegistered;
+    this.onRevoked = onRevoked;
+    this.onFatal = onFatal;
+  }
+
+  /** Logs the first refusal in a row, and at its end their count. Confined to the control agent. */
+  private static final class Refusals {
+    private final String what;
+    private long count;
+
+    Refusals(String what) {
+      this.what = what;
+    }
+
+    void onRefused(ErrorCode code, String message) {
+      count++;
+      if (count == 1) {
+        LOG.warn("no master takes the {} of this daemon: {} {}", what, code, message);
+      }
+    }
+
+    void onTaken() {
+      if (count > 0) {
+        LOG.info("a master takes the {} of this daemon, after {} refusals", what, count);
+      }
+      count = 0;
+    }
+  }
+
+  public void start() {
+    register();
+  }
+
+  public void stop() {
+    stopped = true;
+  }
+
+  /** Whether the daemon is registered, and its last heartbeat has not failed. */
+  public boolean isHeard() {
+    return known && heartbeats.count == 0;
+  }
+
+  private void register() {
+    if (stopped || registering) {
+      return;
+    }
+    registering = true;
+    StorageDaemonOptions options = context.options();
+    master.ask(
+        Request.newBuilder()
+            .setRegisterDaemon(
+                RegisterDaemon.newBuilder()
+                    .setDaemon(Convert.message(context.data().daemon()))
+                    .setIncarnation(context.data().incarnation())
+                    .setAddress(address)
+                    .setVersion(Build.current(options.version()).text())
+                    .setLevel(context.data().level())
+                    .setName(options.name())
+                    .setMachine(options.machine())
+                    .setZone(options.zone())
+                    .addAllReplicas(rows.get())
+                    .setCapacityBytes(context.space().capacityBytes())
+                    .setFreeBytes(context.space().availableBytes(context.nowNs()))
+                    .setInodes(context.space().inodes().available())
+                    .setUsedBytes(context.space().usedBytes()))
+            .build(),
+        this::onRegisterReply);
+  }
+
+  private void onRegisterReply(Reply reply) {
+    if (stopped) {
+      return;
+    }
+    ErrorCode code = Replies.code(reply);
+    if (!code.isOk()) {
+      onRefused(code, reply.getMessage());
+      return;
+    }
+    registering = false;
+    registrations.onTaken();
+    try {
+      context.data().joinCluster(reply.getRegisterDaemon().getCluster());
+    } catch (Outcome e) {
+      stopped = true;
+      onFatal.accept(e);
+      return;
+    }
+    if (!known) {
+      LOG.info(
+          "{} is registered: daemon {} incarnation {} at {}",
+          context.options().name(),
+          context.data().daemon(),
+          context.data().incarnation(),
+          address);
+    }
+    adoptLevel(reply.getRegisterDaemon().getLevel());
+    retryNs = RETRY_MIN_NS;
+    context.healRate().set(reply.getRegisterDaemon().getHealBytesPerSecond());
+    for (SetConfigMessage config : reply.getRegisterDaemon().getSetsList()) {
+      configs.adopt(config, (ignored, message) -> {});
+    }
+    boolean first = !known;
+    known = true;
+    onRegistered.run();
+    if (first) {
+      context.control().schedule(context.options().heartbeatNs(), this::heartbeat);
+    }
+  }
+
+  /** On a full disk, the daemon goes on at its level, and tries again with each heartbeat. */
+  private void adoptLevel(int level) {
+    try {
+      context.data().raiseLevel(level);
+      levelFailed = false;
+    } catch (Outcome e) {
+      if (!levelFailed) {
+        LOG.warn("this daemon stays below feature level {}: {}", level, e.getMessage());
+      }
+      levelFailed = true;
+    }
+  }
+
+  private void onRefused(ErrorCode code, String message) {
+    boolean wrongSecret = code == ErrorCode.UNAUTHENTICATED && !known;
+    boolean copied = code == ErrorCode.EXISTS;
+    uncalled = code == ErrorCode.NO_SUCH_DEVICE_OR_ADDRESS ? uncalled + 1 : 0;
+    // The user who starts a new daemon waits for it, and has to open a port.
+    boolean hidden = context.data().cluster() == 0 && uncalled > HIDDEN_TRIES;
+    boolean other = code == ErrorCode.WRONG_CLUSTER || code == ErrorCode.WRONG_VERSION;
+    if (other || wrongSecret || copied || hidden) {
+      stopped = true;
+      onFatal.accept(new Outcome(code, "the master refuses this daemon: " + message));
+      return;
+    }
+    registrations.onRefused(code, message);
+    context
+        .control()
+        .schedule(
+            retryNs,
+            () -> {
+              registering = false;
+              register();
+            });
+    retryNs = Math.min(context.options().heartbeatNs(), 2 * retryNs);
+  }
+
+  private void heartbeat() {
+    if (stopped) {
+      return;
+    }
+    diskLog.onHeartbeat();
+    String failure = storeFailure();
+    if (failure != null) {
+      // Nothing can be made durable any more. A new run can, and heals from the others.
+      stopped = true;
+      onFatal.accept(
+          new Outcome(
+              ErrorCode.IO_ERROR, failure + "; a new start heals it from the other members"));
+      return;
+    }
+    context.control().schedule(context.options().heartbeatNs(), this::heartbeat);
+    master.ask(
+        Request.newBuilder()
+            .setDaemonHeartbeat(
+                DaemonHeartbeat.newBuilder()
+                    .setDaemon(Convert.message(context.data().daemon()))
+                    .setIncarnation(context.data().incarnation())
+                    .setCapacityBytes(context.space().capacityBytes())
+                    .setFreeBytes(context.space().availableBytes(context.nowNs()))
+                    .setInodes(context.space().inodes().available())
+                    .setUsedBytes(context.space().usedBytes())
+                    .setDiskError(context.counters().objects.takeDiskError())
+                    .setZone(context.options().zone())
+                    .setClockMs(context.control().clock().wallTimeNs() / 1_000_000)
+                    .addAllReplicas(rows.get()))
+            .build(),
+        this::onHeartbeatReply);
+  }
+
+  private @Nullable String storeFailure() {
+    try {
+      context.data().check();
+    } catch (IOException e) {
+      return IoReason.withFile(e);
+    }
+    String failure = context.db().failure();
+    return failure == null
+        ? null
+        : "the database in " + context.options().directory() + " failed: " + failure;
+  }
+
+  private void onHeartbeatReply(Reply reply) {
+    if (stopped) {
+      return;
+    }
+    if (Replies.isOk(reply)) {
+      heartbeats.onTaken();
+    } else {
+      heartbeats.onRefused(Replies.code(reply), reply.getMessage());
+    }
+    if (!reply.hasDaemonHeartbeat()) {
+      return;
+    }
+    adoptLevel(reply.getDaemonHeartbeat().getLevel());
+    master.onMasters(reply.getDaemonHeartbeat().getMastersList());
+    onRevoked.accept(reply.getDaemonHeartbeat().getRevokedList());
+    context.healRate().set(reply.getDaemonHeartbeat().getHealBytesPerSecond());
+    if (reply.getDaemonHeartbeat().getRegister()) {
+      register();
+    }
+    reply
+        .getDaemonHeartbeat()
+        .getEpochsList()
+        .forEach(epoch -> configs.onEpochHeard(epoch.getSet(), epoch.getEpoch()));
+  }
+}
