@@ -2,6 +2,8 @@ package io.lockstep.fs.vfs;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.names.LentNames;
+import io.lockstep.fs.names.NameCacheRules;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;
 import java.util.concurrent.TimeUnit;
@@ -9,7 +11,7 @@ import java.util.function.LongConsumer;
 
 /**
  * Lends attributes, and names of directories, to the kernel while directory leases cover them
- * (P14). See {@link LentAttributes} and {@link LentNames} for how each kind ends. Immutable.
+ * (P14). See {@code LentAttributes} and {@link LentNames} for how each kind ends. Immutable.
  */
 public final class KernelLoans {
   private static final long PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(10);

@@ -4,6 +4,8 @@ import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.behind.ChangeQueue;
+import io.lockstep.fs.names.NameCache;
+import io.lockstep.fs.names.PendingMutation;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.AttributesReply;
 import io.lockstep.wire.message.CreateInode;

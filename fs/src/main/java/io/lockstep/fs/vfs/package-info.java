@@ -11,7 +11,7 @@
  * inodes were closed.
  *
  * <p>Entries and attributes are kept only under directory leases ({@link io.lockstep.fs.vfs.Names},
- * {@link io.lockstep.fs.vfs.NameCache}). The master is asked for everything else. Sizes and times
+ * {@link io.lockstep.fs.names.NameCache}). The master is asked for everything else. Sizes and times
  * that this mount holds under a file's lease replace those of the cache and of the master.
  */
 package io.lockstep.fs.vfs;

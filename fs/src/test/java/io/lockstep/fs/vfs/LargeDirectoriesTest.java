@@ -7,6 +7,10 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.ManualAgent;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
+import io.lockstep.fs.names.CachedEntries;
+import io.lockstep.fs.names.LeasedNames;
+import io.lockstep.fs.names.NameCache;
+import io.lockstep.fs.names.NameCacheRules;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.NamesGrant;
@@ -191,7 +195,7 @@ class LargeDirectoriesTest {
         TOO_MANY,
         new NameCacheRules() {
           @Override
-          boolean evictionVoidsListing() {
+          public boolean evictionVoidsListing() {
             return false;
           }
         });
@@ -205,7 +209,7 @@ class LargeDirectoriesTest {
     NameCacheRules mutant =
         new NameCacheRules() {
           @Override
-          boolean evictedNameIsUnknown() {
+          public boolean evictedNameIsUnknown() {
             return false;
           }
         };

@@ -8,6 +8,10 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.ManualAgent;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
+import io.lockstep.fs.names.CachedEntries;
+import io.lockstep.fs.names.LentAttributes;
+import io.lockstep.fs.names.NameCache;
+import io.lockstep.fs.names.NameCacheRules;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.NamesGrant;
@@ -168,7 +172,7 @@ class LentAttributesTest {
     NameCacheRules trusting =
         new NameCacheRules() {
           @Override
-          boolean staysOutdatedUntilDropped() {
+          public boolean staysOutdatedUntilDropped() {
             return false;
           }
         };

@@ -7,6 +7,9 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.ManualAgent;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
+import io.lockstep.fs.names.LentNames;
+import io.lockstep.fs.names.NameCache;
+import io.lockstep.fs.names.NameCacheRules;
 import io.lockstep.replication.session.Waits;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;
@@ -182,7 +185,7 @@ class LentNamesTest {
     lend(
         new NameCacheRules() {
           @Override
-          boolean waitsForWrongNames() {
+          public boolean waitsForWrongNames() {
             return false;
           }
         });
@@ -200,7 +203,7 @@ class LentNamesTest {
     NameCacheRules unguarded =
         new NameCacheRules() {
           @Override
-          boolean attributesGuardNames() {
+          public boolean attributesGuardNames() {
             return false;
           }
         };
@@ -224,7 +227,7 @@ class LentNamesTest {
     NameCacheRules hasty =
         new NameCacheRules() {
           @Override
-          boolean countsFromNextQuestion() {
+          public boolean countsFromNextQuestion() {
             return false;
           }
         };
@@ -249,7 +252,7 @@ class LentNamesTest {
     NameCacheRules forgetful =
         new NameCacheRules() {
           @Override
-          boolean loanMovesWithItsName() {
+          public boolean loanMovesWithItsName() {
             return false;
           }
         };

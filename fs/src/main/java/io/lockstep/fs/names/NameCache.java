@@ -1,8 +1,8 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.names;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
-import io.lockstep.fs.vfs.LeasedNames.Directory;
+import io.lockstep.fs.names.LeasedNames.Directory;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.NamesGrant;
 import io.lockstep.wire.message.ReadDirectoryReply;
@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Caches the names and attributes that this mount may answer itself, under the directory leases
- * that it holds (P14). Has no clock: {@link Names} checks whether the leases are still valid.
+ * that it holds (P14). Has no clock: {@code Names} checks whether the leases are still valid.
  *
  * <p>A lease on a directory covers its entries, absent names, its own attributes, and the
  * attributes of some children: those that are no directories, have one link, and are not being
@@ -32,9 +32,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Guarded by its own lock.
  */
-final class NameCache {
+public final class NameCache {
   /** The answer for a name. {@code attributes} null = there is no such name. */
-  record Found(@Nullable Attributes attributes) {}
+  public record Found(@Nullable Attributes attributes) {}
 
   private final NameCacheRules rules;
   private final ReentrantLock lock = new ReentrantLock();
@@ -57,25 +57,25 @@ final class NameCache {
   /**
    * @param sizeBytesMax of heap, for all directories together
    */
-  NameCache(long sizeBytesMax) {
+  public NameCache(long sizeBytesMax) {
     this(sizeBytesMax, NameCacheRules.PRODUCTION);
   }
 
-  NameCache(long sizeBytesMax, NameCacheRules rules) {
+  public NameCache(long sizeBytesMax, NameCacheRules rules) {
     this.names = new LeasedNames(sizeBytesMax, lent, rules);
     this.lookups = new LookupResults(names, changes, rules);
     this.mutations = new MutationResults(names, changes, lookups, rules);
     this.rules = rules;
   }
 
-  NameCacheRules rules() {
+  public NameCacheRules rules() {
     return rules;
   }
 
   // ---- answers
 
   /** Whether the name is known to belong to this inode. */
-  boolean hasEntry(long parent, ByteString name, long inode) {
+  public boolean hasEntry(long parent, ByteString name, long inode) {
     lock.lock();
     try {
       Directory directory = names.directory(parent);
@@ -86,7 +86,7 @@ final class NameCache {
   }
 
   /** Null if the master has to be asked. */
-  @Nullable Found lookup(long parent, ByteString name) {
+  public @Nullable Found lookup(long parent, ByteString name) {
     lock.lock();
     try {
       Directory directory = names.directory(parent);
@@ -105,7 +105,7 @@ final class NameCache {
   }
 
   /** Null if the master has to be asked. */
-  @Nullable Attributes attributes(long inode) {
+  public @Nullable Attributes attributes(long inode) {
     lock.lock();
     try {
       return names.attributes(inode);
@@ -115,7 +115,7 @@ final class NameCache {
   }
 
   /** All entries of the directory, without their attributes. Null if the master has to be asked. */
-  @Nullable ReadDirectoryReply listing(long inode) {
+  public @Nullable ReadDirectoryReply listing(long inode) {
     lock.lock();
     try {
       Directory directory = names.directory(inode);
@@ -131,7 +131,7 @@ final class NameCache {
    * Counts a lookup that has to go to the master. Returns the listing to continue if its next page
    * is worth the cost now, else null.
    */
-  LeasedNames.@Nullable Listing onMiss(long parent, ByteString name) {
+  public LeasedNames.@Nullable Listing onMiss(long parent, ByteString name) {
     lock.lock();
     try {
       Directory directory = names.directory(parent);
@@ -147,7 +147,7 @@ final class NameCache {
   }
 
   /** See {@link LeasedNames#below}. */
-  List<Long> below(long top, int max) {
+  public List<Long> below(long top, int max) {
     lock.lock();
     try {
       return names.below(top, max);
@@ -157,7 +157,7 @@ final class NameCache {
   }
 
   /** Whether the directory is known to have no entries. */
-  boolean isEmpty(long inode) {
+  public boolean isEmpty(long inode) {
     lock.lock();
     try {
       Directory directory = names.directory(inode);
@@ -168,7 +168,7 @@ final class NameCache {
   }
 
   /** The leased directory that the inode is, or that covers it; 0 = none. */
-  long covering(long inode) {
+  public long covering(long inode) {
     lock.lock();
     try {
       Directory directory = names.covering(inode);
@@ -178,7 +178,7 @@ final class NameCache {
     }
   }
 
-  int entries() {
+  public int entries() {
     lock.lock();
     try {
       return names.entries();
@@ -190,7 +190,7 @@ final class NameCache {
   // ---- attributes that the kernel keeps
 
   /** Notes that the kernel gets these attributes to keep. False unless they are the cached ones. */
-  boolean tryLend(Attributes shown) {
+  public boolean tryLend(Attributes shown) {
     lock.lock();
     try {
       boolean cached = shown.equals(names.attributes(shown.getInode()));
@@ -204,7 +204,7 @@ final class NameCache {
   }
 
   /** Outdates what the kernel keeps of the inode, though the cache keeps it. */
-  void takeBack(long inode) {
+  public void takeBack(long inode) {
     lock.lock();
     try {
       lent.onForgotten(inode);
@@ -214,7 +214,7 @@ final class NameCache {
   }
 
   /** Returns when the kernel has dropped all attributes that this cache has lent and forgotten. */
-  void dropOutdated(LongConsumer kernel) {
+  public void dropOutdated(LongConsumer kernel) {
     Map<Long, Long> outdated;
     lock.lock();
     try {
@@ -245,7 +245,7 @@ final class NameCache {
    * @param propose whether a lease on it is wanted, if none is held
    * @param find whether a lease on what is found is wanted
    */
-  PendingLookup ask(long directory, boolean propose, boolean find) {
+  public PendingLookup ask(long directory, boolean propose, boolean find) {
     lock.lock();
     try {
       return lookups.begin(directory, propose, find);
@@ -255,7 +255,7 @@ final class NameCache {
   }
 
   /** Begins a question for the attributes of an inode, which may be a directory. */
-  PendingLookup askAttributes(long inode, boolean propose) {
+  public PendingLookup askAttributes(long inode, boolean propose) {
     lock.lock();
     try {
       return lookups.askAttributes(inode, propose);
@@ -265,7 +265,7 @@ final class NameCache {
   }
 
   /** Ends a question that was not answered, or whose answer contains nothing to keep. */
-  void onNothing(PendingLookup ask) {
+  public void onNothing(PendingLookup ask) {
     lock.lock();
     try {
       lookups.end(ask);
@@ -275,7 +275,8 @@ final class NameCache {
   }
 
   /** A name was looked up; null = there is none. */
-  void onWalked(PendingLookup ask, ByteString name, @Nullable Attributes found, NamesGrant grant) {
+  public void onWalked(
+      PendingLookup ask, ByteString name, @Nullable Attributes found, NamesGrant grant) {
     lock.lock();
     try {
       lookups.onWalked(ask, name, found, grant);
@@ -285,7 +286,7 @@ final class NameCache {
   }
 
   /** The answer to {@link #askAttributes}. */
-  void onAttributes(PendingLookup ask, Attributes attributes, NamesGrant grant) {
+  public void onAttributes(PendingLookup ask, Attributes attributes, NamesGrant grant) {
     lock.lock();
     try {
       lookups.onAttributes(ask, attributes, grant);
@@ -300,7 +301,7 @@ final class NameCache {
    *
    * @param soFar what the page before it brought, if there was one
    */
-  LeasedNames.@Nullable Listing onListed(
+  public LeasedNames.@Nullable Listing onListed(
       PendingLookup ask,
       LeasedNames.@Nullable Listing soFar,
       long cursor,
@@ -322,7 +323,7 @@ final class NameCache {
    *
    * @param make whether a lease on a new directory is wanted
    */
-  PendingMutation change(boolean make, long... inodes) {
+  public PendingMutation change(boolean make, long... inodes) {
     lock.lock();
     try {
       return mutations.change(make, inodes);
@@ -332,7 +333,7 @@ final class NameCache {
   }
 
   /** Whether no other change of its inodes, or of their directory, has met this open one. */
-  boolean isAlone(PendingMutation change, long directory) {
+  public boolean isAlone(PendingMutation change, long directory) {
     lock.lock();
     try {
       return mutations.isAlone(change, directory);
@@ -342,7 +343,7 @@ final class NameCache {
   }
 
   /** The change was refused, and has changed nothing. */
-  void onRefused(PendingMutation change) {
+  public void onRefused(PendingMutation change) {
     lock.lock();
     try {
       mutations.close(change);
@@ -352,7 +353,7 @@ final class NameCache {
   }
 
   /** The outcome of the change is unknown: nothing is kept of its inodes in this session. */
-  void onUnknown(PendingMutation change) {
+  public void onUnknown(PendingMutation change) {
     lock.lock();
     try {
       mutations.onUnknown(change);
@@ -362,7 +363,7 @@ final class NameCache {
   }
 
   /** A new inode has got its name, or an existing one a further name. */
-  void onMade(
+  public void onMade(
       PendingMutation change, long parent, ByteString name, Attributes made, NamesGrant grant) {
     lock.lock();
     try {
@@ -373,7 +374,7 @@ final class NameCache {
   }
 
   /** The same for an inode that the master has yet to make (P18). */
-  void onMadeBehind(
+  public void onMadeBehind(
       PendingMutation change, long parent, ByteString name, Attributes made, NamesGrant grant) {
     lock.lock();
     try {
@@ -384,7 +385,7 @@ final class NameCache {
   }
 
   /** {@code removed} has lost this name. It contains the attributes after that. */
-  void onRemoved(
+  public void onRemoved(
       PendingMutation change, long parent, ByteString name, Attributes removed, NamesGrant grant) {
     lock.lock();
     try {
@@ -394,7 +395,7 @@ final class NameCache {
     }
   }
 
-  void onRenamed(
+  public void onRenamed(
       PendingMutation change,
       RenameEntryOrBuilder asked,
       RenameEntryReply renamed,
@@ -408,7 +409,7 @@ final class NameCache {
   }
 
   /** An inode was changed, and {@code after} are its new attributes. */
-  void onChanged(PendingMutation change, Attributes after, NamesGrant grant) {
+  public void onChanged(PendingMutation change, Attributes after, NamesGrant grant) {
     lock.lock();
     try {
       mutations.onChanged(change, after, grant);
@@ -418,7 +419,7 @@ final class NameCache {
   }
 
   /** The inode was changed, and the answer does not contain its new attributes. */
-  void onChanged(PendingMutation change) {
+  public void onChanged(PendingMutation change) {
     lock.lock();
     try {
       mutations.onChanged(change);
@@ -428,7 +429,7 @@ final class NameCache {
   }
 
   /** The inode has changed, so the master has to be asked for its attributes. */
-  void onTouched(long inode) {
+  public void onTouched(long inode) {
     lock.lock();
     try {
       mutations.touch(inode);
@@ -440,7 +441,7 @@ final class NameCache {
   // ---- leases
 
   /** Forgets what is known of a directory, and what open questions bring about it. */
-  void distrust(long directory) {
+  public void distrust(long directory) {
     lock.lock();
     try {
       changes.touch(directory);
@@ -451,7 +452,7 @@ final class NameCache {
   }
 
   /** Drops what is known of the directory under this lease and older ones. */
-  void onRecall(long inode, long lease) {
+  public void onRecall(long inode, long lease) {
     lock.lock();
     try {
       lookups.onRecall(inode, lease);
@@ -465,7 +466,7 @@ final class NameCache {
    *
    * @param session whether the session has ended, so that none of its changes is executed any more
    */
-  void clear(boolean session) {
+  public void clear(boolean session) {
     lock.lock();
     try {
       names.clear();
@@ -479,7 +480,7 @@ final class NameCache {
   }
 
   /** Adds the leases of removed directories to those of {@link #takeReleased}. */
-  void releaseRemoved() {
+  public void releaseRemoved() {
     lock.lock();
     try {
       names.releaseRemoved();
@@ -489,7 +490,7 @@ final class NameCache {
   }
 
   /** The leases that the cache gave up and the caller has to release. Each is returned once. */
-  List<ReleaseNames.Item> takeReleased() {
+  public List<ReleaseNames.Item> takeReleased() {
     lock.lock();
     try {
       return names.takeReleased();

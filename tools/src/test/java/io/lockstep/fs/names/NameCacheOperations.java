@@ -1,4 +1,4 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.names;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.wire.message.Attributes;

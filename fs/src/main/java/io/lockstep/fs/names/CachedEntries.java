@@ -1,4 +1,4 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.names;
 
 import com.google.protobuf.ByteString;
 import java.util.Collection;
@@ -13,15 +13,15 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Confined to the lock of its {@link NameCache}.
  */
-final class CachedEntries {
+public final class CachedEntries {
   /** In one page of a listing. */
-  static final int PAGE_ENTRIES_MAX = 512;
+  public static final int PAGE_ENTRIES_MAX = 512;
 
   /** In place of an inode: there is no such name. */
   static final long ABSENT = 0;
 
   /** Heap for a directory without entries. */
-  static final int EMPTY_BYTES = 800;
+  public static final int EMPTY_BYTES = 800;
 
   /** Heap for a name, without its text. */
   private static final int NAME_BYTES = 108;

@@ -1,13 +1,13 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.names;
 
-import io.lockstep.fs.vfs.LeasedNames.Directory;
+import io.lockstep.fs.names.LeasedNames.Directory;
 import org.jspecify.annotations.Nullable;
 
 /**
  * An open question to the master, with the leases that it proposes. Ended by one call of the {@link
  * NameCache}. Immutable.
  */
-final class PendingLookup {
+public final class PendingLookup {
   final long moment;
   final long directory;
 
@@ -15,10 +15,10 @@ final class PendingLookup {
   final @Nullable Directory held;
 
   /** The lease to propose on the directory that is asked; 0 = none. */
-  final long lease;
+  public final long lease;
 
   /** The lease to propose on what is found or made; 0 = none. */
-  final long foundLease;
+  public final long foundLease;
 
   PendingLookup(
       long moment, long directory, @Nullable Directory held, long lease, long foundLease) {

@@ -1,11 +1,11 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.names;
 
 /**
- * The decisions of the {@link NameCache} and the {@link KernelLoans} that tests replace, to show
+ * The decisions of the {@link NameCache} and the {@code KernelLoans} that tests replace, to show
  * what goes wrong without them. Production always uses {@link #PRODUCTION}. Immutable.
  */
-class NameCacheRules {
-  static final NameCacheRules PRODUCTION = new NameCacheRules();
+public class NameCacheRules {
+  public static final NameCacheRules PRODUCTION = new NameCacheRules();
 
   /** Whether this lease was recalled before the answer that grants it arrived. */
   boolean isRecalled(long lease, long recalled) {
@@ -23,37 +23,37 @@ class NameCacheRules {
   }
 
   /** Whether an evicted name is unknown, and not absent, in a directory that was known whole. */
-  boolean evictedNameIsUnknown() {
+  public boolean evictedNameIsUnknown() {
     return true;
   }
 
   /** Whether a listing proves no name absent if names were evicted while it ran. */
-  boolean evictionVoidsListing() {
+  public boolean evictionVoidsListing() {
     return true;
   }
 
   /** Whether a thread tells the kernel of attributes that another one is about to tell it of. */
-  boolean staysOutdatedUntilDropped() {
+  public boolean staysOutdatedUntilDropped() {
     return true;
   }
 
   /** Whether a stat of a directory waits while the kernel may have a wrong name in it. */
-  boolean waitsForWrongNames() {
+  public boolean waitsForWrongNames() {
     return true;
   }
 
   /** Whether the attributes of a directory are lent only if all names lent in it are cached. */
-  boolean attributesGuardNames() {
+  public boolean attributesGuardNames() {
     return true;
   }
 
   /** Whether a lent name lasts from its thread's next question on, not from the answer. */
-  boolean countsFromNextQuestion() {
+  public boolean countsFromNextQuestion() {
     return true;
   }
 
   /** Whether a lent name that the kernel moves counts as lent in its new directory. */
-  boolean loanMovesWithItsName() {
+  public boolean loanMovesWithItsName() {
     return true;
   }
 }

@@ -1,8 +1,8 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.names;
 
 import com.google.protobuf.ByteString;
-import io.lockstep.fs.vfs.LeasedNames.Directory;
-import io.lockstep.fs.vfs.LeasedNames.Listing;
+import io.lockstep.fs.names.LeasedNames.Directory;
+import io.lockstep.fs.names.LeasedNames.Listing;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.DirectoryEntry;
 import io.lockstep.wire.message.FileType;

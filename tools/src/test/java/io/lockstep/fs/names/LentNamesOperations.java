@@ -1,4 +1,4 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.names;
 
 import com.google.protobuf.ByteString;
 import org.jetbrains.lincheck.datastructures.Operation;

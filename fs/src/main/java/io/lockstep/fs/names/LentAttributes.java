@@ -1,4 +1,4 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.names;
 
 import java.util.HashMap;
 import java.util.LinkedHashSet;
@@ -12,9 +12,9 @@ import java.util.Set;
  *
  * <p>Confined to the lock of its {@link NameCache}.
  */
-final class LentAttributes {
+public final class LentAttributes {
   /** Bounds the memory, and the notices to the kernel that one recall waits for. */
-  static final int LENT_MAX = 32_768;
+  public static final int LENT_MAX = 32_768;
 
   /** The oldest loan is first. */
   private final Set<Long> lent = new LinkedHashSet<>();
@@ -24,7 +24,7 @@ final class LentAttributes {
 
   private long last;
 
-  void lend(long inode) {
+  public void lend(long inode) {
     lent.remove(inode);
     lent.add(inode);
     if (lent.size() > LENT_MAX) {
@@ -43,7 +43,7 @@ final class LentAttributes {
   }
 
   /** Its keys are the inodes whose attributes the kernel has to drop. */
-  Map<Long, Long> outdated() {
+  public Map<Long, Long> outdated() {
     return outdated.isEmpty() ? Map.of() : Map.copyOf(outdated);
   }
 

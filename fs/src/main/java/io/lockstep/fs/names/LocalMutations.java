@@ -1,4 +1,4 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.names;
 
 import io.lockstep.core.Check;
 import java.util.HashMap;

@@ -1,4 +1,4 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.names;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
@@ -26,8 +26,8 @@ import java.util.stream.Stream;
  *
  * <p>Guarded by its own lock.
  */
-final class LentNames {
-  static final long LENT_NS = TimeUnit.MILLISECONDS.toNanos(100);
+public final class LentNames {
+  public static final long LENT_NS = TimeUnit.MILLISECONDS.toNanos(100);
 
   /** The kernel counts in ticks of up to 10 ms, and rounds up. */
   private static final long TICKS_NS = TimeUnit.MILLISECONDS.toNanos(50);
@@ -39,10 +39,10 @@ final class LentNames {
   private static final int LOANS_PER_DIRECTORY_MAX = 64;
 
   /** A name in a directory. */
-  record Place(long parent, ByteString name) {}
+  public record Place(long parent, ByteString name) {}
 
   /** The name of a directory. */
-  record Name(Place place, long inode) {}
+  public record Name(Place place, long inode) {}
 
   private static final class Loan {
     long endNs;
@@ -60,7 +60,7 @@ final class LentNames {
   private record Kept(Name name, Loan loan) {}
 
   /** A rename of this mount, with what the kernel has before and after it. */
-  record Move(Place from, Place to, List<Kept> before, List<Kept> after) {}
+  public record Move(Place from, Place to, List<Kept> before, List<Kept> after) {}
 
   private final NameCacheRules rules;
   private final ReentrantLock lock = new ReentrantLock();
@@ -82,13 +82,13 @@ final class LentNames {
   @GuardedBy("lock")
   private long sweptNs;
 
-  LentNames(NameCacheRules rules, long nowNs) {
+  public LentNames(NameCacheRules rules, long nowNs) {
     this.rules = rules;
     this.sweptNs = nowNs;
   }
 
   /** Notes that the kernel gets this name to keep. False unless it was just looked up before. */
-  boolean tryLend(int thread, Name name, long nowNs) {
+  public boolean tryLend(int thread, Name name, long nowNs) {
     lock.lock();
     try {
       maybeSweep(nowNs);
@@ -148,7 +148,7 @@ final class LentNames {
   }
 
   /** A thread asks a question, so it has taken all its earlier answers. */
-  void onQuestion(int thread, long nowNs) {
+  public void onQuestion(int thread, long nowNs) {
     lock.lock();
     try {
       Kept kept = waking.remove(thread);
@@ -164,7 +164,7 @@ final class LentNames {
    * The kernel moves its copy of a name to where a lookup has found the directory. A thread that
    * has yet to take its answer then starts the time of its loan there.
    */
-  void onFound(Name found) {
+  public void onFound(Name found) {
     lock.lock();
     try {
       for (Kept late : waking.values()) {
@@ -180,7 +180,7 @@ final class LentNames {
   }
 
   /** The names that the kernel may have in a directory. */
-  Set<Name> in(long parent, long nowNs) {
+  public Set<Name> in(long parent, long nowNs) {
     lock.lock();
     try {
       Set<Name> names = new LinkedHashSet<>();
@@ -196,7 +196,7 @@ final class LentNames {
   }
 
   /** The kernel forgets a name, because this mount has removed it. */
-  void onRemoved(Place place) {
+  public void onRemoved(Place place) {
     lock.lock();
     try {
       at(place).forEach(this::remove);
@@ -209,7 +209,7 @@ final class LentNames {
    * This mount begins a rename. The kernel will move whatever it has under the name, with the time
    * that is left of it. Until {@link #endMove}, that counts as lent in both places.
    */
-  Move beginMove(Place from, Place to, boolean exchange) {
+  public Move beginMove(Place from, Place to, boolean exchange) {
     lock.lock();
     try {
       List<Kept> before = Stream.concat(at(from).stream(), at(to).stream()).toList();
@@ -229,7 +229,7 @@ final class LentNames {
     }
   }
 
-  void endMove(Move move, boolean moved) {
+  public void endMove(Move move, boolean moved) {
     lock.lock();
     try {
       moves.remove(move);

@@ -1,4 +1,4 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.names;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Confined to the lock of its {@link NameCache}.
  */
-final class LeasedNames {
+public final class LeasedNames {
   static final class Directory {
     final long inode;
     long lease;
@@ -68,14 +68,14 @@ final class LeasedNames {
   }
 
   /** A listing that began at the start of its directory, under one lease. Immutable. */
-  static final class Listing {
+  public static final class Listing {
     final Directory directory;
 
     /** {@link CachedEntries#evictedNames} when it began. */
     final long evictedBefore;
 
     /** Its next page follows this cursor. */
-    final long cursor;
+    public final long cursor;
 
     Listing(Directory directory, long evictedBefore, long cursor) {
       this.directory = directory;
