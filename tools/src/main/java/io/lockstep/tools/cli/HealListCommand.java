@@ -4,6 +4,12 @@ import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.check.MarkListing;
 import io.lockstep.tools.check.MarkedObject;
+import io.lockstep.tools.cli.options.VolumeReport;
+import io.lockstep.tools.cli.output.OutputOptions;
+import io.lockstep.tools.cli.output.Table;
+import io.lockstep.tools.cli.output.WideOption;
+import io.lockstep.tools.cli.output.Words;
+import io.lockstep.tools.cli.views.LockViews;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRow;
@@ -27,7 +33,7 @@ final class HealListCommand extends VolumeReport {
   @Mixin private WideOption wide;
 
   @Override
-  boolean report(AdminConnection connection, VolumeRow row, OutputOptions output)
+  public boolean report(AdminConnection connection, VolumeRow row, OutputOptions output)
       throws UserError, Outcome {
     List<MarkedObject> marked = new ArrayList<>();
     List<String> unasked = new ArrayList<>();

@@ -2,6 +2,12 @@ package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.options.Bounds;
+import io.lockstep.tools.cli.options.MetricsOption;
+import io.lockstep.tools.cli.options.OwnAddress;
+import io.lockstep.tools.cli.output.OutputOptions;
+import io.lockstep.tools.cli.output.ProcessTable;
+import io.lockstep.tools.cli.output.Steps;
 import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.TokenText;

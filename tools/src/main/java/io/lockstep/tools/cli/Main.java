@@ -3,6 +3,8 @@ package io.lockstep.tools.cli;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.output.ExitCodes;
+import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.config.HomePath;
 import io.lockstep.tools.process.Version;
 import java.io.IOException;

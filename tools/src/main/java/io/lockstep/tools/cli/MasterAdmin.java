@@ -2,7 +2,14 @@ package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
-import io.lockstep.tools.cli.MasterViews.MasterView;
+import io.lockstep.tools.cli.options.ClusterOptions;
+import io.lockstep.tools.cli.output.OutputOptions;
+import io.lockstep.tools.cli.output.Steps;
+import io.lockstep.tools.cli.output.Table;
+import io.lockstep.tools.cli.output.WideOption;
+import io.lockstep.tools.cli.views.LockViews;
+import io.lockstep.tools.cli.views.MasterViews;
+import io.lockstep.tools.cli.views.MasterViews.MasterView;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.machine.Machine;

@@ -2,6 +2,7 @@ package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.options.MasterOptions;
 import io.lockstep.tools.config.MasterSettings;
 import io.lockstep.tools.process.Lifetime;
 import io.lockstep.tools.process.MasterProcess;

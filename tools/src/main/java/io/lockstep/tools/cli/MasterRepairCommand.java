@@ -5,6 +5,8 @@ import io.lockstep.metadata.raft.LogRepair;
 import io.lockstep.metadata.raft.LogRepair.Damage;
 import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.options.ClusterOptions;
+import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.message.ClusterStatusReply;
 import java.io.IOException;

@@ -3,6 +3,7 @@ package io.lockstep.tools.cli;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.handover.Handover;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.options.MountArguments;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.cluster.ClusterDirectory;

@@ -2,6 +2,7 @@ package io.lockstep.tools.cli;
 
 import io.lockstep.fs.handover.Keeper;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.process.MountPoint;
 import io.lockstep.tools.process.Successor;

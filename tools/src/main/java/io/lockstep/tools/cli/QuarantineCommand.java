@@ -2,6 +2,10 @@ package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.options.ClusterOptions;
+import io.lockstep.tools.cli.output.OutputOptions;
+import io.lockstep.tools.cli.output.Table;
+import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.Calls;
 import io.lockstep.wire.message.DaemonRow;

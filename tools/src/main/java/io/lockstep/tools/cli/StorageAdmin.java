@@ -2,6 +2,12 @@ package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.options.ClusterOptions;
+import io.lockstep.tools.cli.output.OutputOptions;
+import io.lockstep.tools.cli.output.Table;
+import io.lockstep.tools.cli.output.Terminal;
+import io.lockstep.tools.cli.output.Words;
+import io.lockstep.tools.cli.views.LockViews;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.LostStorage;
 import io.lockstep.tools.cluster.Rebuild;

@@ -1,6 +1,12 @@
 package io.lockstep.tools.cli;
 
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.options.Bounds;
+import io.lockstep.tools.cli.options.LoadOptions;
+import io.lockstep.tools.cli.output.ExitCodes;
+import io.lockstep.tools.cli.output.OutputOptions;
+import io.lockstep.tools.cli.output.Table;
+import io.lockstep.tools.cli.output.Terminal;
 import io.lockstep.tools.stress.Stress;
 import io.lockstep.tools.stress.StressOptions;
 import io.lockstep.tools.stress.StressReport;

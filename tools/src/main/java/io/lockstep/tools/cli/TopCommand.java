@@ -2,6 +2,10 @@ package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.options.ClusterOptions;
+import io.lockstep.tools.cli.output.OutputOptions;
+import io.lockstep.tools.cli.output.Terminal;
+import io.lockstep.tools.cli.views.TopView;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.Probe;
 import io.lockstep.tools.config.Quantity;

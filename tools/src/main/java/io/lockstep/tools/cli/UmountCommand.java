@@ -2,6 +2,7 @@ package io.lockstep.tools.cli;
 
 import io.lockstep.fs.fuse.MountTable;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cluster.RootOwner;
 import io.lockstep.tools.process.MountCopies;
 import io.lockstep.tools.process.MountPoint;

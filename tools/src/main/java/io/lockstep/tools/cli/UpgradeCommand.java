@@ -4,6 +4,8 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.options.ClusterOptions;
+import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.Upgrade;
 import io.lockstep.wire.message.ClusterStatusReply;

@@ -8,6 +8,11 @@ import io.lockstep.tools.check.LeaseSession;
 import io.lockstep.tools.check.ScrubRun;
 import io.lockstep.tools.check.SetVerdict;
 import io.lockstep.tools.check.VolumeCheck;
+import io.lockstep.tools.cli.options.VolumeReport;
+import io.lockstep.tools.cli.output.OutputOptions;
+import io.lockstep.tools.cli.output.Table;
+import io.lockstep.tools.cli.output.Terminal;
+import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.message.VolumeRow;
 import java.io.PrintWriter;
@@ -34,7 +39,7 @@ final class VolumeCheckCommand extends VolumeReport {
   private boolean repair;
 
   @Override
-  boolean report(AdminConnection connection, VolumeRow row, OutputOptions output)
+  public boolean report(AdminConnection connection, VolumeRow row, OutputOptions output)
       throws UserError, Outcome {
     boolean sound = !repair || scrub(connection, row, output.err());
     try (LeaseSession leases = new LeaseSession(connection, row.getName());

@@ -2,6 +2,15 @@ package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.options.Bounds;
+import io.lockstep.tools.cli.options.ClusterOptions;
+import io.lockstep.tools.cli.options.CommandGroup;
+import io.lockstep.tools.cli.options.VolumeName;
+import io.lockstep.tools.cli.output.OutputOptions;
+import io.lockstep.tools.cli.output.Table;
+import io.lockstep.tools.cli.output.WideOption;
+import io.lockstep.tools.cli.output.Words;
+import io.lockstep.tools.cli.views.LockViews;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.RootOwner;
 import io.lockstep.wire.message.ChangeVolume;

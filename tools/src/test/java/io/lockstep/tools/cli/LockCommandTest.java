@@ -2,8 +2,10 @@ package io.lockstep.tools.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.lockstep.tools.cli.LockViews.DirectoryLeaseView;
-import io.lockstep.tools.cli.LockViews.ListView;
+import io.lockstep.tools.cli.output.Table;
+import io.lockstep.tools.cli.output.WideOption;
+import io.lockstep.tools.cli.views.LockViews.DirectoryLeaseView;
+import io.lockstep.tools.cli.views.LockViews.ListView;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;

@@ -2,6 +2,9 @@ package io.lockstep.tools.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.tools.cli.options.ClusterOptions;
+import io.lockstep.tools.cli.options.DaemonOptions;
+import io.lockstep.tools.cli.output.OutputOptions;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

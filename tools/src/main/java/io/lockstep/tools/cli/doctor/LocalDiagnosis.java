@@ -1,0 +1,182 @@
+package io.lockstep.tools.cli.doctor;
+
+import io.lockstep.core.Shell;
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.output.Finding;
+import io.lockstep.tools.cli.views.MasterViews;
+import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.machine.KnownMasters;
+import io.lockstep.tools.machine.MachineFile;
+import io.lockstep.tools.quickstart.LocalCluster;
+import io.lockstep.tools.quickstart.LocalProcesses;
+import io.lockstep.tools.records.ProcessState;
+import io.lockstep.tools.records.ReadyFile;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+
+/**
+ * Finds what is wrong with the processes of this machine. Their directories and logs show more than
+ * their silence. Immutable.
+ */
+public final class LocalDiagnosis {
+  private static final String COMPLAINT = "lockstep: ";
+  private static final int TAIL_BYTES = 4096;
+
+  private LocalDiagnosis() {}
+
+  /**
+   * @param withMount whether to look at the mount of a quickstart, which a master knows better
+   */
+  public static List<Finding> processes(ClusterDirectory directory, boolean withMount)
+      throws UserError, IOException {
+    LocalCluster local = new LocalCluster(directory, LocalCluster.launcher(), false, Map.of());
+    List<Finding> found = new ArrayList<>();
+    for (LocalProcesses.Row row : new LocalProcesses(local, step -> {}).status()) {
+      boolean mount = row.role().equals(ClusterDirectory.MOUNT);
+      if (!row.isWell() && (withMount || !mount)) {
+        found.add(mount ? mount(row) : daemon(row, directory));
+      }
+    }
+    return found;
+  }
+
+  /**
+   * The loss of the directory of this machine's master.
+   *
+   * @param masters null if no master leads
+   */
+  public static Optional<Finding> lostMaster(
+      ClusterDirectory directory, List<MasterViews.MasterView> masters)
+      throws UserError, IOException {
+    KnownMasters known = new KnownMasters(directory);
+    if (!directory.isMachine() || !known.isOwnLost()) {
+      return Optional.empty();
+    }
+    String name = name(ClusterDirectory.MASTER, directory);
+    if (masters != null && masters.stream().noneMatch(master -> master.named().equals(name))) {
+      // The cluster no longer counts on it.
+      return Optional.empty();
+    }
+    return Optional.of(
+        new Finding(
+            name,
+            "has lost its data",
+            "its directory " + known.own() + " is gone or empty",
+            masters != null
+                ? "lockstep cluster start --dir " + Shell.quote(directory.top())
+                : known.advice()));
+  }
+
+  /** Fewer masters than the cluster should have, and has machines for. */
+  public static Optional<Finding> tooFewMasters(
+      ClusterDirectory directory, List<MasterViews.MasterView> masters, List<String> machines)
+      throws UserError, IOException {
+    if (!directory.isMachine()) {
+      return Optional.empty();
+    }
+    Set<String> without = new TreeSet<>(machines);
+    long wanted = Math.min(new KnownMasters(directory).wanted(), without.size());
+    if (masters.size() >= wanted) {
+      return Optional.empty();
+    }
+    masters.forEach(master -> without.remove(master.master()));
+    return Optional.of(
+        new Finding(
+            "the cluster",
+            "has " + masters.size() + " of its " + wanted + " masters",
+            "the others were lost or removed",
+            "on machines without a master ("
+                + String.join(", ", without)
+                + "): lockstep master add; if fewer are enough, change the number in "
+                + directory.wantedMastersFile()));
+  }
+
+  private static Finding mount(LocalProcesses.Row row) {
+    Finding finding = Finding.of("the mount of the quickstart", row.state(), row.next());
+    boolean waits =
+        row.state() == ProcessState.NOT_ANSWERING && !row.next().equals("kill -CONT " + row.pid());
+    return waits ? finding.because("it waits for a master") : finding;
+  }
+
+  private static Finding daemon(LocalProcesses.Row row, ClusterDirectory directory)
+      throws UserError, IOException {
+    String role = row.role();
+    Finding finding = Finding.of(name(role, directory), row.state(), row.next());
+    if (row.state() != ProcessState.DEAD) {
+      return finding;
+    }
+    Path data = directory.data(role);
+    if (Files.notExists(data)) {
+      return finding
+          .because("its directory " + data + " is gone")
+          .after("put it back; if it is lost for good");
+    }
+    return Files.notExists(directory.errorFile(role))
+        ? finding
+            .because("a service manager ran it, whose journal has its last words")
+            .after("start its unit again with systemctl; without systemd")
+        : ended(finding, tail(directory.errorFile(role)), tail(directory.logFile(role)));
+  }
+
+  /** The name by which the master knows the process. */
+  private static String name(String role, ClusterDirectory directory) throws UserError {
+    if (!directory.isMachine()) {
+      return role;
+    }
+    String machine = MachineFile.read(directory.machineFile()).name();
+    return role.equals(ClusterDirectory.MASTER) ? MasterViews.named(machine) : machine;
+  }
+
+  /** Says why a process has ended, by the last lines of its output and of its log. */
+  public static Finding ended(Finding dead, List<String> output, List<String> log) {
+    for (int i = output.size() - 1; i >= 0; i--) {
+      String line = output.get(i);
+      if (line.startsWith(COMPLAINT) || line.contains("OutOfMemoryError")) {
+        return dead.because("it ended by itself, saying: " + line.replace(COMPLAINT, ""))
+            .after("mend that, then");
+      }
+    }
+    return dead.because(
+        !log.isEmpty() && log.get(log.size() - 1).endsWith(" stopped")
+            ? "it was told to stop, by SIGTERM or Ctrl-C"
+            : "it was killed, by kill -9 or for lack of memory, or the machine was restarted");
+  }
+
+  private static List<String> tail(Path file) throws IOException {
+    if (!Files.isReadable(file)) {
+      return List.of();
+    }
+    try (RandomAccessFile open = new RandomAccessFile(file.toFile(), "r")) {
+      long size = open.length();
+      byte[] bytes = new byte[(int) Math.min(size, TAIL_BYTES)];
+      open.seek(size - bytes.length);
+      open.readFully(bytes);
+      return new String(bytes, StandardCharsets.UTF_8).lines().toList();
+    }
+  }
+
+  /** Mounts with {@code -o handover} that would not outlive their process. */
+  public static List<Finding> keepers(List<ReadyFile> mounts) {
+    return mounts.stream()
+        .filter(
+            mount ->
+                mount.keeper() != null && mount.liveKeeper().isEmpty() && mount.process().isAlive())
+        .map(
+            mount ->
+                new Finding(
+                    "the mount on " + mount.address(),
+                    "has no keeper, and would not outlive its process",
+                    "its keeper was killed, and the mount has not started another one yet",
+                    "repeat this command in some seconds; if it stays so, the log of the mount says why"))
+        .toList();
+  }
+}

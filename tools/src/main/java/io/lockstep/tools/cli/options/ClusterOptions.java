@@ -1,0 +1,111 @@
+package io.lockstep.tools.cli.options;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.lockstep.core.Shell;
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.output.NextStep;
+import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.cluster.ClusterAddress;
+import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.cluster.Probe;
+import io.lockstep.tools.records.ProcessState;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import picocli.CommandLine;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/** The options that say which cluster a command uses. Confined to its command. */
+public final class ClusterOptions {
+  /** The time-out for questions that the master answers from memory. */
+  public static final long ASK_NS = TimeUnit.SECONDS.toNanos(8);
+
+  @Spec(Spec.Target.MIXEE)
+  private CommandSpec command;
+
+  @Option(
+      names = "--master",
+      paramLabel = "HOST:PORT[,HOST:PORT...]",
+      description =
+          "masters of the cluster (default: that of --dir, LOCKSTEP_MASTER, the latest quickstart)")
+  private String master;
+
+  @Option(names = "--dir", paramLabel = "DIR", description = "the directory of a quickstart")
+  private Path directory;
+
+  @Option(
+      names = "--secret-file",
+      paramLabel = "FILE",
+      description = "the cluster's secret (default: LOCKSTEP_SECRET_FILE, that of the quickstart)")
+  private Path secretFile;
+
+  public AdminConnection connect() throws UserError {
+    return connect(find());
+  }
+
+  /** Connects for a destructive command, which must name its cluster if there are several. */
+  public AdminConnection connectToDestroy() throws UserError {
+    return connect(find(true));
+  }
+
+  /** Fails with the next step if no master answers: soon if none runs, else after a while. */
+  private AdminConnection connect(ClusterAddress address) throws UserError {
+    AdminConnection connection = AdminConnection.open(address);
+    ProcessState state = Probe.masters(connection, address.masters(), ASK_NS);
+    if (state != ProcessState.RUNNING) {
+      connection.close();
+      String masters = String.join(",", address.masters());
+      String problem = state == ProcessState.DEAD ? "no master runs at " : "no master answers at ";
+      throw UserError.failed(
+          "%s%s; %s", problem, masters, NextStep.forMaster(state, masters, directory));
+    }
+    return connection;
+  }
+
+  public ClusterAddress find() throws UserError {
+    return find(false);
+  }
+
+  /**
+   * @param masters those that an argument names; they win over the options. Empty = none
+   */
+  ClusterAddress find(List<String> masters) throws UserError {
+    if (masters.isEmpty()) {
+      return find();
+    }
+    String named = String.join(",", masters);
+    return ClusterAddress.find(
+        new ClusterAddress.Hints(named, directory, secretFile), System.getenv());
+  }
+
+  /** The directory of this machine's processes that belong to these masters, if there is one. */
+  public Optional<ClusterDirectory> local(ClusterAddress address) throws UserError {
+    return NextStep.local(String.join(",", address.masters()), directory);
+  }
+
+  /** The options that were given, for a command that is advised. Each begins with a space. */
+  public String words() {
+    return (master == null ? "" : " --master " + Shell.quote(master))
+        + (directory == null ? "" : " --dir " + Shell.quote(directory))
+        + (secretFile == null ? "" : " --secret-file " + Shell.quote(secretFile));
+  }
+
+  /** Falls back to stderr, because options nested in options have no command line. */
+  private PrintWriter err() {
+    CommandLine line = command.commandLine();
+    return line == null ? new PrintWriter(System.err, true, UTF_8) : line.getErr();
+  }
+
+  private ClusterAddress find(boolean destroys) throws UserError {
+    ClusterAddress.Hints hints = new ClusterAddress.Hints(master, directory, secretFile);
+    if (!ClusterAddress.isNamed(hints, System.getenv())) {
+      ClusterChoice.latest(err(), destroys);
+    }
+    return ClusterAddress.find(hints, System.getenv());
+  }
+}

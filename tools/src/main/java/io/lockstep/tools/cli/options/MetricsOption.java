@@ -1,0 +1,31 @@
+package io.lockstep.tools.cli.options;
+
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.cluster.MetricsPorts;
+import java.io.IOException;
+import picocli.CommandLine.Option;
+
+/** {@code --metrics} of the commands that start several processes. Confined to its command. */
+public final class MetricsOption {
+  @Option(
+      names = "--metrics",
+      paramLabel = "[HOST:]PORT|off",
+      description =
+          "processes that start from now on serve /metrics and /health: the master on this port,"
+              + " the others on the next ones (default: as before, at first off; HOST: 127.0.0.1)")
+  private String first;
+
+  /** For init and join, which refuse a directory that is in use, and must then change nothing. */
+  public void keepIfNew(ClusterDirectory directory) throws IOException, UserError {
+    if (!directory.exists()) {
+      keepIn(directory);
+    }
+  }
+
+  public void keepIn(ClusterDirectory directory) throws IOException, UserError {
+    if (first != null) {
+      new MetricsPorts(directory).keep(first);
+    }
+  }
+}

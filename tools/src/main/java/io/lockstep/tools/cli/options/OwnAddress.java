@@ -1,0 +1,33 @@
+package io.lockstep.tools.cli.options;
+
+import io.lockstep.tools.UserError;
+import java.io.IOException;
+import java.net.DatagramSocket;
+import java.net.InetSocketAddress;
+import java.util.List;
+
+/** Finds the address of this machine that another one sees. Immutable. */
+public final class OwnAddress {
+  private OwnAddress() {}
+
+  /**
+   * The address from which this machine reaches the first of {@code servers} to which it has a
+   * route. Nothing is sent.
+   *
+   * @param servers host:port of each
+   */
+  public static String towards(List<String> servers) throws UserError {
+    for (String server : servers) {
+      int colon = server.lastIndexOf(':');
+      String host = server.substring(0, colon).replaceAll("[\\[\\]]", "");
+      try (DatagramSocket socket = new DatagramSocket()) {
+        socket.connect(new InetSocketAddress(host, Integer.parseInt(server.substring(colon + 1))));
+        return socket.getLocalAddress().getHostAddress().replaceAll("%.*", "");
+      } catch (IOException | RuntimeException e) {
+        // No route to this one.
+      }
+    }
+    throw UserError.failed(
+        "this machine has no route to %s; give its address with --listen", servers);
+  }
+}

@@ -1,0 +1,259 @@
+package io.lockstep.tools.cli.views;
+
+import io.lockstep.storage.heal.HealRate;
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.check.ScrubRun;
+import io.lockstep.tools.cli.output.NextStep;
+import io.lockstep.tools.cli.output.Words;
+import io.lockstep.wire.message.ClusterStatusReply;
+import io.lockstep.wire.message.DaemonRow;
+import io.lockstep.wire.message.MemberMessage;
+import io.lockstep.wire.message.ReplicaRow;
+import io.lockstep.wire.message.ScrubRow;
+import io.lockstep.wire.message.SetConfigMessage;
+import io.lockstep.wire.message.VolumeRow;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/** The state of each member of a replica set, and what to do about it. Immutable. */
+public final class HealViews {
+  public static final long UNLIMITED = Long.MAX_VALUE;
+  public static final String AWAY = "away";
+  public static final String CLOSED = "closed";
+  public static final String DAMAGED = "damaged";
+  public static final String LOST = "lost";
+  public static final String FULL = "full";
+  private static final String CLEAN = "clean";
+  private static final String VERIFYING = "verifying";
+  private static final long FIRST_EPOCH = 1;
+
+  private HealViews() {}
+
+  /**
+   * One member of a replica set.
+   *
+   * @param state clean, healing, waiting (to be healed), verifying (after a rebuild), damaged,
+   *     lost, full, closed, out of step, or away
+   * @param healLeftMs at the pace of the files so far; 0 = unknown
+   * @param settleLeftBytes still to be compared after an unclean end
+   * @param stalled whether a step keeps failing; the note says why
+   */
+  public record MemberView(
+      String volume,
+      long set,
+      int member,
+      String name,
+      String mode,
+      String address,
+      String state,
+      long dirty,
+      long pending,
+      long healDone,
+      long healTotal,
+      long healBytes,
+      long healLeftMs,
+      long settleLeftBytes,
+      String note,
+      boolean stalled) {}
+
+  /**
+   * The members of all replica sets.
+   *
+   * @param clean whether every member is RW and clean, and no pending marks exist
+   * @param bytesPerSecond how much each storage daemon may heal
+   */
+  public record HealView(boolean clean, long bytesPerSecond, List<MemberView> members) {}
+
+  /**
+   * @param only the volume to show; null = all
+   */
+  public static HealView view(ClusterStatusReply status, VolumeRow only) {
+    List<MemberView> members = new ArrayList<>();
+    for (VolumeRow volume : status.getVolumesList()) {
+      if (only == null || only.getVolume() == volume.getVolume()) {
+        for (SetConfigMessage set : volume.getSetsList()) {
+          for (MemberMessage member : set.getMembersList()) {
+            members.add(view(status, volume, set, member));
+          }
+        }
+      }
+    }
+    boolean clean =
+        members.stream()
+            .allMatch(
+                m ->
+                    m.mode().equals("RW")
+                        && m.state().equals(CLEAN)
+                        && m.pending() == 0
+                        && !m.stalled());
+    return new HealView(clean, bytesPerSecond(status), members);
+  }
+
+  private static MemberView view(
+      ClusterStatusReply status, VolumeRow volume, SetConfigMessage set, MemberMessage member) {
+    DaemonRow daemon = daemon(status, member);
+    ReplicaRow replica = replica(daemon, set);
+    String mode = Words.mode(member);
+    long left = replica.getHealing() ? objectsLeft(status, set, replica) : 0;
+    long done = replica.getHealDone();
+    String stall = StallFindings.note(status, replica);
+    return new MemberView(
+        volume.getName(),
+        set.getSet(),
+        member.getId(),
+        Words.name(member.getName(), member.getDaemon()),
+        mode,
+        member.getAddress(),
+        state(daemon, mode, set, replica),
+        replica.getDirty(),
+        replica.getPending(),
+        done,
+        done + left,
+        replica.getHealBytes(),
+        done == 0 ? 0 : replica.getHealMs() * left / done,
+        replica.getSettleLeftBytes(),
+        stall.isEmpty() ? note(replica) : stall,
+        !stall.isEmpty());
+  }
+
+  private static String note(ReplicaRow replica) {
+    if (replica.getSettleLeftBytes() > 0) {
+      return "settling: " + Words.bytes(replica.getSettleLeftBytes()) + " left to compare";
+    }
+    if (!replica.getNote().isEmpty()) {
+      return replica.getNote();
+    }
+    ScrubRow scrub = replica.getScrub();
+    return scrub.getRunning() && scrub.getProblem().isEmpty()
+        ? "scrub: " + ScrubRun.progress(scrub)
+        : scrub.getProblem();
+  }
+
+  private static DaemonRow daemon(ClusterStatusReply status, MemberMessage member) {
+    return status.getDaemonsList().stream()
+        .filter(row -> row.getDaemon().equals(member.getDaemon()))
+        .findFirst()
+        .orElse(DaemonRow.getDefaultInstance());
+  }
+
+  /** The default instance if the daemon has not reported this replica yet. */
+  private static ReplicaRow replica(DaemonRow daemon, SetConfigMessage set) {
+    return daemon.getReplicasList().stream()
+        .filter(row -> row.getSet() == set.getSet())
+        .findFirst()
+        .orElse(ReplicaRow.getDefaultInstance());
+  }
+
+  /** A healing member knows only the objects that it has listed so far. Its sources know all. */
+  private static long objectsLeft(
+      ClusterStatusReply status, SetConfigMessage set, ReplicaRow healing) {
+    long left = healing.getHealTotal() - healing.getHealDone();
+    for (MemberMessage member : set.getMembersList()) {
+      if (Words.mode(member).equals("RW")) {
+        ReplicaRow source = replica(daemon(status, member), set);
+        left =
+            Math.max(
+                left, Math.max(source.getPending(), source.getObjects() - healing.getObjects()));
+      }
+    }
+    return left;
+  }
+
+  /** The state in words. A killed member counts as alive until the master notices its silence. */
+  private static String state(
+      DaemonRow daemon, String mode, SetConfigMessage set, ReplicaRow replica) {
+    if (!daemon.getAlive()) {
+      return AWAY;
+    }
+    if (replica.getState().equals("LOST")) {
+      return LOST;
+    }
+    if (!set.getOpen()) {
+      return CLOSED;
+    }
+    boolean lacksBytes =
+        daemon.getCapacityBytes() > 0 && daemon.getFreeBytes() < DaemonWarnings.ROOM_BYTES_MIN;
+    if (lacksBytes || DaemonWarnings.lacksInodes(daemon)) {
+      return FULL;
+    }
+    return switch (mode) {
+      case "RW" -> inStep(set, replica);
+      case "WO" -> replica.getHealing() ? "healing" : "waiting";
+      default -> "out of step";
+    };
+  }
+
+  /** A copy is clean only if no block is lost, and if it was read back after its rebuild. */
+  private static String inStep(SetConfigMessage set, ReplicaRow replica) {
+    if (replica.getHealing()) {
+      return "healing";
+    }
+    if (replica.getScrub().getLostBlocks() > 0) {
+      return DAMAGED;
+    }
+    // A small rebuild ends before its daemon has reported the replica. A new set has had none.
+    boolean unread = replica.getScrub().getRebuilt() || replica.getSet() == 0;
+    return unread && set.getEpoch() != FIRST_EPOCH ? VERIFYING : CLEAN;
+  }
+
+  /** What to do about the member that needs it most; empty if all are clean. */
+  public static String next(HealView view, String master) throws UserError {
+    List<String> states = view.members().stream().map(MemberView::state).toList();
+    if (states.contains(AWAY)) {
+      String who =
+          view.members().stream()
+              .filter(member -> member.state().equals(AWAY))
+              .map(MemberView::name)
+              .distinct()
+              .collect(Collectors.joining(", "));
+      return who + " does not answer; " + NextStep.forStorage(master);
+    }
+    for (MemberView member : view.members()) {
+      if (member.state().equals(LOST)) {
+        return String.format(
+            "%s has lost its replica of volume '%s': %s; %s",
+            member.name(), member.volume(), member.note(), NextStep.forLostReplica(member.name()));
+      }
+      if (member.state().equals(FULL)) {
+        return "the disk of " + member.name() + " is full; " + NextStep.FULL;
+      }
+      if (member.stalled()) {
+        return String.format(
+            "volume '%s' does not recover: %s; next: lockstep doctor",
+            member.volume(), Words.oneLine(member.note()));
+      }
+      if (member.state().equals(DAMAGED)) {
+        return String.format(
+            "%s has blocks of volume '%s' that no other replica has; next: lockstep scrub %s",
+            member.name(), member.volume(), member.volume());
+      }
+    }
+    if (states.contains(CLOSED)) {
+      return "a volume waits until enough of its replicas are back and have been compared;"
+          + " this ends by itself";
+    }
+    if (states.contains(VERIFYING) && Set.of(CLEAN, VERIFYING).containsAll(states)) {
+      return "a replica is read back from its disk; this ends by itself";
+    }
+    return view.clean()
+        ? ""
+        : "a replica has missed writes; this heals by itself, "
+            + rate(view.bytesPerSecond())
+            + " on each storage daemon: lockstep heal status shows how far it is";
+  }
+
+  /** The rate that holds now. */
+  public static long bytesPerSecond(ClusterStatusReply status) {
+    long set = status.getHealBytesPerSecond();
+    return set == 0 ? HealRate.DEFAULT_BYTES_PER_SECOND : set;
+  }
+
+  /** Says it for people. */
+  public static String rate(long bytesPerSecond) {
+    return bytesPerSecond == UNLIMITED
+        ? "without a limit"
+        : "up to " + Words.bytes(bytesPerSecond) + "/s";
+  }
+}

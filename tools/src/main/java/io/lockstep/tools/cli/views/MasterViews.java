@@ -1,0 +1,133 @@
+package io.lockstep.tools.cli.views;
+
+import io.lockstep.core.Build;
+import io.lockstep.core.Outcome;
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.options.ClusterOptions;
+import io.lockstep.tools.cli.output.Age;
+import io.lockstep.tools.cli.output.Finding;
+import io.lockstep.tools.cli.output.NextStep;
+import io.lockstep.tools.cli.output.Words;
+import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.cluster.MasterStates;
+import io.lockstep.tools.cluster.MasterStates.MasterState;
+import io.lockstep.tools.records.ProcessState;
+import io.lockstep.wire.message.InstallRow;
+import io.lockstep.wire.message.ListMasters;
+import io.lockstep.wire.message.MasterRow;
+import io.lockstep.wire.message.Request;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * The masters of a cluster. No master watches the others, so this class asks each of them. A dead
+ * one still leads or follows in the lists of the others. Immutable.
+ */
+public final class MasterViews {
+  /**
+   * One master as JSON shows it. Immutable.
+   *
+   * @param role what it does in the group, as the others know it
+   * @param copies how far it is if it copies all names from another one; else empty
+   * @param version empty if it does not say
+   */
+  public record MasterView(
+      String master,
+      String address,
+      String role,
+      ProcessState state,
+      String copies,
+      String version) {
+    static MasterView of(MasterRow row, MasterState now) {
+      String role = row.getLeads() ? "leads" : row.getVotes() ? "follows" : "follows, no vote";
+      String copies =
+          now.self().hasInstall()
+              ? install(now.self().getInstall(), System.currentTimeMillis())
+              : "";
+      return new MasterView(
+          row.getMaster(),
+          row.getAddress(),
+          role,
+          now.state(),
+          copies,
+          Build.parse(now.self().getVersion()).version());
+    }
+
+    boolean leads() {
+      return role.equals("leads") && isWell(state);
+    }
+
+    public String named() {
+      return MasterViews.named(master);
+    }
+
+    public String stateInWords() {
+      return copies.isEmpty() ? state.toString() : copies;
+    }
+  }
+
+  /** Says how far a master is that copies all names from another one. */
+  static String install(InstallRow install, long nowMs) {
+    String size = install.getTotalBytes() == 0 ? "?" : Words.bytes(install.getTotalBytes());
+    return String.format(
+        "copies all names from %s since %s, %s of %s%s",
+        install.getFrom(),
+        Age.text(Math.max(0, nowMs - install.getSinceMs())),
+        Words.bytes(install.getDoneBytes()),
+        size,
+        install.getFailure().isEmpty()
+            ? ""
+            : "; the last try failed: " + Words.oneLine(install.getFailure()));
+  }
+
+  private MasterViews() {}
+
+  /** The name of a master, such that it reads as one. */
+  public static String named(String master) {
+    return master.startsWith("master") ? master : "master " + master;
+  }
+
+  private static boolean isWell(ProcessState state) {
+    return state == ProcessState.RUNNING;
+  }
+
+  /** Asks all masters at once. */
+  public static List<MasterView> of(AdminConnection connection) throws Outcome {
+    Request list = Request.newBuilder().setListMasters(ListMasters.getDefaultInstance()).build();
+    List<MasterRow> rows =
+        connection.ask(list, ClusterOptions.ASK_NS).getListMasters().getMastersList();
+    List<MasterState> states = MasterStates.ask(connection, rows);
+    List<MasterView> views = new ArrayList<>();
+    for (int i = 0; i < rows.size(); i++) {
+      views.add(MasterView.of(rows.get(i), states.get(i)));
+    }
+    return views;
+  }
+
+  /** What is not well. */
+  public static List<Finding> ill(List<MasterView> masters) throws UserError {
+    List<Finding> ill = new ArrayList<>();
+    for (MasterView each : masters) {
+      if (!isWell(each.state())) {
+        String next = NextStep.forMaster(each.state(), each.address(), null);
+        ill.add(Finding.of(each.named(), each.state(), next));
+      } else if (!each.copies().isEmpty()) {
+        ill.add(
+            new Finding(
+                each.named(),
+                each.copies(),
+                "it was away for so long that the others no longer have the log entries it misses",
+                "lockstep master list shows how it goes on"));
+      }
+    }
+    if (masters.stream().noneMatch(MasterView::leads)) {
+      ill.add(
+          new Finding(
+              "no master",
+              "leads",
+              "the masters elect a new leader, for which a majority of them has to run",
+              ill.isEmpty() ? "repeat this command in some seconds" : ill.get(0).next()));
+    }
+    return ill;
+  }
+}
