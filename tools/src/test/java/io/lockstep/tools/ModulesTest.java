@@ -1,6 +1,7 @@
 package io.lockstep.tools;
 
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.base.DescribedPredicate;
@@ -18,6 +19,7 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.FieldSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
@@ -64,6 +66,22 @@ class ModulesTest {
    */
   private static final List<String> CIRCULAR = List.of("simulation.disk", "simulation.world");
 
+  /** Packages that share one subject. Each may use only those before it in its list. */
+  private static final List<List<String>> ORDERS =
+      List.of(
+          parts("metadata.server", "context", "sessions", "sets", "snapshots", "names"),
+          parts("storage.server", "disk", "objects", "replicas", "repair"),
+          parts("tools.cli", "output", "options", "views", "doctor"),
+          List.of("fs.names", "fs.vfs", "fs.kernel", "fs.fuse"));
+
+  /** Options and ports that any part may use. They are released, so they keep their package. */
+  private static final Set<String> PORTS =
+      Set.of(
+          "metadata.server.MasterAgents",
+          "storage.server.DaemonCounters",
+          "storage.server.StorageDaemonOptions",
+          "storage.server.Upkeep");
+
   /** Generated code is most of all code, and no rule is about it. */
   private static final ImportOption NO_MESSAGES = location -> !location.contains("/wire/message/");
 
@@ -83,6 +101,43 @@ class ModulesTest {
   @MethodSource("modules")
   void arrowsPointDownOnly(String module) {
     arrows(ROOT, module, ARROWS.get(module)).check(PRODUCTION);
+  }
+
+  private static List<String> parts(String whole, String... parts) {
+    return Stream.concat(Stream.of(parts).map(part -> whole + "." + part), Stream.of(whole))
+        .toList();
+  }
+
+  @ParameterizedTest
+  @FieldSource("ORDERS")
+  void partsUseOnlyThoseBeforeThem(List<String> order) {
+    for (int i = 1; i < order.size(); i++) {
+      usesNoneOf(order.get(i - 1), order.subList(i, order.size())).check(PRODUCTION);
+    }
+    int last = order.size() - 1;
+    assertThat(violations(usesNoneOf(order.get(last), order.subList(0, last)), PRODUCTION))
+        .as("the same rule, against the order")
+        .isNotEmpty();
+  }
+
+  private static ArchRule usesNoneOf(String user, List<String> later) {
+    return noClasses()
+        .that()
+        .resideInAPackage(ROOT + user)
+        .should()
+        .dependOnClassesThat(
+            DescribedPredicate.describe(
+                "belong to " + later,
+                used -> later.contains(used.getPackageName().replace(ROOT, "")) && !isPort(used)));
+  }
+
+  private static boolean isPort(JavaClass used) {
+    return PORTS.contains(outermost(used).replace(ROOT, ""));
+  }
+
+  @Test
+  void productHasNoReproduction() {
+    noClasses().should().resideInAPackage("..repro..").check(PRODUCTION);
   }
 
   @Test
@@ -131,7 +186,9 @@ class ModulesTest {
     for (JavaClass user : PRODUCTION) {
       Set<String> used = uses.computeIfAbsent(user.getPackageName(), name -> new TreeSet<>());
       user.getDirectDependenciesFromSelf().stream()
-          .map(dependency -> dependency.getTargetClass().getBaseComponentType().getPackageName())
+          .map(dependency -> dependency.getTargetClass().getBaseComponentType())
+          .filter(other -> !isPort(other))
+          .map(JavaClass::getPackageName)
           .filter(other -> !other.equals(user.getPackageName()))
           .forEach(used::add);
     }
