@@ -150,7 +150,8 @@ class ArchitectureTest {
   void vfsKnowsNoFuseType() {
     classes()
         .that()
-        .resideInAnyPackage("io.lockstep.fs.vfs..", "io.lockstep.fs.kernel..")
+        .resideInAnyPackage(
+            "io.lockstep.fs.names..", "io.lockstep.fs.vfs..", "io.lockstep.fs.kernel..")
         .should()
         .onlyDependOnClassesThat(
             DescribedPredicate.describe(

@@ -315,7 +315,7 @@ public final class Mutants {
           new ByTest(
               "P14",
               "a grant is believed after the recall that has overtaken it",
-              "fs/src/test/java/io/lockstep/fs/vfs/NameCacheTest.java",
+              "fs/src/test/java/io/lockstep/fs/names/NameCacheTest.java",
               "mutantThatTakesAGrantAfterItsRecallIsCaught"),
           new ByTest(
               "P14",

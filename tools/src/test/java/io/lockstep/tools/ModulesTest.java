@@ -67,7 +67,7 @@ class ModulesTest {
   private static final List<String> CIRCULAR = List.of("simulation.disk", "simulation.world");
 
   /** Packages that share one subject. Each may use only those before it in its list. */
-  private static final List<List<String>> ORDERS =
+  static final List<List<String>> ORDERS =
       List.of(
           parts("metadata.server", "context", "sessions", "sets", "snapshots", "names"),
           parts("storage.server", "disk", "objects", "replicas", "repair"),
