@@ -52,9 +52,10 @@ public final class Trash {
       DurableFiles.move(file, gone);
     } catch (IOException e) {
       // A full disk may have no room for the new name.
-      if (!Files.deleteIfExists(file)) {
+      if (!Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
         throw e;
       }
+      DurableFiles.deleteTree(file);
       return;
     }
     files.add(gone);

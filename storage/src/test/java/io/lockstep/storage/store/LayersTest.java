@@ -197,6 +197,14 @@ class LayersTest {
   }
 
   @Test
+  void directoryThatCannotBeRenamedIsDeletedAtOnce() throws Exception {
+    Path leftover = Files.createDirectories(root.resolve("leftover/objects")).getParent();
+    Files.createDirectories(directories.gone(1).resolve("in the way"));
+    layers.trash().take(leftover, 1);
+    assertThat(leftover).doesNotExist();
+  }
+
+  @Test
   void deletionLeavesAnotherNameOfTheFileWhole() throws Exception {
     freedAtOnce = BLOCK;
     write(300L * MIB, 2, MIB);
