@@ -68,7 +68,8 @@ class DeadMountIT extends ClusterCase {
         new ProcessBuilder(
                 "bash",
                 "-ec",
-                "exec 9<>/dev/fuse; mount -i -t fuse.lockstep -o"
+                // With the newer system calls, mount(8) would ask the silent mount for its id.
+                "exec 9<>/dev/fuse; LIBMOUNT_FORCE_MOUNT2=always mount -i -t fuse.lockstep -o"
                     + " fd=9,rootmode=40000,user_id=65534,group_id=65534,allow_other lockstep"
                     + " \"$0\"; exec sleep 1000",
                 point.toString())
