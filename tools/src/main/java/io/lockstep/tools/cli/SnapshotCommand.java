@@ -90,7 +90,7 @@ final class SnapshotCommand extends CommandGroup {
       name = "create",
       description = {
         "Makes a snapshot of a volume that is in use. Writes wait for a moment.",
-        "After it, the first write to each file waits until the old bytes were copied."
+        "After it, the first write to each file waits until the replicas have kept its old state."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep snapshot create photos before-the-move"})
