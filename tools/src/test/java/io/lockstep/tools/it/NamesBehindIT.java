@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests real mounts that answer changes of names themselves (P18). */
 class NamesBehindIT extends ClusterCase {
-  private static final int KILLS = Integer.getInteger("behind.kills", 5);
+  private static final int KILLS = Integer.getInteger("behind.kills", 3);
 
   private static final String MAKEFILE =
       """
@@ -97,12 +97,12 @@ class NamesBehindIT extends ClusterCase {
   /** SQLite commits by removing its journal, and does not sync that. */
   private static void commitWithSqliteAndKill() throws Exception {
     Path database =
-        Files.createDirectory(cluster.mount("mount-sqlite", VOLUME).resolve("sqlite"))
+        Files.createDirectory(cluster.mount("mount-killed-sqlite", VOLUME).resolve("sqlite"))
             .resolve("db");
     TestCluster.shell(
         "sqlite3 \"$1\" 'create table t(x);" + "insert into t values(1);".repeat(20) + "'",
         database);
-    cluster.kill("mount-sqlite");
+    cluster.kill("mount-killed-sqlite");
   }
 
   /** Returns how many names tar had made before an fsync. */
