@@ -16,6 +16,7 @@ import io.lockstep.wire.message.Request;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -78,6 +79,22 @@ class LostObjectTest {
     }
   }
 
+  /** Puts a directory in place of member 3's file. Without a record, it would go to quarantine. */
+  private static Path makeUnopenable(TestCluster cluster) throws Exception {
+    cluster.stopDaemon(3);
+    try (ReplicaDb db = new ReplicaDb(cluster.directory(3).resolve("db"));
+        DbBatch batch = db.batch()) {
+      Decision sealed = MarkRules.DEFAULT.onSeal(db.marks(OBJECT), new Token(1, 1), List.of(), 1);
+      batch.putMarks(OBJECT, ((Decision.Admit) sealed).marks(), true);
+      db.commit(batch);
+    }
+    Path directory = Files.createDirectory(cluster.directory(3).resolve(FILE));
+    cluster.startDaemon(3);
+    cluster.become(3, MemberMode.RW);
+    cluster.adopt(false, 1, 2, 3);
+    return directory;
+  }
+
   @Test
   void whatWasWrittenAfterTheStartStaysThroughTheHeal() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 3).start()) {
@@ -96,8 +113,7 @@ class LostObjectTest {
   @Test
   void stoppedObjectTakesWritesAsSoonAsItsMemberHeals() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 3).start()) {
-      // The member cannot open the file of the object, because a directory has its name.
-      Path inTheWay = Files.createDirectory(cluster.directory(3).resolve(FILE));
+      Path inTheWay = makeUnopenable(cluster);
       ok(cluster.call(1, cluster.write(OBJECT.inode(), LEASE, 1, 0), filled(1, SIZE)));
       ok(cluster.call(2, cluster.write(OBJECT.inode(), LEASE, 1, 0), filled(1, SIZE)));
       assertThat(
@@ -120,7 +136,7 @@ class LostObjectTest {
   @Test
   void stoppedObjectOfAMemberInStepStaysStopped() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 3).start()) {
-      Path inTheWay = Files.createDirectory(cluster.directory(3).resolve(FILE));
+      Path inTheWay = makeUnopenable(cluster);
       for (int attempt = 0; attempt < 2; attempt++) {
         assertThat(cluster.call(3, write(cluster), filled(7, 4096)).code())
             .isEqualTo(ErrorCode.IO_ERROR);
