@@ -1,6 +1,5 @@
 package io.lockstep.tools.cli;
 
-import io.lockstep.core.Build;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
@@ -8,28 +7,25 @@ import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.options.CommandGroup;
 import io.lockstep.tools.cli.output.ExitCodes;
 import io.lockstep.tools.cli.output.Finding;
-import io.lockstep.tools.cli.output.NextStep;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.Table;
 import io.lockstep.tools.cli.output.WideOption;
 import io.lockstep.tools.cli.output.Words;
+import io.lockstep.tools.cli.views.ClusterViews;
+import io.lockstep.tools.cli.views.ClusterViews.DaemonView;
+import io.lockstep.tools.cli.views.ClusterViews.StatusView;
 import io.lockstep.tools.cli.views.DaemonWarnings;
 import io.lockstep.tools.cli.views.HealViews;
 import io.lockstep.tools.cli.views.LockViews;
-import io.lockstep.tools.cli.views.MasterViews;
-import io.lockstep.tools.cli.views.MasterViews.MasterView;
-import io.lockstep.tools.cli.views.MountViews;
 import io.lockstep.tools.cli.views.MountViews.MountView;
+import io.lockstep.tools.cli.views.VolumeViews;
 import io.lockstep.tools.cluster.AdminConnection;
-import io.lockstep.tools.cluster.Probe;
-import io.lockstep.tools.records.ProcessState;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.ForeignDaemonRow;
 import io.lockstep.wire.message.VolumeRow;
 import java.io.IOException;
 import java.io.PrintWriter;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
@@ -56,60 +52,6 @@ final class ClusterCommand extends CommandGroup {
     super("command");
   }
 
-  record DaemonView(
-      String name,
-      String daemon,
-      String address,
-      ProcessState state,
-      boolean alive,
-      long heardMsAgo,
-      String version,
-      String machine,
-      String zone,
-      long capacityBytes,
-      long freeBytes) {
-    static DaemonView of(DaemonRow row, ProcessState state) {
-      return new DaemonView(
-          Words.name(row.getName(), row.getDaemon()),
-          Words.id(row.getDaemon()),
-          row.getAddress(),
-          state,
-          row.getAlive(),
-          row.getHeardMsAgo(),
-          Build.parse(row.getVersion()).version(),
-          row.getMachine(),
-          row.getZone(),
-          row.getCapacityBytes(),
-          row.getFreeBytes());
-    }
-  }
-
-  /** A storage daemon that the master refused because it belongs to another cluster. */
-  record ForeignView(String daemon, String cluster, long refusals, long refusedMsAgo) {
-    static ForeignView of(ForeignDaemonRow row) {
-      return new ForeignView(
-          Words.id(row.getDaemon()),
-          String.format(Locale.ROOT, "%016x", row.getCluster()),
-          row.getRefusals(),
-          row.getRefusedMsAgo());
-    }
-  }
-
-  record StatusView(
-      String cluster,
-      String version,
-      int level,
-      String leader,
-      long appliedIndex,
-      long lockdTerm,
-      boolean inGrace,
-      long leases,
-      List<MasterView> masters,
-      List<DaemonView> daemons,
-      List<ForeignView> foreignDaemons,
-      List<VolumeCommand.VolumeView> volumes,
-      List<MountView> mounts) {}
-
   @Command(
       name = "status",
       description = {
@@ -128,7 +70,7 @@ final class ClusterCommand extends CommandGroup {
     public Integer call() throws UserError, Outcome, IOException {
       try (AdminConnection connection = cluster.connect()) {
         ClusterStatusReply status = connection.status(ClusterOptions.ASK_NS);
-        StatusView view = view(connection, status);
+        StatusView view = ClusterViews.view(connection, status);
         if (!output.isJson()) {
           print(output.out(), status);
         }
@@ -146,7 +88,7 @@ final class ClusterCommand extends CommandGroup {
                         .println(
                             Words.oneLine(each.what() + ": " + each.why() + "; " + each.next())));
         UpgradeCommand.maybeRemind(status, cluster, output.err());
-        List<Finding> ill = ill(view);
+        List<Finding> ill = ClusterViews.ill(view);
         // A process or a disk that is not well explains what its replicas lack.
         return ill.isEmpty() ? explainReplicas(status, complete) : output.explain(ill);
       }
@@ -190,65 +132,6 @@ final class ClusterCommand extends CommandGroup {
       foreign(out, status);
     }
 
-    /** Probes all daemons at once. One that the master does not hear counts as not answering. */
-    private static List<ProcessState> states(AdminConnection connection, List<DaemonRow> rows) {
-      List<Probe> probes =
-          rows.stream().map(row -> Probe.storage(connection, row.getAddress())).toList();
-      List<ProcessState> states = new ArrayList<>();
-      for (int i = 0; i < rows.size(); i++) {
-        ProcessState state = probes.get(i).await();
-        boolean unheard = state == ProcessState.RUNNING && !rows.get(i).getAlive();
-        states.add(unheard ? ProcessState.NOT_ANSWERING : state);
-      }
-      return states;
-    }
-
-    /** What is not well. */
-    static List<Finding> ill(StatusView view) throws UserError {
-      List<Finding> ill = new ArrayList<>(MasterViews.ill(view.masters()));
-      for (DaemonView daemon : view.daemons()) {
-        if (daemon.state() != ProcessState.RUNNING) {
-          ill.add(Finding.of(daemon.name(), daemon.state(), NextStep.forStorage(view.leader())));
-        } else if (daemon.freeBytes() < DaemonWarnings.ROOM_BYTES_MIN) {
-          ill.add(
-              new Finding(
-                  DaemonWarnings.disk(daemon.name()),
-                  "is full",
-                  "only the 64 MiB are left that deleting needs, so its replicas take no more writes",
-                  NextStep.FULL));
-        }
-      }
-      for (MountView mount : view.mounts()) {
-        if (!mount.isWell()) {
-          ill.add(Finding.of("the mount on " + mount.mountPoint(), mount.state(), mount.next()));
-        }
-      }
-      return ill;
-    }
-
-    static StatusView view(AdminConnection connection, ClusterStatusReply status)
-        throws IOException, UserError, Outcome {
-      List<ProcessState> states = states(connection, status.getDaemonsList());
-      List<DaemonView> daemons = new ArrayList<>();
-      for (int i = 0; i < states.size(); i++) {
-        daemons.add(DaemonView.of(status.getDaemons(i), states.get(i)));
-      }
-      return new StatusView(
-          String.format(Locale.ROOT, "%016x", status.getCluster()),
-          status.getVersion(),
-          FeatureLevel.of(status.getLevel()),
-          status.getLeader(),
-          status.getAppliedIndex(),
-          status.getLockdTerm(),
-          status.getInGrace(),
-          status.getLeases(),
-          MasterViews.of(connection),
-          daemons,
-          status.getForeignDaemonsList().stream().map(ForeignView::of).toList(),
-          status.getVolumesList().stream().map(VolumeCommand.VolumeView::of).toList(),
-          MountViews.of(status));
-    }
-
     private Table daemons(List<DaemonView> views, List<DaemonRow> rows) {
       Table table =
           wide.table(
@@ -285,7 +168,7 @@ final class ClusterCommand extends CommandGroup {
             row.getState(),
             row.getInodes(),
             Words.bytes(row.getBytes()),
-            String.join(", ", row.getSetsList().stream().map(Words::modes).toList()));
+            VolumeViews.sets(row));
       }
       return table;
     }

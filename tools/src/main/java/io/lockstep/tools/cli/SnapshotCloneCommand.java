@@ -2,13 +2,13 @@ package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
-import io.lockstep.tools.cli.VolumeCommand.VolumeView;
 import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.options.VolumeName;
 import io.lockstep.tools.cli.options.VolumeSnapshots;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.Terminal;
 import io.lockstep.tools.cli.output.WideOption;
+import io.lockstep.tools.cli.views.VolumeViews.VolumeView;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.VolumeRow;

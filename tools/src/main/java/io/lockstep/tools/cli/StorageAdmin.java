@@ -172,7 +172,7 @@ final class StorageAdmin {
           table.row(
               view.name(),
               view.state(),
-              LockViews.dash(String.join(",", view.volumes())),
+              LockViews.dash(Words.some(view.volumes(), ",")),
               Words.bytes(view.freeBytes()),
               Words.bytes(view.capacityBytes()));
         }

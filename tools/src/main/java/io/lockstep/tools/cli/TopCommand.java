@@ -7,19 +7,8 @@ import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.Terminal;
 import io.lockstep.tools.cli.views.TopView;
 import io.lockstep.tools.cluster.AdminConnection;
-import io.lockstep.tools.cluster.Probe;
 import io.lockstep.tools.config.Quantity;
-import io.lockstep.wire.Calls;
-import io.lockstep.wire.message.Activity;
-import io.lockstep.wire.message.ClusterStatusReply;
-import io.lockstep.wire.message.DaemonRow;
-import io.lockstep.wire.message.ListActivity;
-import io.lockstep.wire.message.Reply;
-import io.lockstep.wire.message.Request;
-import java.util.HashMap;
-import java.util.Map;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -29,7 +18,7 @@ import picocli.CommandLine.Option;
 @Command(
     name = "top",
     description = {
-      "Shows what each volume, mount and replica is doing now.",
+      "Shows what each volume, mount and disk is doing now.",
       "Operations and bytes per second, the times within which half (P50) and 99 of 100 (P99)"
           + " operations ended, and how far heals are. On a terminal it goes on until Ctrl-C. In a"
           + " pipe, or as JSON, it prints one sample."
@@ -38,8 +27,6 @@ import picocli.CommandLine.Option;
     footer = {"", "Example: lockstep top --interval 5"})
 final class TopCommand implements Callable<Integer> {
   private static final String CLEAR_SCREEN = "\033[H\033[J";
-  private static final Request LIST =
-      Request.newBuilder().setListActivity(ListActivity.getDefaultInstance()).build();
 
   /** Mounts report once a second, so a shorter sample could miss them. */
   private static final Quantity INTERVAL = Quantity.millis("2s", "1h");
@@ -59,10 +46,10 @@ final class TopCommand implements Callable<Integer> {
     long intervalMs = INTERVAL.parse("--interval", interval);
     boolean live = Terminal.isStdout() && !output.isJson();
     try (AdminConnection connection = cluster.connect()) {
-      TopView.Reading before = read(connection);
+      TopView.Reading before = TopView.read(connection, connection.status(ClusterOptions.ASK_NS));
       do {
         TimeUnit.MILLISECONDS.sleep(intervalMs);
-        TopView.Reading after = read(connection);
+        TopView.Reading after = TopView.read(connection, connection.status(ClusterOptions.ASK_NS));
         TopView view = TopView.between(before, after);
         output.out().print(live ? CLEAR_SCREEN : "");
         output.print(view, view.tables());
@@ -70,22 +57,5 @@ final class TopCommand implements Callable<Integer> {
       } while (live);
     }
     return 0;
-  }
-
-  private static TopView.Reading read(AdminConnection connection) throws Outcome {
-    ClusterStatusReply status = connection.status(ClusterOptions.ASK_NS);
-    Map<String, CompletableFuture<Reply>> asked = new HashMap<>();
-    for (DaemonRow daemon : status.getDaemonsList()) {
-      if (daemon.getAlive()) {
-        String address = daemon.getAddress();
-        asked.put(address, Calls.async(connection.peer(address), LIST, Probe.ANSWER_NS));
-      }
-    }
-    Reply mounts = connection.ask(LIST, ClusterOptions.ASK_NS);
-    Map<String, Map<Long, Activity>> replicas = new HashMap<>();
-    // A daemon that does not answer has no rows in its reply.
-    asked.forEach(
-        (address, reply) -> replicas.put(address, reply.join().getListActivity().getRowsMap()));
-    return new TopView.Reading(status, mounts.getListActivity().getRowsMap(), replicas);
   }
 }

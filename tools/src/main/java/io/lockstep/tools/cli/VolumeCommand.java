@@ -11,6 +11,8 @@ import io.lockstep.tools.cli.output.Table;
 import io.lockstep.tools.cli.output.WideOption;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cli.views.LockViews;
+import io.lockstep.tools.cli.views.VolumeViews;
+import io.lockstep.tools.cli.views.VolumeViews.VolumeView;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.RootOwner;
 import io.lockstep.wire.message.ChangeVolume;
@@ -22,7 +24,6 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RootDirectory;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRow;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
@@ -55,48 +56,6 @@ final class VolumeCommand extends CommandGroup {
     super("command");
   }
 
-  record MemberView(int id, String name, String daemon, String address, String mode) {}
-
-  record SetView(long set, long epoch, boolean open, List<MemberView> members) {
-    static SetView of(SetConfigMessage set) {
-      List<MemberView> members = new ArrayList<>();
-      for (MemberMessage member : set.getMembersList()) {
-        members.add(
-            new MemberView(
-                member.getId(),
-                Words.name(member.getName(), member.getDaemon()),
-                Words.id(member.getDaemon()),
-                member.getAddress(),
-                Words.mode(member)));
-      }
-      return new SetView(set.getSet(), set.getEpoch(), set.getOpen(), members);
-    }
-  }
-
-  record VolumeView(
-      long volume,
-      String name,
-      String state,
-      int replicas,
-      int minReplicas,
-      long inodes,
-      long bytes,
-      long createdMs,
-      List<SetView> sets) {
-    static VolumeView of(VolumeRow row) {
-      return new VolumeView(
-          row.getVolume(),
-          row.getName(),
-          row.getState(),
-          row.getReplicas(),
-          row.getMinReplicas(),
-          row.getInodes(),
-          row.getBytes(),
-          row.getCreatedMs(),
-          row.getSetsList().stream().map(SetView::of).toList());
-    }
-  }
-
   static Table table(List<VolumeRow> rows, WideOption wide) {
     Table table =
         wide.table(
@@ -110,7 +69,7 @@ final class VolumeCommand extends CommandGroup {
                   row.getReplicas() + " (min " + row.getMinReplicas() + ")",
                   row.getInodes(),
                   Words.bytes(row.getBytes()),
-                  String.join(", ", row.getSetsList().stream().map(Words::modes).toList())),
+                  VolumeViews.sets(row)),
               Words.time(row.getCreatedMs()),
               row.getVolume()));
     }
@@ -206,7 +165,10 @@ final class VolumeCommand extends CommandGroup {
 
   @Command(
       name = "info",
-      description = "Shows a volume with the members of its replica sets.",
+      description = {
+        "Shows a volume with the members of its replica sets.",
+        "Of several sets, it lists only those that are not well, unless --wide is given."
+      },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep volume info demo"})
   static final class Info implements Callable<Integer> {
@@ -224,15 +186,22 @@ final class VolumeCommand extends CommandGroup {
           table(List.of(row), wide).print(output.out());
           output.out().println("created " + Words.time(row.getCreatedMs()) + "\n");
         }
-        output.print(VolumeView.of(row), members(row));
+        VolumeView view = VolumeView.of(row);
+        if (row.getSetsCount() == 1 || wide.isWide()) {
+          output.print(view, members(row.getSetsList()));
+        } else {
+          List<SetConfigMessage> ill =
+              row.getSetsList().stream().filter(set -> !VolumeViews.isWell(set)).toList();
+          output.print(view, VolumeViews.disks(view), members(ill));
+        }
       }
       return 0;
     }
 
-    private Table members(VolumeRow row) {
+    private Table members(List<SetConfigMessage> sets) {
       Table table =
           wide.table(List.of("SET", "STORAGE", "MODE"), "EPOCH", "MEMBER", "ID", "ADDRESS");
-      for (SetConfigMessage set : row.getSetsList()) {
+      for (SetConfigMessage set : sets) {
         for (MemberMessage member : set.getMembersList()) {
           table.row(
               wide.cells(

@@ -1,6 +1,7 @@
 package io.lockstep.tools.cluster;
 
 import io.lockstep.core.AgentThread;
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SystemClock;
 import io.lockstep.core.Times;
@@ -100,7 +101,16 @@ public final class AdminConnection implements AutoCloseable {
   }
 
   public Reply ask(Request request, long timeoutNs) throws Outcome {
-    return master.ask(request, timeoutNs);
+    long deadlineNs = System.nanoTime() + timeoutNs;
+    return LongReplies.fetch(
+        request,
+        each -> {
+          if (each.getPart().getId() != 0 && System.nanoTime() - deadlineNs >= 0) {
+            throw new Outcome(
+                ErrorCode.TIMED_OUT, "the master has not sent its whole answer in time");
+          }
+          return master.ask(each, timeoutNs);
+        });
   }
 
   public ClusterStatusReply status(long timeoutNs) throws Outcome {

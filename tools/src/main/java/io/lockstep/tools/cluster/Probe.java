@@ -4,7 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.tools.records.ProcessState;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Replies;
-import io.lockstep.wire.message.ClusterStatus;
+import io.lockstep.wire.message.GetVolume;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.StatObject;
@@ -31,7 +31,7 @@ public final class Probe {
   private static final long SLACK_NS = TimeUnit.SECONDS.toNanos(1);
 
   private static final Request MASTER =
-      Request.newBuilder().setClusterStatus(ClusterStatus.getDefaultInstance()).build();
+      Request.newBuilder().setGetVolume(GetVolume.getDefaultInstance()).build();
   private static final Request STORAGE =
       Request.newBuilder().setStatObject(StatObject.getDefaultInstance()).build();
 

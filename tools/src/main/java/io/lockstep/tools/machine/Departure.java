@@ -5,7 +5,6 @@ import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.Rebuild;
-import io.lockstep.wire.message.ClusterStatus;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.ForgetDaemon;
@@ -116,8 +115,7 @@ final class Departure {
   }
 
   private ClusterStatusReply status() throws Outcome {
-    return ask(Request.newBuilder().setClusterStatus(ClusterStatus.getDefaultInstance()))
-        .getClusterStatus();
+    return connection.status(ASK_NS);
   }
 
   /** The storage daemon of this machine. */

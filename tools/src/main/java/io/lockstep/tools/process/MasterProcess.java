@@ -11,6 +11,7 @@ import io.lockstep.metadata.raft.InstallRules;
 import io.lockstep.metadata.server.LeaderGate;
 import io.lockstep.metadata.server.MetadataServer;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cluster.LongReplies;
 import io.lockstep.tools.config.MasterSettings;
 import io.lockstep.tools.config.SecretFile;
 import io.lockstep.tools.metrics.CountingHandler;
@@ -103,7 +104,8 @@ public final class MasterProcess {
             .build();
     LeaderGate gate = new LeaderGate(metadata.confining(router), metadata::hasLease);
     CountingHandler counted = new CountingHandler(gate, new RequestTallies(), mounts);
-    Listener listener = Listener.start(place, settings.data(), credentials, identity, counted);
+    Listener listener =
+        Listener.start(place, settings.data(), credentials, identity, new LongReplies(counted));
     NettyServer server = lifetime.closes(listener.server());
     metadata.announce(listener.address());
     new MasterCopy(peers, joining.options().master(), listener.address(), !joining.isNeeded())

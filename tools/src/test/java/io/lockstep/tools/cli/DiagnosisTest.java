@@ -13,6 +13,7 @@ import io.lockstep.tools.cli.doctor.Diagnosis;
 import io.lockstep.tools.cli.doctor.LocalDiagnosis;
 import io.lockstep.tools.cli.doctor.VersionGaps;
 import io.lockstep.tools.cli.output.Finding;
+import io.lockstep.tools.cli.views.ClusterViews;
 import io.lockstep.tools.cli.views.HealViews;
 import io.lockstep.tools.cli.views.MasterViews;
 import io.lockstep.tools.cli.views.StallFindings;
@@ -269,8 +270,8 @@ class DiagnosisTest {
 
   @Test
   void fullDisk() throws UserError {
-    ClusterCommand.StatusView view =
-        new ClusterCommand.StatusView(
+    ClusterViews.StatusView view =
+        new ClusterViews.StatusView(
             "",
             "",
             1,
@@ -283,11 +284,11 @@ class DiagnosisTest {
                 new MasterViews.MasterView(
                     "m1", "no.such.host:1", "leads", ProcessState.RUNNING, "", "")),
             List.of(
-                ClusterCommand.DaemonView.of(daemon(ONE, "storage-1", true), ProcessState.RUNNING)),
+                ClusterViews.DaemonView.of(daemon(ONE, "storage-1", true), ProcessState.RUNNING)),
             List.of(),
             List.of(),
             List.of());
-    List<Finding> found = ClusterCommand.Status.ill(view);
+    List<Finding> found = ClusterViews.ill(view);
     assertThat(found).hasSize(1);
     assertThat(found.get(0).what()).isEqualTo("the disk of storage-1 is full");
     assertThat(found.get(0).next()).contains("delete files in the volume");

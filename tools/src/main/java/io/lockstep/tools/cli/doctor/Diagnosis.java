@@ -42,7 +42,13 @@ public final class Diagnosis {
 
   /** States that are explained by a finding about the process, the volume or a file. */
   private static final Set<String> SAID_ELSEWHERE =
-      Set.of("clean", HealViews.AWAY, HealViews.CLOSED, HealViews.FULL, HealViews.DAMAGED);
+      Set.of(
+          "clean",
+          HealViews.MOVING,
+          HealViews.AWAY,
+          HealViews.CLOSED,
+          HealViews.FULL,
+          HealViews.DAMAGED);
 
   private Diagnosis() {}
 
@@ -68,10 +74,10 @@ public final class Diagnosis {
     found.addAll(processes);
     found.addAll(foreign(status));
     List<MemberView> members = HealViews.view(status, null).members();
+    Map<Long, List<MemberView>> bySet =
+        members.stream().collect(Collectors.groupingBy(MemberView::set));
     for (VolumeRow volume : status.getVolumesList()) {
-      for (SetConfigMessage set : volume.getSetsList()) {
-        unusable(volume, set, members).ifPresent(found::add);
-      }
+      unusable(volume, bySet).ifPresent(found::add);
     }
     Map<String, Finding> first = new LinkedHashMap<>();
     found.forEach(each -> first.putIfAbsent(each.about(), each));
@@ -100,10 +106,29 @@ public final class Diagnosis {
         .toList();
   }
 
+  /** One finding for the volume, about the worst of its sets. */
+  private static Optional<Finding> unusable(VolumeRow volume, Map<Long, List<MemberView>> bySet) {
+    List<Finding> found =
+        volume.getSetsList().stream()
+            .sorted(Comparator.comparing(SetConfigMessage::getOpen))
+            .flatMap(
+                set -> unusable(volume, set, bySet.getOrDefault(set.getSet(), List.of())).stream())
+            .toList();
+    if (found.isEmpty()) {
+      return Optional.empty();
+    }
+    Finding worst = found.get(0);
+    long alike = found.stream().filter(each -> each.state().equals(worst.state())).count();
+    String part =
+        alike == volume.getSetsCount()
+            ? ""
+            : ", in " + alike + " of its " + volume.getSetsCount() + " replica sets";
+    return Optional.of(new Finding(worst.about(), worst.state() + part, worst.why(), worst.next()));
+  }
+
   /** A set that is closed, or has too few replicas in step for a write. */
   private static Optional<Finding> unusable(
-      VolumeRow volume, SetConfigMessage set, List<MemberView> all) {
-    List<MemberView> members = all.stream().filter(each -> each.set() == set.getSet()).toList();
+      VolumeRow volume, SetConfigMessage set, List<MemberView> members) {
     List<String> away =
         members.stream().filter(Diagnosis::isAway).map(MemberView::name).sorted().toList();
     long inStep =
@@ -154,7 +179,7 @@ public final class Diagnosis {
   private static Finding outOfStep(List<MemberView> members, String cluster) {
     MemberView first = members.get(0);
     String volumes =
-        ", for volume " + members.stream().map(MemberView::volume).distinct().collect(joined());
+        ", for volume " + Words.some(members.stream().map(MemberView::volume).distinct().toList());
     String note = first.note().isEmpty() ? "" : ": " + first.note();
     if (first.state().equals(HealViews.LOST)) {
       return new Finding(
@@ -171,10 +196,9 @@ public final class Diagnosis {
           "its replica was rebuilt, and is read back from its disk" + note,
           "wait: it is in step already" + watch);
     }
-    String done =
-        first.healDone() == 0
-            ? ""
-            : ", and has done " + first.healDone() + " of " + first.healTotal() + " files";
+    long filesDone = members.stream().mapToLong(MemberView::healDone).sum();
+    long files = members.stream().mapToLong(MemberView::healTotal).sum();
+    String done = filesDone == 0 ? "" : ", and has done " + filesDone + " of " + files + " files";
     return new Finding(
         first.name(),
         (first.state().equals("waiting") ? "waits to be healed" : "is " + first.state()) + volumes,
@@ -318,7 +342,8 @@ public final class Diagnosis {
             + cluster);
   }
 
-  private static boolean isInTheWay(FileLockRow held, FileLockRow wanted) {
+  /** Whether a request for a lock has to wait for this one. */
+  public static boolean isInTheWay(FileLockRow held, FileLockRow wanted) {
     return !held.getWaiting()
         && held.getInode() == wanted.getInode()
         && held.getFlock() == wanted.getFlock()

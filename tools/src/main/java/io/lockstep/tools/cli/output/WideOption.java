@@ -26,4 +26,8 @@ public final class WideOption {
     Object[] head = cells(usual, (Object[]) others);
     return new Table(List.of(head).toArray(String[]::new));
   }
+
+  public boolean isWide() {
+    return wide;
+  }
 }

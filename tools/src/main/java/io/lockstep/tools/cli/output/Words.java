@@ -8,6 +8,7 @@ import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.SetConfigMessage;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
@@ -15,6 +16,7 @@ import java.util.stream.Collectors;
 public final class Words {
   private static final String[] UNITS = {"B", "KiB", "MiB", "GiB", "TiB", "PiB"};
   private static final int SHORT_ID_LENGTH = 8;
+  private static final int NAMED_MAX = 5;
 
   private Words() {}
 
@@ -63,5 +65,19 @@ public final class Words {
   /** Escapes control characters, so that names and answers of others cannot garble the terminal. */
   public static String oneLine(String message) {
     return Shell.oneLine(message);
+  }
+
+  /** The first few, like {@code a, b, c, d, e and 95 more}. */
+  public static String some(List<String> all) {
+    return some(all, ", ");
+  }
+
+  public static String some(List<String> all, String separator) {
+    return all.size() <= NAMED_MAX
+        ? String.join(separator, all)
+        : String.join(separator, all.subList(0, NAMED_MAX))
+            + " and "
+            + (all.size() - NAMED_MAX)
+            + " more";
   }
 }

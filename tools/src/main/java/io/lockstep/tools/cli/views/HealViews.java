@@ -25,8 +25,10 @@ public final class HealViews {
   public static final String DAMAGED = "damaged";
   public static final String LOST = "lost";
   public static final String FULL = "full";
+  public static final String MOVING = "moving";
   private static final String CLEAN = "clean";
   private static final String VERIFYING = "verifying";
+  private static final Set<String> BEHIND = Set.of("healing", "waiting", "out of step");
   private static final long FIRST_EPOCH = 1;
 
   private HealViews() {}
@@ -35,7 +37,7 @@ public final class HealViews {
    * One member of a replica set.
    *
    * @param state clean, healing, waiting (to be healed), verifying (after a rebuild), damaged,
-   *     lost, full, closed, out of step, or away
+   *     lost, full, closed, out of step, away, or moving (beside a set that is complete)
    * @param healLeftMs at the pace of the files so far; 0 = unknown
    * @param settleLeftBytes still to be compared after an unclean end
    * @param stalled whether a step keeps failing; the note says why
@@ -80,13 +82,19 @@ public final class HealViews {
         }
       }
     }
+    Set<Long> moving =
+        members.stream()
+            .filter(m -> m.state().equals(MOVING))
+            .map(MemberView::set)
+            .collect(Collectors.toSet());
     boolean clean =
         members.stream()
+            .filter(m -> m.stalled() || !m.state().equals(MOVING))
             .allMatch(
                 m ->
                     m.mode().equals("RW")
                         && m.state().equals(CLEAN)
-                        && m.pending() == 0
+                        && (m.pending() == 0 || moving.contains(m.set()))
                         && !m.stalled());
     return new HealView(clean, bytesPerSecond(status), members);
   }
@@ -99,6 +107,9 @@ public final class HealViews {
     long left = replica.getHealing() ? objectsLeft(status, set, replica) : 0;
     long done = replica.getHealDone();
     String stall = StallFindings.note(status, replica);
+    String state = state(daemon, mode, set, replica);
+    boolean surplus =
+        BEHIND.contains(state) && !mode.equals("RW") && isComplete(status, volume, set);
     return new MemberView(
         volume.getName(),
         set.getSet(),
@@ -106,7 +117,7 @@ public final class HealViews {
         Words.name(member.getName(), member.getDaemon()),
         mode,
         member.getAddress(),
-        state(daemon, mode, set, replica),
+        surplus ? MOVING : state,
         replica.getDirty(),
         replica.getPending(),
         done,
@@ -116,6 +127,14 @@ public final class HealViews {
         replica.getSettleLeftBytes(),
         stall.isEmpty() ? note(replica) : stall,
         !stall.isEmpty());
+  }
+
+  private static boolean isComplete(
+      ClusterStatusReply status, VolumeRow volume, SetConfigMessage set) {
+    return set.getMembersList().stream()
+            .filter(member -> Words.mode(member).equals("RW") && daemon(status, member).getAlive())
+            .count()
+        >= Math.max(1, volume.getReplicas());
   }
 
   private static String note(ReplicaRow replica) {
@@ -234,7 +253,7 @@ public final class HealViews {
       return "a volume waits until enough of its replicas are back and have been compared;"
           + " this ends by itself";
     }
-    if (states.contains(VERIFYING) && Set.of(CLEAN, VERIFYING).containsAll(states)) {
+    if (states.contains(VERIFYING) && Set.of(CLEAN, MOVING, VERIFYING).containsAll(states)) {
       return "a replica is read back from its disk; this ends by itself";
     }
     return view.clean()

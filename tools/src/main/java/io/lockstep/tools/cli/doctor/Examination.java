@@ -1,0 +1,184 @@
+package io.lockstep.tools.cli.doctor;
+
+import io.lockstep.core.Outcome;
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.options.ClusterOptions;
+import io.lockstep.tools.cli.output.Finding;
+import io.lockstep.tools.cli.output.NextStep;
+import io.lockstep.tools.cli.views.ClusterViews;
+import io.lockstep.tools.cli.views.StallFindings;
+import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.cluster.ClusterAddress;
+import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.cluster.FileNames;
+import io.lockstep.tools.cluster.Probe;
+import io.lockstep.tools.cluster.Rebuild;
+import io.lockstep.tools.records.MountRecord;
+import io.lockstep.tools.records.ProcessState;
+import io.lockstep.tools.records.ReadyFile;
+import io.lockstep.wire.Calls;
+import io.lockstep.wire.Peer;
+import io.lockstep.wire.message.ClusterStatusReply;
+import io.lockstep.wire.message.FileLockRow;
+import io.lockstep.wire.message.ListLeases;
+import io.lockstep.wire.message.ListLeasesReply;
+import io.lockstep.wire.message.ListOperations;
+import io.lockstep.wire.message.OperationRow;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.LongFunction;
+import java.util.stream.Stream;
+
+/** Asks all processes of a cluster once, and collects what is wrong. Confined to its caller. */
+public final class Examination {
+  /** What the leading master has said. */
+  public record Answers(
+      ClusterStatusReply status, ClusterViews.StatusView view, ListLeasesReply lockd) {}
+
+  private final ClusterOptions cluster;
+  private final List<Finding> found = new ArrayList<>();
+  private Answers answers;
+
+  private Examination(ClusterOptions cluster) {
+    this.cluster = cluster;
+  }
+
+  public static Examination of(
+      ClusterOptions cluster, ClusterAddress address, AdminConnection connection)
+      throws UserError, Outcome, IOException {
+    Examination examination = new Examination(cluster);
+    examination.examine(address, connection);
+    return examination;
+  }
+
+  /** Causes before their effects. */
+  public List<Finding> findings() {
+    return List.copyOf(found);
+  }
+
+  /** Empty if no master leads. */
+  public Optional<Answers> answers() {
+    return Optional.ofNullable(answers);
+  }
+
+  private void examine(ClusterAddress address, AdminConnection connection)
+      throws UserError, Outcome, IOException {
+    ProcessState masters = Probe.masters(connection, address.masters(), ClusterOptions.ASK_NS);
+    List<Finding> refusal = new ArrayList<>();
+    ClusterStatusReply status = null;
+    try {
+      status = masters == ProcessState.RUNNING ? connection.status(ClusterOptions.ASK_NS) : null;
+    } catch (Outcome e) {
+      refusal.add(Diagnosis.refusal(e, address.secretFile(), silent(connection, address)));
+    }
+    ClusterViews.StatusView view = status == null ? null : ClusterViews.view(connection, status);
+    Optional<ClusterDirectory> local = cluster.local(address);
+    if (local.isPresent()) {
+      LocalDiagnosis.lostMaster(local.get(), view == null ? null : view.masters())
+          .ifPresent(found::add);
+      LocalDiagnosis.processes(local.get(), status == null).forEach(this::add);
+    }
+    if (status != null) {
+
+      examineCluster(connection, status, view);
+      if (local.isPresent()) {
+        List<String> machines =
+            view.daemons().stream().map(ClusterViews.DaemonView::machine).toList();
+        LocalDiagnosis.tooFewMasters(local.get(), view.masters(), machines).ifPresent(found::add);
+      }
+      return;
+    }
+    found.addAll(refusal);
+    if (refusal.isEmpty() && found.stream().noneMatch(each -> each.about().startsWith("master"))) {
+      String all = String.join(",", address.masters());
+      add(Finding.of("master " + all, masters, NextStep.forMaster(masters, all, null)));
+    }
+    examineWaits(connection);
+  }
+
+  private static List<String> silent(AdminConnection connection, ClusterAddress address) {
+    Map<String, Probe> probes = new LinkedHashMap<>();
+    address.masters().forEach(master -> probes.put(master, Probe.master(connection, master)));
+    probes.values().removeIf(probe -> probe.await() == ProcessState.RUNNING);
+    return List.copyOf(probes.keySet());
+  }
+
+  /** Adds it unless something is known about the same process, from a closer look. */
+  private void add(Finding finding) {
+    if (found.stream().noneMatch(other -> other.about().equals(finding.about()))) {
+      found.add(finding);
+    }
+  }
+
+  /** Without a master, nobody knows paths and leases. */
+  private void examineWaits(AdminConnection connection) throws IOException {
+    ListLeasesReply unknown = ListLeasesReply.getDefaultInstance();
+    operations(connection, MountRecord.live(ClusterDirectory.state()))
+        .forEach(
+            (mount, rows) ->
+                found.addAll(
+                    Diagnosis.operations(mount, rows, unknown, inode -> "inode " + inode)));
+  }
+
+  private void examineCluster(
+      AdminConnection connection, ClusterStatusReply status, ClusterViews.StatusView view)
+      throws UserError, Outcome, IOException {
+    List<Finding> ill = new ArrayList<>(ClusterViews.ill(view));
+    ill.addAll(StallFindings.of(status, files(connection, StallFindings.inodes(status))));
+    Diagnosis.cluster(status, ill, cluster.words()).forEach(this::add);
+    Stream<Long> damaged = Diagnosis.damaged(status).map(row -> row.getScrub().getLostInode());
+    found.addAll(Diagnosis.damage(status, files(connection, damaged), cluster.words()));
+    Diagnosis.moves(Rebuild.moves(connection)).forEach(this::add);
+    List<ReadyFile> mounts = MountRecord.ofCluster(ClusterDirectory.state(), status.getCluster());
+    LocalDiagnosis.keepers(mounts).forEach(this::add);
+    VersionGaps.of(status, view.masters()).forEach(this::add);
+    Request list = Request.newBuilder().setListLeases(ListLeases.getDefaultInstance()).build();
+    ListLeasesReply lockd = connection.ask(list, ClusterOptions.ASK_NS).getListLeases();
+    answers = new Answers(status, view, lockd);
+    Stream<Long> locked =
+        lockd.getLocksList().stream().filter(FileLockRow::getWaiting).map(FileLockRow::getInode);
+    found.addAll(Diagnosis.locks(lockd, files(connection, locked), cluster.words()));
+    Map<String, List<OperationRow>> operations = operations(connection, mounts);
+    Stream<Long> used =
+        operations.values().stream().flatMap(List::stream).map(OperationRow::getInode);
+    LongFunction<String> files = files(connection, used);
+    operations.forEach(
+        (mount, rows) -> found.addAll(Diagnosis.operations(mount, rows, lockd, files)));
+  }
+
+  /** The operations under way of each mount that answers, by its mount point. */
+  private static Map<String, List<OperationRow>> operations(
+      AdminConnection connection, List<ReadyFile> mounts) {
+    Request list =
+        Request.newBuilder().setListOperations(ListOperations.getDefaultInstance()).build();
+    Map<String, CompletableFuture<Reply>> asked = new LinkedHashMap<>();
+    for (ReadyFile mount : mounts) {
+      if (mount.process().isAlive() && !mount.process().isSuspended()) {
+        Peer peer = connection.peer(mount.mount().admin());
+        asked.put(mount.address(), Calls.async(peer, list, Probe.ANSWER_NS));
+      }
+    }
+    Map<String, List<OperationRow>> operations = new LinkedHashMap<>();
+    // A mount that does not answer, or is one of another cluster, has none in its reply.
+    asked.forEach(
+        (mount, reply) -> operations.put(mount, reply.join().getListOperations().getRowsList()));
+    return operations;
+  }
+
+  /** Names inodes by their paths. */
+  private static LongFunction<String> files(AdminConnection connection, Stream<Long> inodes)
+      throws Outcome {
+    FileNames names = FileNames.of(connection, inodes.toList());
+    return inode -> {
+      FileNames.Name name = names.of(inode);
+      return name.volume().isEmpty() ? name.path() : name.path() + " in volume " + name.volume();
+    };
+  }
+}

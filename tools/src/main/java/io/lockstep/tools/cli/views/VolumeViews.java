@@ -1,0 +1,96 @@
+package io.lockstep.tools.cli.views;
+
+import io.lockstep.tools.cli.output.Table;
+import io.lockstep.tools.cli.output.Words;
+import io.lockstep.wire.message.MemberMessage;
+import io.lockstep.wire.message.SetConfigMessage;
+import io.lockstep.wire.message.VolumeRow;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** Volumes, as JSON and in words that stay short with thousands of replica sets. Immutable. */
+public final class VolumeViews {
+  private VolumeViews() {}
+
+  public record MemberView(int id, String name, String daemon, String address, String mode) {}
+
+  public record SetView(long set, long epoch, boolean open, List<MemberView> members) {
+    public static SetView of(SetConfigMessage set) {
+      List<MemberView> members = new ArrayList<>();
+      for (MemberMessage member : set.getMembersList()) {
+        members.add(
+            new MemberView(
+                member.getId(),
+                Words.name(member.getName(), member.getDaemon()),
+                Words.id(member.getDaemon()),
+                member.getAddress(),
+                Words.mode(member)));
+      }
+      return new SetView(set.getSet(), set.getEpoch(), set.getOpen(), members);
+    }
+  }
+
+  public record VolumeView(
+      long volume,
+      String name,
+      String state,
+      int replicas,
+      int minReplicas,
+      long inodes,
+      long bytes,
+      long createdMs,
+      List<SetView> sets) {
+    public static VolumeView of(VolumeRow row) {
+      return new VolumeView(
+          row.getVolume(),
+          row.getName(),
+          row.getState(),
+          row.getReplicas(),
+          row.getMinReplicas(),
+          row.getInodes(),
+          row.getBytes(),
+          row.getCreatedMs(),
+          row.getSetsList().stream().map(SetView::of).toList());
+    }
+  }
+
+  /** The members of a single set. Of several sets, their number and what is wrong with them. */
+  public static String sets(VolumeRow volume) {
+    if (volume.getSetsCount() == 1) {
+      return Words.modes(volume.getSets(0));
+    }
+    Map<String, Integer> wrong = new TreeMap<>();
+    for (SetConfigMessage set : volume.getSetsList()) {
+      for (MemberView member : SetView.of(set).members()) {
+        if (!member.mode().equals("RW")) {
+          wrong.merge(member.name() + ":" + member.mode(), 1, Integer::sum);
+        }
+      }
+    }
+    long closed = volume.getSetsList().stream().filter(set -> !set.getOpen()).count();
+    List<String> details = new ArrayList<>(closed == 0 ? List.of() : List.of(closed + " closed"));
+    wrong.forEach((what, count) -> details.add(what + " in " + count));
+    return volume.getSetsCount() + " sets, " + (details.isEmpty() ? "all RW" : Words.some(details));
+  }
+
+  /** Whether the set is open, and all its members are in step. */
+  public static boolean isWell(SetConfigMessage set) {
+    return set.getOpen() && set.getMembersList().stream().map(Words::mode).allMatch("RW"::equals);
+  }
+
+  /** A line for each disk that has replicas of the volume. */
+  public static Table disks(VolumeView volume) {
+    Map<String, List<String>> modes = new TreeMap<>();
+    for (SetView set : volume.sets()) {
+      for (MemberView member : set.members()) {
+        modes.computeIfAbsent(member.name(), name -> new ArrayList<>()).add(member.mode());
+      }
+    }
+    Table table = new Table("STORAGE", "REPLICAS", "IN STEP");
+    modes.forEach((name, all) -> table.row(name, all.size(), Collections.frequency(all, "RW")));
+    return table;
+  }
+}
