@@ -49,6 +49,7 @@ class ArchitectureTest {
           "io.lockstep.lockd.posix",
           "io.lockstep.metadata.kv",
           "io.lockstep.metadata.namespace",
+          "io.lockstep.metadata.placement",
           "io.lockstep.metadata.catalogue");
 
   /** The packages of replication. Each may use those before it. */

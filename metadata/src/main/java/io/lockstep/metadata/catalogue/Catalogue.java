@@ -17,6 +17,7 @@ import io.lockstep.wire.message.DeadRecord;
 import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.SetRecord;
+import io.lockstep.wire.message.SetRepair;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeSnapshotsRecord;
 import java.util.ArrayList;
@@ -95,6 +96,12 @@ public final class Catalogue {
   /** How much each storage daemon may heal in a second; 0 = nobody has set it. */
   public long healBytesPerSecond() {
     return Keys.numberOr0(state.get(Keys.of(Tables.HEAL_RATE)));
+  }
+
+  /** What operators have set about repairs. */
+  public SetRepair repair() {
+    SetRepair record = read(SetRepair.parser(), state.get(Keys.of(Tables.REPAIR)));
+    return record == null ? SetRepair.getDefaultInstance() : record;
   }
 
   /** The feature level of the cluster (P19). */

@@ -10,6 +10,11 @@ public class KeeperRules {
 
   protected KeeperRules() {}
 
+  /** The decisions about which daemons are members (P9, P23). */
+  public PlacementRules placement() {
+    return PlacementRules.PRODUCTION;
+  }
+
   /** P3: whether a member that the log calls RW is out of step after a restart. */
   protected boolean isOutOfStep(boolean restarted) {
     return restarted;

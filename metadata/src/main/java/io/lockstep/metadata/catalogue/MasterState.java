@@ -144,6 +144,7 @@ public final class MasterState {
       case START_LOCKD -> startLockd(state, index);
       case RETIRE_DAEMON -> PlacementOperations.retire(state, operation.getRetireDaemon());
       case FORGET_DAEMON -> PlacementOperations.forget(state, operation.getForgetDaemon());
+      case SET_REPAIR -> PlacementOperations.setRepair(state, operation.getSetRepair());
       case REPLICA_LEFT -> PlacementOperations.left(state, operation.getReplicaLeft());
       case SET_AUTHORITY -> identities.setAuthority(state, operation.getSetAuthority());
       case ADD_TOKEN -> identities.addToken(state, operation.getAddToken(), nowNs);

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Member;
 import io.lockstep.core.SetConfig;
+import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
@@ -13,17 +14,24 @@ import io.lockstep.wire.message.ReplicaLeft;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.RetireDaemon;
 import io.lockstep.wire.message.SetRecord;
+import io.lockstep.wire.message.SetRepair;
 import io.lockstep.wire.message.VolumeRecord;
 import java.util.LinkedHashSet;
 import java.util.Set;
 import java.util.UUID;
 
 /**
- * Executes the log's operations on storage daemons that retire, and keeps what has to be remembered
- * about members that have left their set. Immutable.
+ * Executes the log's operations on repairs and on storage daemons that retire, and keeps what has
+ * to be remembered about members that have left their set. Immutable.
  */
 public final class PlacementOperations {
   private PlacementOperations() {}
+
+  static Reply setRepair(KvTransaction state, SetRepair change) {
+    SetRepair changed = new Catalogue(state).repair().toBuilder().mergeFrom(change).build();
+    state.put(Keys.of(Tables.REPAIR), changed.toByteArray());
+    return Replies.OK;
+  }
 
   static Reply retire(KvTransaction state, RetireDaemon retire) {
     DaemonRecord daemon = new Catalogue(state).daemon(Convert.uuid(retire.getDaemon()));

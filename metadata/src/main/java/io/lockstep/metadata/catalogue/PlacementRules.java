@@ -4,10 +4,13 @@ import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +25,9 @@ import org.jspecify.annotations.Nullable;
  * 1=RW 2=RW 3=RW 4=RW     it is in step: as many stay in step as the volume has replicas
  * 1=RW 3=RW 4=RW          member 2 leaves
  * </pre>
+ *
+ * <p>Repairs and moves take the same steps. If the reason for one ends half-way, the set has a
+ * member too many: the first ones that are in step stay (P23).
  *
  * <p>Each decision follows from the configuration and the daemons of now, so no step has to be
  * remembered, and a new leader goes on. Immutable.
@@ -59,6 +65,25 @@ public class PlacementRules {
       this(daemon, name, incarnation, heard, freeBytes, machine, "", retirement);
     }
 
+    public boolean takesReplicas() {
+      return heard && retirement == null;
+    }
+
+    /** Equal for the daemons of one machine. */
+    public String host() {
+      return machine.isEmpty() ? daemon.toString() : machine;
+    }
+
+    /** Whether none of the others is on this daemon's machine. */
+    public boolean isApartFrom(List<Place> others) {
+      return others.stream().noneMatch(this::sharesMachine);
+    }
+
+    /** How many of the others are in this daemon's zone. */
+    public long inItsZone(List<Place> others) {
+      return others.stream().filter(this::sharesZone).count();
+    }
+
     private boolean sharesMachine(Place other) {
       return daemon.equals(other.daemon) || (!machine.isEmpty() && machine.equals(other.machine));
     }
@@ -92,36 +117,125 @@ public class PlacementRules {
     record Leave(List<Member> members) implements Step {}
   }
 
-  private static final Step KEEP = new Step.Keep("");
+  /** Decides where a set gets one more member. */
+  public interface Joiner {
+    /**
+     * @param taken the daemons of the members that stay
+     */
+    Step join(List<Place> taken);
+  }
+
+  public static final Step KEEP = new Step.Keep("");
+
+  public static final Step NO_ROOM =
+      new Step.Keep("no storage daemon on another machine has room for it, so start one more");
 
   /**
+   * The next step if only retiring daemons are replaced, and no other set needs room.
+   *
    * @param replicas how many members the volume wants
    * @param places all daemons of the cluster
    * @param bytes the room that a replica of this set needs
    */
   public final Step next(SetConfig config, int replicas, Map<UUID, Place> places, long bytes) {
+    List<Place> withRoom =
+        places.values().stream()
+            .filter(place -> config.memberOn(place.daemon()) == null && place.freeBytes() > bytes)
+            .toList();
+    return next(
+        config,
+        replicas,
+        places,
+        Set.of(),
+        Set.of(),
+        taken -> best(withRoom.stream(), taken).<Step>map(Step.Join::new).orElse(NO_ROOM));
+  }
+
+  /**
+   * @param replaced daemons whose members leave this set as those of retiring daemons do
+   * @param lost daemons that report that their replica of this set is gone
+   */
+  public final Step next(
+      SetConfig config,
+      int replicas,
+      Map<UUID, Place> places,
+      Set<UUID> replaced,
+      Set<UUID> lost,
+      Joiner joiner) {
     if (!config.open()) {
       return new Step.Keep("the set is closed until enough of its members are back");
     }
-    List<Member> retiring = new ArrayList<>();
+    List<Member> leaving = new ArrayList<>();
     List<Member> staying = new ArrayList<>();
     for (Member member : config.members()) {
-      (retirement(member, places) == null ? staying : retiring).add(member);
+      boolean leaves = retirement(member, places) != null || replaced.contains(member.daemon());
+      (leaves ? leaving : staying).add(member);
     }
-    if (!retiring.isEmpty() && mayLeave(staying, replicas)) {
-      return new Step.Leave(retiring);
+    if (config.members().size() > replicas) {
+      List<Member> present =
+          staying.stream()
+              .filter(member -> !lost.contains(member.daemon()))
+              .filter(member -> isPresent(member, places.get(member.daemon())))
+              .toList();
+      List<Member> kept = spread(present, places).stream().limit(replicas).toList();
+      if (mayLeave(kept, replicas)) {
+        return new Step.Leave(config.members().stream().filter(m -> !kept.contains(m)).toList());
+      }
     }
-    List<Member> gone = retiring.stream().filter(member -> isGone(member, places)).toList();
+    List<Member> gone = leaving.stream().filter(member -> isGone(member, places)).toList();
     if (!gone.isEmpty() && inStepWithout(config, gone) >= Math.max(1, config.minReplicas())) {
       return new Step.Leave(gone);
     }
-    return staying.size() < replicas ? join(config, retiring, places, bytes) : KEEP;
+    List<Place> taken =
+        staying.stream()
+            .map(member -> places.get(member.daemon()))
+            .filter(Objects::nonNull)
+            .toList();
+    // After a restore, a member's daemon may not have registered yet.
+    int unknown = staying.size() - taken.size();
+    if (unknown + taken.stream().map(Place::host).distinct().count() >= replicas) {
+      return KEEP;
+    }
+    return successor(config, leaving, places, taken).orElseGet(() -> joiner.join(taken));
   }
 
   /** P9: whether the members that stay have all that the others have. */
   protected boolean mayLeave(List<Member> staying, int replicas) {
     return staying.stream().filter(member -> member.mode() == MemberMode.RW).count()
         >= Math.max(1, replicas);
+  }
+
+  /** P23: whether a member counts as a copy. The log calls a dead one RW until a write fails. */
+  protected boolean isPresent(Member member, @Nullable Place place) {
+    return place != null && place.heard() && place.incarnation() == member.incarnation();
+  }
+
+  /** P23: whether a member that has failed for so long is replaced. */
+  public boolean isOverdue(long failedNs, long repairAfterNs) {
+    return failedNs >= repairAfterNs;
+  }
+
+  /** P23: whether so many machines are silent that the network or the power is the likely cause. */
+  public boolean isOutage(int silentMachines, int machines) {
+    return 3 * silentMachines > machines;
+  }
+
+  /** One member for each machine, those first that are most worth keeping. */
+  private static List<Member> spread(List<Member> members, Map<UUID, Place> places) {
+    List<Member> left = new ArrayList<>(members);
+    List<Member> spread = new ArrayList<>();
+    List<Place> taken = new ArrayList<>();
+    while (!left.isEmpty()) {
+      Member next =
+          Collections.min(
+              left,
+              Comparator.comparing((Member member) -> member.mode() != MemberMode.RW)
+                  .thenComparing(member -> places.get(member.daemon()), preference(taken)));
+      spread.add(next);
+      taken.add(places.get(next.daemon()));
+      left.removeIf(member -> !places.get(member.daemon()).isApartFrom(taken));
+    }
+    return spread;
   }
 
   private static long inStepWithout(SetConfig config, List<Member> gone) {
@@ -141,33 +255,24 @@ public class PlacementRules {
         && !place.heard();
   }
 
-  private static Step join(
-      SetConfig config, List<Member> retiring, Map<UUID, Place> places, long bytes) {
-    for (Member member : retiring) {
+  private static Optional<Step> successor(
+      SetConfig config, List<Member> leaving, Map<UUID, Place> places, List<Place> taken) {
+    for (Member member : leaving) {
       Retired retired = retirement(member, places);
       Place successor =
           retired == null || retired.successor() == null ? null : places.get(retired.successor());
       if (successor != null
           && successor.retirement() == null
+          && (!successor.heard() || successor.freeBytes() > 0)
+          && successor.isApartFrom(taken)
           && config.memberOn(successor.daemon()) == null) {
-        return successor.heard()
-            ? new Step.Join(successor)
-            : new Step.Keep(successor.name() + " does not answer");
+        return Optional.of(
+            successor.heard()
+                ? new Step.Join(successor)
+                : new Step.Keep(successor.name() + " does not answer"));
       }
     }
-    List<Place> taken =
-        config.members().stream()
-            .filter(member -> !retiring.contains(member) && places.containsKey(member.daemon()))
-            .map(member -> places.get(member.daemon()))
-            .toList();
-    Stream<Place> withRoom =
-        places.values().stream()
-            .filter(place -> config.memberOn(place.daemon()) == null && place.freeBytes() > bytes);
-    return best(withRoom, taken)
-        .<Step>map(Step.Join::new)
-        .orElse(
-            new Step.Keep(
-                "no storage daemon on another machine has room for it, so start one more"));
+    return Optional.empty();
   }
 
   /**
@@ -176,12 +281,13 @@ public class PlacementRules {
    */
   public static Optional<Place> best(Stream<Place> candidates, List<Place> taken) {
     return candidates
-        .filter(place -> place.heard() && place.retirement() == null)
-        .filter(place -> taken.stream().noneMatch(place::sharesMachine))
-        .min(
-            Comparator.comparingLong(
-                    (Place place) -> taken.stream().filter(place::sharesZone).count())
-                .thenComparingLong(place -> -place.freeBytes())
-                .thenComparing(Place::daemon));
+        .filter(place -> place.takesReplicas() && place.isApartFrom(taken))
+        .min(preference(taken));
+  }
+
+  private static Comparator<Place> preference(List<Place> taken) {
+    return Comparator.comparingLong((Place place) -> place.inItsZone(taken))
+        .thenComparingLong(place -> -place.freeBytes())
+        .thenComparing(Place::daemon);
   }
 }

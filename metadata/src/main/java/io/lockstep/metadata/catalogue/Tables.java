@@ -27,6 +27,7 @@ final class Tables {
   static final byte DELEGATED_TO = (byte) 0x91; // session, directory -> id
   static final byte DELEGATE = (byte) 0x92; // session -> delegations, next inode, end of its inodes
   static final byte LEVEL = (byte) 0xa0; // -> u64, the feature level; absent = 1
+  static final byte REPAIR = (byte) 0xa8; // -> SetRepair
 
   private Tables() {}
 }

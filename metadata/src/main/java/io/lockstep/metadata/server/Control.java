@@ -303,6 +303,7 @@ final class Control {
           responder.reply(status.cluster(name.cluster(), name.version(), name.address().get()));
       case RETIRE_DAEMON -> placement.retire(request.getRetireDaemon(), responder::reply);
       case FORGET_DAEMON -> placement.forget(request.getForgetDaemon(), responder::reply);
+      case SET_REPAIR -> placement.set(request.getSetRepair(), responder::reply);
       case LIST_MOVES -> responder.reply(placement.moves());
       case REVOKE_IDENTITY -> lockd.revoke(request.getRevokeIdentity(), responder::reply);
       default ->

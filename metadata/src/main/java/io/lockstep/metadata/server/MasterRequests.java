@@ -60,6 +60,7 @@ final class MasterRequests {
           BodyCase.RETIRE_DAEMON,
           BodyCase.FORGET_DAEMON,
           BodyCase.LIST_MOVES,
+          BodyCase.SET_REPAIR,
           BodyCase.REVOKE_IDENTITY);
 
   private MasterRequests() {}

@@ -262,7 +262,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
             new ObjectKeeper(ports, namespace, board, settler),
             new Volumes(ports, daemons),
             new Reaper(ports, namespace, openTable, board, daemons, lockd),
-            new Placement(ports, daemons, board),
+            new Placement(ports, daemons, board, keeperRules.placement()),
             status,
             delegations,
             upgrades);

@@ -118,6 +118,7 @@ public final class Permissions {
           RETIRE_DAEMON,
           FORGET_DAEMON,
           LIST_MOVES,
+          SET_REPAIR,
           CREATE_TOKEN,
           LIST_IDENTITIES,
           REVOKE_IDENTITY ->

@@ -2,6 +2,7 @@ package io.lockstep.metadata.server.sets;
 
 import io.lockstep.metadata.catalogue.PlacementOperations;
 import io.lockstep.metadata.catalogue.PlacementRules;
+import io.lockstep.metadata.placement.Disk;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.DaemonHeartbeat;
 import io.lockstep.wire.message.DaemonRecord;
@@ -14,6 +15,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -38,7 +40,9 @@ public final class Daemons {
     private long freeBytes;
     private long usedBytes;
     private DiskInodes inodes = DiskInodes.getDefaultInstance();
-    private List<ReplicaRow> replicas = List.of();
+    private Map<Long, ReplicaRow> replicas = Map.of();
+    private double reportedBytes;
+    private @Nullable Long failedNs;
     private boolean called;
     private int failedCalls;
     private long failingSinceNs;
@@ -105,7 +109,27 @@ public final class Daemons {
 
     /** What the daemon last reported about its replica of a set, or null. */
     @Nullable ReplicaRow replica(long set) {
-      return replicas.stream().filter(row -> row.getSet() == set).findAny().orElse(null);
+      return replicas.get(set);
+    }
+
+    /**
+     * Estimates the room that the replica of a set takes. Daemons report the sizes of objects, with
+     * their holes and shared blocks, so those are scaled down to what the disk holds.
+     */
+    long bytes(long set) {
+      ReplicaRow row = replica(set);
+      return row == null
+          ? 0
+          : (long) (reported(row) * Math.min(1, usedBytes() / Math.max(1, reportedBytes)));
+    }
+
+    private static long reported(ReplicaRow row) {
+      return Math.max(row.getBytes(), row.getObjects() * OBJECT_BYTES_MIN);
+    }
+
+    /** The daemon could not make a replica, or its disk has failed. */
+    void onFailed(long nowNs) {
+      failedNs = nowNs;
     }
 
     /** Whether the daemon has a replica of this set, or is creating one. */
@@ -122,6 +146,12 @@ public final class Daemons {
 
   private static final Logger LOG = LoggerFactory.getLogger(Daemons.class);
   private static final int ID_SHOWN = 8;
+
+  /** A small object takes a block of its disk. */
+  private static final long OBJECT_BYTES_MIN = 4096;
+
+  /** For so long after a failure, other daemons are preferred for new replicas. */
+  private static final long SUSPECT_NS = TimeUnit.MINUTES.toNanos(1);
 
   /**
    * A daemon is unreachable if calls have failed for so long, and at least so often: after a pause
@@ -160,7 +190,7 @@ public final class Daemons {
     } else {
       if (daemon.record.getIncarnation() != record.getIncarnation()) {
         daemon.heard = false;
-        daemon.replicas = List.of();
+        daemon.replicas = Map.of();
       }
       // A registration does not know of an order to retire.
       Retirement order =
@@ -181,6 +211,29 @@ public final class Daemons {
     Map<UUID, PlacementRules.Place> places = new HashMap<>();
     daemons.forEach((id, each) -> places.put(id, place(each, nowNs)));
     return places;
+  }
+
+  /** The same with their disks, in order of id. */
+  List<Disk> disks(long nowNs) {
+    return daemons.values().stream()
+        .sorted(Comparator.comparing(Daemon::id))
+        .map(daemon -> disk(daemon, nowNs))
+        .toList();
+  }
+
+  private Disk disk(Daemon daemon, long nowNs) {
+    Map<Long, Disk.Replica> replicas = new HashMap<>();
+    daemon.replicas.forEach(
+        (set, row) ->
+            replicas.put(
+                set,
+                new Disk.Replica(
+                    row.getEpoch(),
+                    daemon.bytes(set),
+                    row.getState().equals("LOST"),
+                    row.hasHealStall())));
+    boolean suspect = daemon.failedNs != null && nowNs - daemon.failedNs < SUSPECT_NS;
+    return new Disk(place(daemon, nowNs), daemon.usedBytes(), suspect, replicas);
   }
 
   private PlacementRules.Place place(Daemon daemon, long nowNs) {
@@ -234,6 +287,7 @@ public final class Daemons {
     if (!said.getDiskError().isEmpty()) {
       daemon.diskError = said.getDiskError();
       daemon.diskErrorNs = nowNs;
+      daemon.onFailed(nowNs);
     }
   }
 
@@ -294,7 +348,9 @@ public final class Daemons {
   private static void hear(Daemon daemon, List<ReplicaRow> replicas, long nowNs) {
     daemon.heard = true;
     daemon.heardNs = nowNs;
-    daemon.replicas = List.copyOf(replicas);
+    daemon.replicas = new LinkedHashMap<>();
+    replicas.forEach(row -> daemon.replicas.put(row.getSet(), row));
+    daemon.reportedBytes = replicas.stream().mapToDouble(Daemon::reported).sum();
   }
 
   /**
@@ -387,7 +443,7 @@ public final class Daemons {
                     .setDiskError(each.diskError)
                     .setDiskErrorMsAgo(
                         each.diskError.isEmpty() ? 0 : (nowNs - each.diskErrorNs) / 1_000_000)
-                    .addAllReplicas(each.replicas)
+                    .addAllReplicas(each.replicas.values())
                     .build())
         .toList();
   }

@@ -2,53 +2,45 @@ package io.lockstep.metadata.server.sets;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.Member;
-import io.lockstep.core.MemberMode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.Catalogue;
-import io.lockstep.metadata.catalogue.PlacementOperations;
 import io.lockstep.metadata.catalogue.PlacementRules;
 import io.lockstep.metadata.catalogue.PlacementRules.Place;
 import io.lockstep.metadata.catalogue.PlacementRules.Retired;
 import io.lockstep.metadata.catalogue.PlacementRules.Step;
+import io.lockstep.metadata.placement.Layout;
+import io.lockstep.metadata.placement.MemberChoice;
+import io.lockstep.metadata.placement.Plan;
+import io.lockstep.metadata.placement.Planner;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
-import io.lockstep.wire.message.DeleteReplica;
-import io.lockstep.wire.message.EnsureReplica;
 import io.lockstep.wire.message.ForgetDaemon;
-import io.lockstep.wire.message.ListMovesReply;
 import io.lockstep.wire.message.LogOperation;
-import io.lockstep.wire.message.MoveRow;
-import io.lockstep.wire.message.ReplicaLeft;
-import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.Reply;
-import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RetireDaemon;
-import io.lockstep.wire.message.SetRecord;
-import io.lockstep.wire.message.VolumeRecord;
-import java.util.ArrayList;
-import java.util.HashSet;
+import io.lockstep.wire.message.SetRepair;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Moves replicas away from storage daemons that retire. {@link PlacementRules} decide each step.
- * The log only holds the order to retire, so a new leader goes on where the former one stopped. A
- * daemon that joins a set first deletes what it has of it, then gets an empty replica, then becomes
- * a member. Confined to the master agent.
+ * Keeps replicas where they should be, and serves the operators' requests about that. The {@link
+ * Planner} decides, and {@link MemberChanges} acts. Confined to the master agent.
  */
 public final class Placement {
   private static final Logger LOG = LoggerFactory.getLogger(Placement.class);
 
-  /** Between two requests about one set. */
-  private static final long PAUSE_NS = TimeUnit.SECONDS.toNanos(2);
+  /** Longer than a reboot. */
+  private static final long REPAIR_AFTER_MS = TimeUnit.MINUTES.toMillis(10);
 
   /** So long after its start, a leader has heard every daemon that is alive. */
   private static final long SILENCE_NS = TimeUnit.SECONDS.toNanos(10);
@@ -56,51 +48,100 @@ public final class Placement {
   private final MasterContext ports;
   private final Daemons daemons;
   private final ReplicaSets board;
-  private final PlacementRules rules = PlacementRules.PRODUCTION;
+  private final PlacementRules rules;
 
-  /** Sets about which a daemon is being asked. */
-  private final Set<Long> busy = new HashSet<>();
-
-  private long run;
+  private Planner planner;
+  private MemberChanges changes;
   private long beganNs;
+  private String heldBecause = "";
 
-  /** A replica set as the log has it, with its volume. */
-  private record Placed(SetRecord record, VolumeRecord volume) {
-    SetConfig config() {
-      return Catalogue.config(record);
-    }
-  }
-
-  public Placement(MasterContext ports, Daemons daemons, ReplicaSets board) {
+  public Placement(MasterContext ports, Daemons daemons, ReplicaSets board, PlacementRules rules) {
     this.ports = ports;
     this.daemons = daemons;
     this.board = board;
+    this.rules = rules;
+    this.planner = new Planner(rules, ports.nowNs());
+    this.changes = new MemberChanges(ports, daemons, board);
   }
 
   /** Called when this master begins or stops leading. */
   public void begin() {
-    run++;
-    busy.clear();
     beganNs = ports.nowNs();
+    planner = new Planner(rules, beganNs);
+    changes.end();
+    changes = new MemberChanges(ports, daemons, board);
   }
 
   /** Called about every half second. */
   public void tick() {
-    Map<UUID, Place> places = daemons.places(ports.nowNs());
-    List<Placed> all = sets();
-    for (Placed placed : all) {
-      if (!busy.contains(placed.config().set())) {
-        advance(placed, places);
-      }
-    }
-    if (ports.nowNs() - beganNs >= SILENCE_NS) {
-      places.values().stream()
-          .filter(place -> isReplaced(place) && all.stream().noneMatch(set -> has(set, place)))
+    Map<Long, LoggedSet> sets = inUse();
+    advance(sets, settings());
+    sets.values().forEach(changes::tidy);
+    if (hasHeardAll()) {
+      daemons.places(ports.nowNs()).values().stream()
+          .filter(
+              place ->
+                  isReplaced(place) && sets.values().stream().noneMatch(set -> has(set, place)))
           .forEach(place -> forget(Convert.message(place.daemon()), reply -> {}));
     }
   }
 
-  private static boolean has(Placed placed, Place place) {
+  private Plan advance(Map<Long, LoggedSet> sets, SetRepair settings) {
+    Planner.Policy policy =
+        new Planner.Policy(
+            isAutomatic() && hasHeardAll(),
+            TimeUnit.MILLISECONDS.toNanos(settings.getAfterMs()),
+            settings.getPaused());
+    Plan plan = planner.onTick(layout(sets), policy, changes.joining(), ports.nowNs());
+    if (!plan.heldBecause().equals(heldBecause)) {
+      heldBecause = plan.heldBecause();
+      LOG.info("repairs and moves {}", heldBecause.isEmpty() ? "go on" : "wait: " + heldBecause);
+    }
+    plan.changes().forEach(change -> changes.take(sets.get(change.set().id()), change.step()));
+    return plan;
+  }
+
+  /** Below this level nobody could pause repairs, and an older leader would not finish them. */
+  private boolean isAutomatic() {
+    return ports.level() >= FeatureLevel.SECOND;
+  }
+
+  private boolean hasHeardAll() {
+    return ports.nowNs() - beganNs >= SILENCE_NS;
+  }
+
+  private SetRepair settings() {
+    SetRepair stored = ports.catalogue(Catalogue::repair);
+    SetRepair.Builder settings = stored == null ? SetRepair.newBuilder() : stored.toBuilder();
+    return (settings.getAfterMs() == 0 ? settings.setAfterMs(REPAIR_AFTER_MS) : settings).build();
+  }
+
+  /**
+   * Chooses daemons for a new set, among those that are allowed. Returns fewer than {@code
+   * replicas} if too few machines are heard. Changes nothing.
+   */
+  public List<Place> choose(int replicas, Predicate<UUID> allowed) {
+    return new MemberChoice(layout(logged()), allowed).choose(replicas);
+  }
+
+  private Layout layout(Map<Long, LoggedSet> sets) {
+    return new Layout(
+        daemons.disks(ports.nowNs()), sets.values().stream().map(LoggedSet::placed).toList());
+  }
+
+  private Map<Long, LoggedSet> logged() {
+    Map<Long, LoggedSet> all = ports.catalogue(LoggedSet::all);
+    return all == null ? new HashMap<>() : all;
+  }
+
+  /** Without the sets that are being made or deleted. */
+  private Map<Long, LoggedSet> inUse() {
+    Map<Long, LoggedSet> sets = logged();
+    sets.keySet().removeIf(set -> board.config(set) == null);
+    return sets;
+  }
+
+  private static boolean has(LoggedSet placed, Place place) {
     return placed.config().memberOn(place.daemon()) != null;
   }
 
@@ -108,169 +149,6 @@ public final class Placement {
   private static boolean isReplaced(Place place) {
     Retired retired = place.retirement();
     return retired != null && !place.heard() && (retired.gone() || retired.successor() != null);
-  }
-
-  /** The sets that are in use, as of the newest entry of the log. */
-  private List<Placed> sets() {
-    List<Placed> found =
-        ports.catalogue(
-            catalogue ->
-                catalogue.sets().stream()
-                    .filter(set -> board.config(set.getConfig().getSet()) != null)
-                    .map(set -> new Placed(set, catalogue.volume(set.getVolume())))
-                    .toList());
-    return found == null ? List.of() : found;
-  }
-
-  private void advance(Placed placed, Map<UUID, Place> places) {
-    SetConfig config = placed.config();
-    Step step = rules.next(config, placed.volume().getReplicas(), places, bytes(config));
-    if (step instanceof Step.Join join) {
-      join(placed, join.place());
-    } else if (step instanceof Step.Leave leave) {
-      List<Member> rest = new ArrayList<>(config.members());
-      rest.removeAll(leave.members());
-      board.changeMembers(config.set(), config.epoch(), rest, "the daemons of others retire");
-    } else {
-      restoreMissing(placed, places);
-      deleteLeft(placed, places);
-    }
-  }
-
-  /** The size of the largest replica in step. */
-  private long bytes(SetConfig config) {
-    return config.readers().stream().mapToLong(m -> row(config, m).getBytes()).max().orElse(0);
-  }
-
-  private ReplicaRow row(SetConfig config, Member member) {
-    Daemons.Daemon daemon = daemons.get(member.daemon());
-    ReplicaRow row = daemon == null ? null : daemon.replica(config.set());
-    return row == null ? ReplicaRow.getDefaultInstance() : row;
-  }
-
-  // ---- steps
-
-  private void join(Placed placed, Place place) {
-    SetConfig config = placed.config();
-    long started = run;
-    busy.add(config.set());
-    // What the daemon still has of this set may be old: no pending mark says what it misses.
-    ask(
-        place.daemon(),
-        delete(config),
-        deleted -> {
-          if (started == run && isGone(deleted)) {
-            ask(
-                place.daemon(),
-                ensure(placed),
-                ensured -> {
-                  if (started == run && Replies.isOk(ensured)) {
-                    add(placed, place);
-                  }
-                  release(config.set(), started, "make a replica", place, ensured);
-                });
-          } else {
-            release(config.set(), started, "delete an old replica", place, deleted);
-          }
-        });
-  }
-
-  /** P9: the new member is WO until it has compared every object. */
-  private void add(Placed placed, Place place) {
-    SetConfig config = placed.config();
-    int id = PlacementOperations.lastMember(placed.record()) + 1;
-    List<Member> members = new ArrayList<>(config.members());
-    members.add(new Member(id, place.daemon(), MemberMode.WO, place.incarnation()));
-    board.changeMembers(config.set(), config.epoch(), members, place.name() + " joins");
-  }
-
-  /** A master that stopped in the middle of {@link #join} may leave a member without a replica. */
-  private void restoreMissing(Placed placed, Map<UUID, Place> places) {
-    SetConfig config = placed.config();
-    for (Member member : config.members()) {
-      Place place = places.get(member.daemon());
-      boolean missing =
-          config.open()
-              && member.mode() == MemberMode.WO
-              && place != null
-              && place.heard()
-              && !daemons.get(member.daemon()).hasReplica(config.set());
-      if (missing && busy.add(config.set())) {
-        long started = run;
-        ask(
-            member.daemon(),
-            ensure(placed),
-            reply -> release(config.set(), started, "make a replica", place, reply));
-      }
-    }
-  }
-
-  private void deleteLeft(Placed placed, Map<UUID, Place> places) {
-    SetConfig config = placed.config();
-    for (ByteString left : placed.record().getLeftList()) {
-      Place place = places.get(Convert.uuid(left));
-      if (place != null && place.heard() && busy.add(config.set())) {
-        long started = run;
-        ask(
-            place.daemon(),
-            delete(config),
-            reply -> {
-              if (started == run && isGone(reply)) {
-                ReplicaLeft done =
-                    ReplicaLeft.newBuilder().setSet(config.set()).setDaemon(left).build();
-                ports.log(LogOperation.newBuilder().setReplicaLeft(done), logged -> {});
-              }
-              release(config.set(), started, "delete its replica", place, reply);
-            });
-      }
-    }
-  }
-
-  private void ask(UUID daemon, Request request, Consumer<Reply> then) {
-    ports.ask(daemon, request, ports.times().memberCallNs(), then);
-  }
-
-  private static Request delete(SetConfig config) {
-    return Request.newBuilder()
-        .setDeleteReplica(DeleteReplica.newBuilder().setSet(config.set()).setEpoch(config.epoch()))
-        .build();
-  }
-
-  private static boolean isGone(Reply deleted) {
-    return Replies.isOk(deleted) || Replies.code(deleted) == ErrorCode.NO_REPLICA;
-  }
-
-  private Request ensure(Placed placed) {
-    return Request.newBuilder()
-        .setEnsureReplica(
-            EnsureReplica.newBuilder()
-                .setSet(placed.config().set())
-                .setVolume(placed.record().getVolume())
-                .setConfig(Convert.message(placed.config(), daemons.addresses())))
-        .build();
-  }
-
-  /** The next step about this set comes after a pause, whether this one worked or not. */
-  private void release(long set, long started, String what, Place place, Reply reply) {
-    if (started != run) {
-      return;
-    }
-    if (!Replies.isOk(reply)) {
-      LOG.info(
-          "set {}: {} does not {} yet: {} {}",
-          set,
-          place.name(),
-          what,
-          Replies.code(reply),
-          reply.getMessage());
-    }
-    ports.after(
-        PAUSE_NS,
-        () -> {
-          if (started == run) {
-            busy.remove(set);
-          }
-        });
   }
 
   // ---- requests
@@ -315,12 +193,13 @@ public final class Placement {
             place.machine(),
             place.zone(),
             new Retired(next, gone)));
-    for (Placed placed : sets()) {
+    List<LoggedSet> held = inUse().values().stream().filter(set -> has(set, place)).toList();
+    // A replica that the successor cannot take goes to another daemon.
+    boolean useless =
+        successor != null && held.stream().allMatch(set -> misfit(set, successor, places) != null);
+    for (LoggedSet placed : held) {
       SetConfig config = placed.config();
       String volume = "the replica of volume '" + placed.volume().getName() + "' on ";
-      if (config.memberOn(place.daemon()) == null) {
-        continue;
-      }
       if (!place.heard() && config.members().size() == 1) {
         String name = placed.volume().getName();
         return "the only replica of volume '"
@@ -331,11 +210,8 @@ public final class Placement {
             + name
             + " --force), then repeat this command";
       }
-      if (successor != null && config.memberOn(successor.daemon()) != null) {
-        return volume + place.name() + " cannot go to " + successor.name() + ", which has one";
-      }
-      if (successor != null && successor.freeBytes() <= bytes(config)) {
-        return volume + place.name() + " does not fit on " + successor.name();
+      if (useless) {
+        return volume + place.name() + misfit(placed, successor, places);
       }
       Step step = rules.next(config, placed.volume().getReplicas(), places, bytes(config));
       if (config.open() && step instanceof Step.Keep keep && !keep.waitsFor().isEmpty()) {
@@ -343,6 +219,32 @@ public final class Placement {
       }
     }
     return null;
+  }
+
+  /** Why the successor cannot take a replica of this set, or null if it can. */
+  private @Nullable String misfit(LoggedSet set, Place successor, Map<UUID, Place> places) {
+    SetConfig config = set.config();
+    if (has(set, successor)) {
+      boolean begun = config.members().size() > set.volume().getReplicas();
+      return begun ? null : " cannot go to " + successor.name() + ", which has one";
+    }
+    List<Place> others =
+        places.values().stream()
+            .filter(each -> has(set, each) && each.retirement() == null)
+            .toList();
+    if (!successor.isApartFrom(others)) {
+      return " cannot go to " + successor.name() + ", whose machine has one";
+    }
+    return successor.freeBytes() > bytes(config) ? null : " does not fit on " + successor.name();
+  }
+
+  /** The size of the largest replica in step. */
+  private long bytes(SetConfig config) {
+    return config.readers().stream()
+        .map(member -> daemons.get(member.daemon()))
+        .mapToLong(daemon -> daemon == null ? 0 : daemon.bytes(config.set()))
+        .max()
+        .orElse(0);
   }
 
   /** Forgets a daemon that has no replica. One that runs would only register again. */
@@ -365,52 +267,31 @@ public final class Placement {
         then);
   }
 
-  /** The members that are to leave, each with the one that is being rebuilt for it. */
-  public Reply moves() {
-    Map<UUID, Place> places = daemons.places(ports.nowNs());
-    ListMovesReply.Builder reply = ListMovesReply.newBuilder();
-    for (Placed placed : sets()) {
-      SetConfig config = placed.config();
-      List<Member> leaving =
-          config.members().stream()
-              .filter(member -> places.get(member.daemon()) != null)
-              .filter(member -> places.get(member.daemon()).retirement() != null)
-              .toList();
-      for (Member member : leaving) {
-        Place place = places.get(member.daemon());
-        reply.addMoves(
-            move(placed, places).setDaemon(Convert.message(place.daemon())).setName(place.name()));
-      }
-      if (leaving.isEmpty() && config.members().size() < placed.volume().getReplicas()) {
-        reply.addMoves(move(placed, places));
-      }
+  /** Logs when repairs begin, or that they pause. */
+  public void set(SetRepair change, Consumer<Reply> then) {
+    if (change.getAfterMs() < 0) {
+      then.accept(
+          Replies.failure(ErrorCode.INVALID_ARGUMENT, "the time before a repair is too long"));
+    } else if (isAutomatic()) {
+      ports.log(LogOperation.newBuilder().setSetRepair(change), then);
+    } else {
+      then.accept(
+          Replies.failure(
+              ErrorCode.CONFLICT,
+              "automatic repair needs feature level 2: lockstep cluster upgrade"));
     }
-    return Reply.newBuilder().setListMoves(reply).build();
   }
 
-  private MoveRow.Builder move(Placed placed, Map<UUID, Place> places) {
-    SetConfig config = placed.config();
-    MoveRow.Builder row =
-        MoveRow.newBuilder().setSet(config.set()).setVolume(placed.volume().getName());
-    Step step = rules.next(config, placed.volume().getReplicas(), places, bytes(config));
-    if (step instanceof Step.Keep keep) {
-      row.setWaitsFor(keep.waitsFor());
-    }
-    for (Member member : config.members()) {
-      Place place = places.get(member.daemon());
-      if (member.mode() != MemberMode.RW && place != null && place.retirement() == null) {
-        long objects =
-            config.readers().stream().mapToLong(m -> row(config, m).getObjects()).max().orElse(0);
-        ReplicaRow replica = row(config, member);
-        row.setSuccessor(place.name())
-            .setWaitsFor(place.heard() ? row.getWaitsFor() : place.name() + " does not answer")
-            .setObjectsTotal(objects)
-            .setObjectsDone(Math.min(objects, replica.getHealDone()))
-            .setBytesTotal(bytes(config))
-            .setBytesDone(
-                Math.min(bytes(config), Math.max(replica.getBytes(), replica.getHealBytes())));
-      }
-    }
-    return row;
+  /** Plans anew, so that the answer shows an order that was logged since the last tick. */
+  public Reply moves() {
+    Map<Long, LoggedSet> sets = inUse();
+    SetRepair settings = settings();
+    return Reply.newBuilder()
+        .setListMoves(
+            new MoveRows(daemons, ports.nowNs())
+                .of(advance(sets, settings), sets)
+                .setRepairAfterMs(isAutomatic() ? settings.getAfterMs() : 0)
+                .setPaused(settings.getPaused()))
+        .build();
   }
 }

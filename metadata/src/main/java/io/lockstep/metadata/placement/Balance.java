@@ -1,0 +1,101 @@
+package io.lockstep.metadata.placement;
+
+import io.lockstep.metadata.catalogue.PlacementRules.Place;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Plans the moves that even out the disks: from the fullest to the emptiest, while two differ by
+ * more than 10 points. Each move narrows the gap between its two disks, so none is undone by the
+ * next. Confined to one round of decisions.
+ */
+final class Balance {
+  private static final double GAP = 0.10;
+
+  /** Files on a disk above this can soon not grow, so a smaller gap is worth a move. */
+  private static final double NEARLY_FULL = 0.90;
+
+  private static final double NEARLY_FULL_GAP = 0.03;
+
+  /** A move may reverse a gap, if at most half of it is left. */
+  private static final double OVERSHOOT = 1.5;
+
+  /** Immutable. */
+  record Move(PlacedSet set, Disk from, Disk to) {}
+
+  private final Layout layout;
+  private final Set<Long> movable;
+
+  /**
+   * @param movable the sets that may move; each moves once
+   */
+  Balance(Layout layout, Set<Long> movable) {
+    this.layout = layout;
+    this.movable = new HashSet<>(movable);
+  }
+
+  /** The moves, the most useful first. The layout counts them from now on. */
+  List<Move> plan() {
+    List<Disk> sources =
+        new ArrayList<>(layout.disks().stream().filter(d -> d.place().takesReplicas()).toList());
+    List<Disk> targets = new ArrayList<>(sources.stream().filter(d -> !d.suspect()).toList());
+    List<Move> moves = new ArrayList<>();
+    while (!sources.isEmpty()) {
+      sources.sort(Comparator.comparingDouble(layout::fill));
+      targets.sort(Comparator.comparingDouble(layout::fill));
+      Move move = null;
+      while (move == null && !sources.isEmpty()) {
+        move = relieve(sources.remove(sources.size() - 1), targets);
+      }
+      if (move != null) {
+        moves.add(move);
+        sources.add(move.from());
+        movable.remove(move.set().id());
+        layout.onGoing(move.from().daemon(), layout.bytes(move.set()));
+        layout.onComing(move.to().daemon(), layout.bytes(move.set()));
+      }
+    }
+    return moves;
+  }
+
+  /** The largest replica of the disk that the emptiest possible target can take. */
+  private @Nullable Move relieve(Disk from, List<Disk> targets) {
+    double fill = layout.fill(from);
+    for (Disk to : targets) {
+      double gap = fill - layout.fill(to);
+      if (gap <= (fill > NEARLY_FULL ? NEARLY_FULL_GAP : GAP)) {
+        break;
+      }
+      PlacedSet largest = null;
+      for (PlacedSet set : layout.setsOn(from)) {
+        if (layout.bytes(set) > (largest == null ? 0 : layout.bytes(largest))
+            && movable.contains(set.id())
+            && narrows(gap, layout.bytes(set), from, to)
+            && staysSpread(set, from, to)) {
+          largest = set;
+        }
+      }
+      if (largest != null) {
+        return new Move(largest, from, to);
+      }
+    }
+    return null;
+  }
+
+  private static boolean narrows(double gap, long bytes, Disk from, Disk to) {
+    double rise = (double) bytes / to.sizeBytes();
+    double fall = (double) bytes / from.sizeBytes();
+    return rise < gap && rise + fall <= OVERSHOOT * gap;
+  }
+
+  private boolean staysSpread(PlacedSet set, Disk from, Disk to) {
+    List<Place> others = new ArrayList<>(layout.places(set));
+    others.remove(from.place());
+    return layout.mayJoin(to, set, others)
+        && to.place().inItsZone(others) <= from.place().inItsZone(others);
+  }
+}

@@ -1,0 +1,39 @@
+package io.lockstep.metadata.placement;
+
+import io.lockstep.metadata.catalogue.PlacementRules.Place;
+import java.util.Map;
+import java.util.UUID;
+
+/**
+ * A storage daemon with what it last reported about its disk. Immutable.
+ *
+ * @param usedBytes by all files on the disk, also those of other programs
+ * @param suspect it has failed lately, so it gets a replica only if no other disk can
+ * @param replicas by set
+ */
+public record Disk(Place place, long usedBytes, boolean suspect, Map<Long, Replica> replicas) {
+  /**
+   * One replica on the disk. Immutable.
+   *
+   * @param epoch that it had adopted when it reported
+   * @param bytes an estimate of the room that it takes
+   * @param lost its directory is gone or damaged
+   * @param stalled its heal keeps failing
+   */
+  public record Replica(long epoch, long bytes, boolean lost, boolean stalled) {
+    static final Replica NONE = new Replica(0, 0, false, false);
+  }
+
+  public UUID daemon() {
+    return place.daemon();
+  }
+
+  /** Without the reserves, so a disk that refuses writes is 100 % full. */
+  long sizeBytes() {
+    return Math.max(1, usedBytes + place.freeBytes());
+  }
+
+  Replica replica(long set) {
+    return replicas.getOrDefault(set, Replica.NONE);
+  }
+}

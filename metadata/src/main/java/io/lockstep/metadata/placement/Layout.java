@@ -1,0 +1,135 @@
+package io.lockstep.metadata.placement;
+
+import io.lockstep.core.Member;
+import io.lockstep.metadata.catalogue.PlacementRules.Place;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The disks of the cluster as they will be when the copies that are under way have ended. Without
+ * that, all decisions of one moment would choose the same emptiest disk. Made for one round of
+ * decisions, and confined to it.
+ */
+public final class Layout {
+  private final Map<UUID, Disk> disks = new LinkedHashMap<>();
+  private final Map<UUID, Place> places = new HashMap<>();
+  private final List<PlacedSet> sets;
+  private final Map<UUID, List<PlacedSet>> setsByDaemon = new HashMap<>();
+  private final Map<Long, Long> setBytes = new HashMap<>();
+  private final Map<UUID, Long> comingBytes = new HashMap<>();
+  private final Map<UUID, Long> goingBytes = new HashMap<>();
+
+  public Layout(Collection<Disk> all, List<PlacedSet> sets) {
+    this.sets = sets;
+    for (Disk disk : all) {
+      disks.put(disk.daemon(), disk);
+      places.put(disk.daemon(), disk.place());
+    }
+    for (PlacedSet set : sets) {
+      long bytes =
+          set.config().readers().stream().mapToLong(m -> replica(set, m).bytes()).max().orElse(0);
+      setBytes.put(set.id(), bytes);
+      for (Member member : set.config().members()) {
+        setsByDaemon.computeIfAbsent(member.daemon(), daemon -> new ArrayList<>()).add(set);
+        // Also of a member in step: its last heartbeat may be from the middle of its heal.
+        onComing(member.daemon(), Math.max(0, bytes - replica(set, member).bytes()));
+      }
+    }
+    all.forEach(this::countFormerReplicas);
+  }
+
+  /** A replica whose member has left is about to be deleted. */
+  private void countFormerReplicas(Disk disk) {
+    Map<Long, Disk.Replica> former = new HashMap<>(disk.replicas());
+    setsOn(disk).forEach(set -> former.remove(set.id()));
+    former.keySet().retainAll(setBytes.keySet());
+    former.values().forEach(replica -> onGoing(disk.daemon(), replica.bytes()));
+  }
+
+  Collection<Disk> disks() {
+    return disks.values();
+  }
+
+  @Nullable Disk disk(UUID daemon) {
+    return disks.get(daemon);
+  }
+
+  Map<UUID, Place> places() {
+    return places;
+  }
+
+  /** Those of the members whose daemons are known. */
+  List<Place> places(PlacedSet set) {
+    return set.config().members().stream()
+        .map(member -> places.get(member.daemon()))
+        .filter(Objects::nonNull)
+        .toList();
+  }
+
+  List<PlacedSet> sets() {
+    return sets;
+  }
+
+  List<PlacedSet> setsOn(Disk disk) {
+    return setsByDaemon.getOrDefault(disk.daemon(), List.of());
+  }
+
+  Disk.Replica replica(PlacedSet set, Member member) {
+    Disk disk = disks.get(member.daemon());
+    return disk == null ? Disk.Replica.NONE : disk.replica(set.id());
+  }
+
+  boolean isHeard(Member member) {
+    Place place = places.get(member.daemon());
+    return place != null && place.heard();
+  }
+
+  /** The members that another one can copy from. */
+  List<Member> sources(PlacedSet set) {
+    return set.config().readers().stream()
+        .filter(member -> isHeard(member) && !replica(set, member).lost())
+        .toList();
+  }
+
+  /** The size of the largest replica in step. */
+  long bytes(PlacedSet set) {
+    return setBytes.get(set.id());
+  }
+
+  /** From 0 to 1. */
+  double fill(Disk disk) {
+    long bytes =
+        disk.usedBytes()
+            + comingBytes.getOrDefault(disk.daemon(), 0L)
+            - goingBytes.getOrDefault(disk.daemon(), 0L);
+    return (double) bytes / disk.sizeBytes();
+  }
+
+  /** What is about to leave the disk makes no room yet. */
+  long roomBytes(Disk disk) {
+    return disk.place().freeBytes() - comingBytes.getOrDefault(disk.daemon(), 0L);
+  }
+
+  /** Whether the disk may get a replica of the set, beside those on {@code taken}. */
+  boolean mayJoin(Disk disk, PlacedSet set, List<Place> taken) {
+    return disk.place().takesReplicas()
+        && roomBytes(disk) > bytes(set)
+        && set.config().memberOn(disk.daemon()) == null
+        && disk.place().isApartFrom(taken);
+  }
+
+  void onComing(UUID daemon, long bytes) {
+    comingBytes.merge(daemon, bytes, Long::sum);
+  }
+
+  void onGoing(UUID daemon, long bytes) {
+    goingBytes.merge(daemon, bytes, Long::sum);
+  }
+}

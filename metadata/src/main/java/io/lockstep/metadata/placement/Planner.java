@@ -1,0 +1,263 @@
+package io.lockstep.metadata.placement;
+
+import io.lockstep.core.Member;
+import io.lockstep.metadata.catalogue.PlacementRules;
+import io.lockstep.metadata.catalogue.PlacementRules.Place;
+import io.lockstep.metadata.catalogue.PlacementRules.Step;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.UUID;
+import java.util.stream.Collectors;
+
+/**
+ * Decides which repairs and moves run now (P23): repairs before moves, and first those of the sets
+ * with the fewest copies. {@link PlacementRules} decide the steps of each one.
+ *
+ * <p>Nothing here is logged, and no replica's safety depends on it. A new leader finishes the
+ * repairs that it finds. It takes an unfinished move for a member too many, and plans anew.
+ *
+ * <p>Confined to the master agent.
+ */
+public final class Planner {
+  /** A search for moves that found none is not repeated sooner. */
+  private static final long SEARCH_PAUSE_NS = 5_000_000_000L;
+
+  private static final String PAUSED = "repair is paused";
+  private static final String OUTAGE = "more than a third of the machines are silent";
+
+  /**
+   * Immutable.
+   *
+   * @param automatic false = only the members of retiring daemons are replaced
+   */
+  public record Policy(boolean automatic, long repairAfterNs, boolean paused) {}
+
+  private record Route(UUID from, UUID to) {}
+
+  private final PlacementRules rules;
+  private final Failures failures = new Failures();
+
+  /** The moves under way, by set. */
+  private Map<Long, Route> moves = Map.of();
+
+  private long searchNs;
+
+  public Planner(PlacementRules rules, long nowNs) {
+    this.rules = rules;
+    this.searchNs = nowNs;
+  }
+
+  /**
+   * @param joining by set, the daemon that the caller is still making a member
+   */
+  public Plan onTick(Layout layout, Policy policy, Map<Long, UUID> joining, long nowNs) {
+    failures.onTick(layout, nowNs);
+    boolean outage = policy.automatic() && isOutage(layout);
+    if (outage) {
+      // Machines return one after another, and the last ones get the whole time, too.
+      failures.clear();
+    }
+    Round round = new Round(layout, policy, joining);
+    round.repair();
+    String heldBecause = policy.paused() ? PAUSED : outage ? OUTAGE : "";
+    List<Balance.Move> queued = List.of();
+    if (policy.automatic() && heldBecause.isEmpty() && round.calm && nowNs - searchNs >= 0) {
+      queued = round.balance();
+      searchNs = queued.isEmpty() && round.routes.isEmpty() ? nowNs + SEARCH_PAUSE_NS : nowNs;
+    }
+    moves = round.routes;
+    long queuedBytes = queued.stream().mapToLong(move -> layout.bytes(move.set())).sum();
+    return new Plan(List.copyOf(round.changes), heldBecause, queued.size(), queuedBytes);
+  }
+
+  /** Machines that were given up or replaced do not count. */
+  private boolean isOutage(Layout layout) {
+    Set<String> heard = new HashSet<>();
+    Set<String> all = new HashSet<>();
+    for (Disk disk : layout.disks()) {
+      Place place = disk.place();
+      if (place.heard()) {
+        heard.add(place.host());
+      }
+      if (place.heard() || (place.retirement() == null && !layout.setsOn(disk).isEmpty())) {
+        all.add(place.host());
+      }
+    }
+    return rules.isOutage(all.size() - heard.size(), all.size());
+  }
+
+  /** The decisions of one tick. */
+  private final class Round {
+    private final Layout layout;
+    private final Policy policy;
+    private final Map<Long, UUID> joining;
+    private final CopySlots slots;
+    private final List<Plan.Change> changes = new ArrayList<>();
+    private final Map<Long, Route> routes = new HashMap<>();
+    private final Set<Long> movable = new HashSet<>();
+
+    /** No repair waits for its turn, and no daemon is away that is expected back. */
+    private boolean calm = true;
+
+    Round(Layout layout, Policy policy, Map<Long, UUID> joining) {
+      this.layout = layout;
+      this.policy = policy;
+      this.joining = joining;
+      this.slots = new CopySlots(layout);
+    }
+
+    /** Decides the next step of each set. Moves hold no slots yet, so they delay no repair. */
+    void repair() {
+      for (PlacedSet set : layout.sets()) {
+        Route route = moves.get(set.id());
+        if (route != null && goesOn(set, route)) {
+          routes.put(set.id(), route);
+          layout.onGoing(route.from(), layout.bytes(set));
+        } else {
+          takeSlots(set);
+        }
+        if (isJoining(set)) {
+          layout.onComing(joining.get(set.id()), layout.bytes(set));
+        }
+      }
+      layout.sets().stream()
+          .collect(
+              Collectors.groupingBy(
+                  set -> layout.sources(set).size(), TreeMap::new, Collectors.toList()))
+          .values()
+          .forEach(equallyUrgent -> equallyUrgent.forEach(this::decide));
+    }
+
+    private boolean isJoining(PlacedSet set) {
+      UUID daemon = joining.get(set.id());
+      return daemon != null && set.config().memberOn(daemon) == null;
+    }
+
+    private void takeSlots(PlacedSet set) {
+      slots.takeForHeals(set);
+      if (isJoining(set)) {
+        slots.take(set, joining.get(set.id()));
+      }
+    }
+
+    /** A move is given up if its target is full, or if the set needs a repair. */
+    private boolean goesOn(PlacedSet set, Route route) {
+      Disk to = layout.disk(route.to());
+      return set.config().memberOn(route.from()) != null
+          && (set.config().memberOn(route.to()) != null || isJoining(set))
+          && to != null
+          && to.place().freeBytes() > 0
+          && overdue(set).isEmpty()
+          && retiring(set).isEmpty();
+    }
+
+    private Set<UUID> overdue(PlacedSet set) {
+      return policy.automatic() ? failures.overdue(set, rules, policy.repairAfterNs()) : Set.of();
+    }
+
+    private List<UUID> retiring(PlacedSet set) {
+      return layout.places(set).stream()
+          .filter(place -> place.retirement() != null)
+          .map(Place::daemon)
+          .toList();
+    }
+
+    private void decide(PlacedSet set) {
+      List<Member> members = set.config().members();
+      Route route = routes.get(set.id());
+      Set<UUID> leaving = new TreeSet<>(route == null ? overdue(set) : Set.of(route.from()));
+      leaving.addAll(retiring(set));
+      Set<UUID> lost = new HashSet<>();
+      for (Member member : members) {
+        calm &= layout.isHeard(member) || leaving.contains(member.daemon());
+        if (layout.replica(set, member).lost()) {
+          lost.add(member.daemon());
+        }
+      }
+      Step step = isJoining(set) ? PlacementRules.KEEP : next(set, leaving, lost);
+      if (!leaving.isEmpty() || members.size() != set.replicas() || step instanceof Step.Join) {
+        changes.add(new Plan.Change(set, step, List.copyOf(leaving), route != null));
+      } else if (step.equals(PlacementRules.KEEP)
+          && !set.pinned()
+          && !joining.containsKey(set.id())
+          && layout.sources(set).size() == members.size()) {
+        movable.add(set.id());
+      }
+    }
+
+    private Step next(PlacedSet set, Set<UUID> leaving, Set<UUID> lost) {
+      Step step =
+          rules.next(
+              set.config(),
+              set.replicas(),
+              layout.places(),
+              leaving,
+              lost,
+              taken -> target(set, taken));
+      if (step instanceof Step.Join join) {
+        if (!tryBegin(set, join.place().daemon())) {
+          calm = false;
+          return PlacementRules.KEEP;
+        }
+        layout.onComing(join.place().daemon(), layout.bytes(set));
+      } else if (step instanceof Step.Leave leave
+          && set.pinned()
+          && leave.members().stream().anyMatch(layout.sources(set)::contains)) {
+        return new Step.Keep("a clone or a revert of the volume has to end first");
+      }
+      return step;
+    }
+
+    private Step target(PlacedSet set, List<Place> taken) {
+      boolean ordered = !retiring(set).isEmpty() || set.config().members().size() < set.replicas();
+      if (!ordered && (policy.paused() || !policy.automatic())) {
+        return policy.paused() ? new Step.Keep(PAUSED) : PlacementRules.KEEP;
+      }
+      if (layout.sources(set).isEmpty()) {
+        return new Step.Keep("none of its replicas in step answers");
+      }
+      return layout.disks().stream()
+          .filter(disk -> layout.mayJoin(disk, set, taken))
+          .min(
+              Comparator.comparing(Disk::suspect)
+                  .thenComparingLong(disk -> disk.place().inItsZone(taken))
+                  .thenComparing(disk -> !slots.mayReceive(disk.daemon()))
+                  .thenComparingDouble(
+                      disk -> layout.fill(disk) + (double) layout.bytes(set) / disk.sizeBytes()))
+          .<Step>map(disk -> new Step.Join(disk.place()))
+          .orElse(PlacementRules.NO_ROOM);
+    }
+
+    private boolean tryBegin(PlacedSet set, UUID target) {
+      boolean free = slots.mayReceive(target) && slots.maySend(set);
+      if (free) {
+        slots.take(set, target);
+      }
+      return free;
+    }
+
+    /** Begins the moves whose daemons have free slots, and returns the others. */
+    List<Balance.Move> balance() {
+      layout.sets().stream().filter(set -> routes.containsKey(set.id())).forEach(this::takeSlots);
+      List<Balance.Move> queued = new ArrayList<>();
+      for (Balance.Move move : new Balance(layout, movable).plan()) {
+        Route route = new Route(move.from().daemon(), move.to().daemon());
+        if (tryBegin(move.set(), route.to())) {
+          routes.put(move.set().id(), route);
+          Step join = new Step.Join(move.to().place());
+          changes.add(new Plan.Change(move.set(), join, List.of(route.from()), true));
+        } else {
+          queued.add(move);
+        }
+      }
+      return queued;
+    }
+  }
+}

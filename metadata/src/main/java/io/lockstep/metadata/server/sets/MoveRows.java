@@ -1,0 +1,94 @@
+package io.lockstep.metadata.server.sets;
+
+import io.lockstep.core.Member;
+import io.lockstep.core.MemberMode;
+import io.lockstep.core.SetConfig;
+import io.lockstep.metadata.catalogue.PlacementRules.Step;
+import io.lockstep.metadata.placement.Plan;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.message.ListMovesReply;
+import io.lockstep.wire.message.MoveRow;
+import io.lockstep.wire.message.ReplicaRow;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+
+/** Describes for people how far repairs and moves are. Confined to the master agent. */
+final class MoveRows {
+  private final Daemons daemons;
+  private final long nowNs;
+
+  MoveRows(Daemons daemons, long nowNs) {
+    this.daemons = daemons;
+    this.nowNs = nowNs;
+  }
+
+  /** A row for each member that is to leave, and for each set with too few members. */
+  ListMovesReply.Builder of(Plan plan, Map<Long, LoggedSet> sets) {
+    List<MoveRow> repairs = new ArrayList<>();
+    List<MoveRow> balancing = new ArrayList<>();
+    for (Plan.Change change : plan.changes()) {
+      MoveRow.Builder row = row(change).setVolume(sets.get(change.set().id()).volume().getName());
+      for (UUID daemon : change.leaving()) {
+        row.setDaemon(Convert.message(daemon)).setName(name(daemon));
+        (change.balancing() ? balancing : repairs).add(row.build());
+      }
+      if (change.leaving().isEmpty()
+          && change.set().config().members().size() < change.set().replicas()) {
+        repairs.add(row.build());
+      }
+    }
+    repairs.sort(Comparator.comparing(row -> row.getSuccessor().isEmpty()));
+    return ListMovesReply.newBuilder()
+        .addAllMoves(repairs)
+        .addAllBalancing(balancing)
+        .setHeldBecause(plan.heldBecause())
+        .setRepairsLeft(repairs.size())
+        .setMovesLeft(balancing.size() + plan.queuedMoves())
+        .setBytesLeft(bytesLeft(repairs) + bytesLeft(balancing) + plan.queuedBytes());
+  }
+
+  private static long bytesLeft(List<MoveRow> rows) {
+    return rows.stream().mapToLong(row -> row.getBytesTotal() - row.getBytesDone()).sum();
+  }
+
+  private MoveRow.Builder row(Plan.Change change) {
+    SetConfig config = change.set().config();
+    List<ReplicaRow> whole = config.readers().stream().map(m -> replica(config, m)).toList();
+    long objects = whole.stream().mapToLong(ReplicaRow::getObjects).max().orElse(0);
+    long bytes = whole.stream().mapToLong(ReplicaRow::getBytes).max().orElse(0);
+    MoveRow.Builder row =
+        MoveRow.newBuilder().setSet(config.set()).setObjectsTotal(objects).setBytesTotal(bytes);
+    if (change.step() instanceof Step.Keep keep) {
+      row.setWaitsFor(keep.waitsFor());
+    }
+    for (Member member : config.members()) {
+      if (change.leaving().contains(member.daemon())) {
+        continue;
+      }
+      if (!daemons.isAlive(member.daemon(), nowNs) && row.getWaitsFor().isEmpty()) {
+        row.setWaitsFor(name(member.daemon()) + " does not answer");
+      }
+      if (member.mode() != MemberMode.RW) {
+        ReplicaRow replica = replica(config, member);
+        row.setSuccessor(name(member.daemon()))
+            .setObjectsDone(Math.min(objects, replica.getHealDone()))
+            .setBytesDone(Math.min(bytes, Math.max(replica.getBytes(), replica.getHealBytes())));
+      }
+    }
+    return row;
+  }
+
+  private String name(UUID id) {
+    Daemons.Daemon daemon = daemons.get(id);
+    return daemon == null ? id.toString() : daemon.name();
+  }
+
+  private ReplicaRow replica(SetConfig config, Member member) {
+    Daemons.Daemon daemon = daemons.get(member.daemon());
+    ReplicaRow row = daemon == null ? null : daemon.replica(config.set());
+    return row == null ? ReplicaRow.getDefaultInstance() : row;
+  }
+}
