@@ -5,12 +5,12 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import io.lockstep.core.Check;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.metadata.kv.StoredLevel;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.DeadRecord;
@@ -106,7 +106,7 @@ public final class Catalogue {
 
   /** The feature level of the cluster (P19). */
   public int level() {
-    return FeatureLevel.of((int) Keys.numberOr0(state.get(Keys.of(Tables.LEVEL))));
+    return StoredLevel.of(state);
   }
 
   /** The term of the newest lockd (P6); 0 = none has started yet. */

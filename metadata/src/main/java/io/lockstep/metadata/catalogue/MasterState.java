@@ -4,6 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.kv.Keys;
+import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.namespace.Collected;
 import io.lockstep.metadata.namespace.Namespace;
@@ -15,6 +16,7 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ChangeSet;
 import io.lockstep.wire.message.CollectInodes;
 import io.lockstep.wire.message.ConfirmDead;
+import io.lockstep.wire.message.CreateInode;
 import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.DeadRecord;
 import io.lockstep.wire.message.Delegation;
@@ -34,6 +36,7 @@ import io.lockstep.wire.message.StartLockdReply;
 import io.lockstep.wire.message.TokenMessage;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.WakeDead;
+import io.lockstep.wire.message.Walk;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -129,6 +132,7 @@ public final class MasterState {
       case PUBLISH_VOLUME ->
           volumes.publish(state, operation.getPublishVolume().getVolume(), nowNs);
       case CHANGE_VOLUME -> volumes.change(state, operation.getChangeVolume());
+      case CONFIGURE_VOLUME -> volumes.configure(state, operation.getConfigureVolume());
       case SET_HEAL_RATE -> {
         long rate = operation.getSetHealRate().getBytesPerSecond();
         state.put(Keys.of(Tables.HEAL_RATE), Keys.numbers(rate));
@@ -190,10 +194,23 @@ public final class MasterState {
     if (!inTheWay.isEmpty()) {
       return Delegations.inTheWay(inTheWay);
     }
+    if (request.hasCreateInode() && exceedsQuota(state, changed, request.getCreateInode())) {
+      return Replies.failure(ErrorCode.QUOTA_EXCEEDED, "the volume has as many files as it may");
+    }
     return namespace.apply(
         snapshots.keeping(state, changed),
         request,
         new Stamp(operation.getWallTimeNs(), operation.getSet()));
+  }
+
+  /** A name that exists is opened, or refused with EEXIST, as without a quota. */
+  private boolean exceedsQuota(KvReader state, long volume, CreateInode create) {
+    if (Quota.of(state, namespace, volume).filesLeft() > 0) {
+      return false;
+    }
+    Walk name = Walk.newBuilder().setInode(create.getParent()).addNames(create.getName()).build();
+    return Replies.code(namespace.query(state, Request.newBuilder().setWalk(name).build()))
+        == ErrorCode.NOT_FOUND;
   }
 
   private Reply openSession(KvTransaction state, OpenSession open, long nowNs) {

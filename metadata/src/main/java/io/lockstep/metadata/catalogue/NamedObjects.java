@@ -71,6 +71,7 @@ public record NamedObjects(List<Long> inodes, List<Long> sets, long volume) {
 
       case CLOSE_SESSION,
           CLOSE_INODES,
+          GET_QUOTA_ROOM,
           APPLY_CHANGES,
           RELEASE_LEASE,
           RELEASE_LEASES,

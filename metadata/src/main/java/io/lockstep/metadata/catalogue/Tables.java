@@ -1,6 +1,7 @@
 package io.lockstep.metadata.catalogue;
 
 import io.lockstep.metadata.kv.Keys;
+import io.lockstep.metadata.kv.StoredLevel;
 
 /**
  * The tables of the catalogue in the store: first bytes of {@link Keys}. The catalogue has what is
@@ -26,8 +27,8 @@ final class Tables {
   static final byte DELEGATION = (byte) 0x90; // directory -> session, id
   static final byte DELEGATED_TO = (byte) 0x91; // session, directory -> id
   static final byte DELEGATE = (byte) 0x92; // session -> delegations, next inode, end of its inodes
-  static final byte LEVEL = (byte) 0xa0; // -> u64, the feature level; absent = 1
   static final byte REPAIR = (byte) 0xa8; // -> SetRepair
+  static final byte LEVEL = StoredLevel.TABLE; // -> u64, the feature level; absent = 1
 
   private Tables() {}
 }

@@ -10,6 +10,7 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AddVolume;
 import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.CloneRecord;
+import io.lockstep.wire.message.ConfigureVolume;
 import io.lockstep.wire.message.RemoveVolume;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.RetireVolume;
@@ -135,6 +136,22 @@ public final class VolumeOperations {
     RootDirectory root = volume.getRootDirectory();
     return namespace.createVolumeRoot(
         state, volume.getVolume(), root.getUid(), root.getGid(), root.getMode(), stamp);
+  }
+
+  /** Sets the options that are present, and leaves the others. */
+  Reply configure(KvTransaction state, ConfigureVolume change) {
+    Catalogue catalogue = new Catalogue(state);
+    VolumeRecord volume = catalogue.volume(change.getName());
+    if (volume == null || volume.getState() != VolumeRecord.State.LIVE) {
+      return Replies.failure(
+          ErrorCode.NOT_FOUND, "there is no volume named '" + change.getName() + "'");
+    }
+    if (change.getOptions().getQuotaBytes() < 0 || change.getOptions().getFilesMax() < 0) {
+      return Replies.failure(ErrorCode.INVALID_ARGUMENT, "a quota must be below 2^63");
+    }
+    VolumeRecord changed = volume.toBuilder().mergeOptions(change.getOptions()).build();
+    Catalogue.put(state, changed);
+    return reply(catalogue, changed);
   }
 
   /** A repeated change has no further effect. */
@@ -282,6 +299,7 @@ public final class VolumeOperations {
         .setRoot(volume.getRoot())
         .addAllSets(catalogue.configs(volume))
         .setState(volume.getState().name())
+        .setOptions(volume.getOptions())
         .setCreatedMs(volume.getCreatedNs() / 1_000_000);
   }
 }

@@ -1,8 +1,10 @@
 package io.lockstep.metadata.namespace;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.metadata.kv.StoredLevel;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.InodeRecord;
@@ -22,7 +24,8 @@ final class Change {
   private final Timestamp now;
   private final long loggedNs;
   private final Map<Long, Inode> inodes = new TreeMap<>();
-  private final Map<Long, Long> bytesBefore = new TreeMap<>();
+  private final Map<Long, Usage> usageBefore = new TreeMap<>();
+  private final Map<Long, Usage> exemptBefore = new TreeMap<>();
 
   Change(KvTransaction transaction, Timestamp now) {
     this(transaction, now, Convert.nanos(now));
@@ -60,7 +63,8 @@ final class Change {
     Inode read = rows.inode(id);
     if (read != null) {
       inodes.put(id, read);
-      bytesBefore.put(id, read.usageBytes());
+      usageBefore.put(id, read.usage());
+      exemptBefore.put(id, read.exempt());
     }
     return read;
   }
@@ -123,18 +127,29 @@ final class Change {
     inode.setNlink(nlink);
     inode.changedAt(now);
     if (inode.isDead()) {
+      exempt(inode);
       transaction.put(KeyLayout.orphan(inode.id()), Keys.numbers(loggedNs, inode.usageBytes()));
     }
   }
 
-  void addUsage(long volume, long moreInodes, long moreBytes) {
-    if (moreInodes == 0 && moreBytes == 0) {
+  /**
+   * Frees the quota of an inode without a name, so that deleting makes room whatever snapshots
+   * keep.
+   */
+  void exempt(Inode inode) {
+    if (StoredLevel.of(transaction) >= FeatureLevel.SECOND) {
+      inode.becomeExempt();
+    }
+  }
+
+  void addUsage(long volume, Usage more, Usage moreExempt) {
+    if (more.equals(Usage.NONE) && moreExempt.equals(Usage.NONE)) {
       return;
     }
-    Usage usage = rows.usage(volume);
-    transaction.put(
-        KeyLayout.usage(volume),
-        Keys.numbers(usage.inodes() + moreInodes, usage.bytes() + moreBytes));
+    byte[] row = transaction.get(KeyLayout.usage(volume));
+    Usage all = Usage.allIn(row).plus(more);
+    Usage exempt = Usage.exemptIn(row).plus(moreExempt);
+    transaction.put(KeyLayout.usage(volume), Usage.row(all, exempt));
   }
 
   /** Writes every inode that was changed. */
@@ -142,9 +157,10 @@ final class Change {
     for (Inode inode : inodes.values()) {
       if (inode.isChanged()) {
         transaction.put(KeyLayout.inode(inode.id()), inode.encode());
-        Long before = bytesBefore.get(inode.id());
-        long moreBytes = inode.usageBytes() - (before == null ? 0 : before);
-        addUsage(inode.volume(), before == null ? 1 : 0, moreBytes);
+        addUsage(
+            inode.volume(),
+            inode.usage().minus(usageBefore.getOrDefault(inode.id(), Usage.NONE)),
+            inode.exempt().minus(exemptBefore.getOrDefault(inode.id(), Usage.NONE)));
       }
     }
   }

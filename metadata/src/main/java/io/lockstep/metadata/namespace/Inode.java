@@ -130,6 +130,23 @@ final class Inode {
     return attributes.hasAllocated() ? attributes.getAllocated() : size();
   }
 
+  Usage usage() {
+    return new Usage(1, usageBytes());
+  }
+
+  /** The part of {@link #usage} that does not count against the quota. */
+  Usage exempt() {
+    return record.hasExemptBytes()
+        ? new Usage(1, Math.min(record.getExemptBytes(), usageBytes()))
+        : Usage.NONE;
+  }
+
+  /** Exempts the present bytes. What a program adds to a deleted file counts again. */
+  void becomeExempt() {
+    changed = true;
+    record.setExemptBytes(usageBytes());
+  }
+
   boolean isChanged() {
     return changed;
   }

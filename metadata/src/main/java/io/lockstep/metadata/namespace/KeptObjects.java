@@ -208,6 +208,7 @@ final class KeptObjects {
     Attributes like = file.attributes();
     made.change().setMode(MODE).setNlink(0).setSet(set).setSize(like.getSize());
     made.setAllocated(like.hasAllocated(), like.getAllocated());
+    change.exempt(made);
     change.save();
     return made.id();
   }

@@ -17,7 +17,7 @@ import java.nio.ByteBuffer;
  *   05 | inode | xattr name       -> value
  *   06 | inode                    -> since when (ns) | bytes           orphan: nlink is 0
  *   07 | set | inode              -> ""                                regular files of a set
- *   08 | volume                   -> inodes | bytes                    usage
+ *   08 | volume                   -> inodes | bytes [| inodes | bytes] usage [, exempt from the quota]
  *   09                            -> the next inode id
  *   0a | snapshot | key           -> 0 = absent, or 1 | value          kept row: see {@link KeptRows}
  *   0b | inode                    -> KeptObjectRecord                  only as a kept row

@@ -194,6 +194,15 @@ public final class Namespace {
     return new Rows(state).usage(volume);
   }
 
+  /**
+   * The part of the usage that counts against the quota: not deleted files, nor what only snapshots
+   * keep.
+   */
+  public Usage charged(KvReader state, long volume) {
+    byte[] row = state.get(KeyLayout.usage(volume));
+    return Usage.allIn(row).minus(Usage.exemptIn(row));
+  }
+
   /** The orphans above {@code afterInode} that match, in order of inode, at most {@code max}. */
   public List<Long> orphans(KvReader state, long afterInode, int max, Predicate<Orphan> wanted) {
     return Orphans.list(state, afterInode, max, wanted);

@@ -50,6 +50,9 @@ final class Orphans {
     }
     if (new KeptObjects(state, snapshots, now, rules).takeOver(new Rows(state).inode(id))) {
       state.delete(KeyLayout.orphan(id));
+      Change kept = new Change(state, now);
+      kept.exempt(kept.inode(id));
+      kept.save();
       return null;
     }
     KvTransaction transaction = KeptRows.over(state, snapshots, rules);
@@ -61,7 +64,8 @@ final class Orphans {
     if (inode.set() != 0) {
       transaction.delete(KeyLayout.setIndex(inode.set(), id));
     }
-    change.addUsage(inode.volume(), -1, -inode.usageBytes());
+    change.addUsage(
+        inode.volume(), Usage.NONE.minus(inode.usage()), Usage.NONE.minus(inode.exempt()));
     return new Collected(id, inode.volume(), inode.set());
   }
 

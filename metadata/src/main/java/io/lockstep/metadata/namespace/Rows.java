@@ -3,7 +3,6 @@ package io.lockstep.metadata.namespace;
 import com.google.protobuf.ByteString;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvReader;
-import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -97,12 +96,7 @@ final class Rows {
   }
 
   Usage usage(long volume) {
-    byte[] value = state.get(KeyLayout.usage(volume));
-    if (value == null) {
-      return Usage.NONE;
-    }
-    ByteBuffer row = ByteBuffer.wrap(value);
-    return new Usage(row.getLong(), row.getLong());
+    return Usage.allIn(state.get(KeyLayout.usage(volume)));
   }
 
   /** The id that the next inode gets. */

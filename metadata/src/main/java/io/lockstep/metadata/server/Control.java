@@ -1,6 +1,7 @@
 package io.lockstep.metadata.server;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.BadPaths;
 import io.lockstep.metadata.catalogue.Catalogue;
@@ -12,6 +13,7 @@ import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.names.Reaper;
 import io.lockstep.metadata.server.sessions.DelegationRecalls;
 import io.lockstep.metadata.server.sessions.OpenTable;
+import io.lockstep.metadata.server.sessions.Quotas;
 import io.lockstep.metadata.server.sessions.Sessions;
 import io.lockstep.metadata.server.sets.CallBacks;
 import io.lockstep.metadata.server.sets.Daemons;
@@ -27,6 +29,7 @@ import io.lockstep.metadata.server.snapshots.Snapshots;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.Responder;
+import io.lockstep.wire.message.ConfigureVolume;
 import io.lockstep.wire.message.DaemonHeartbeat;
 import io.lockstep.wire.message.DaemonHeartbeatReply;
 import io.lockstep.wire.message.DaemonRecord;
@@ -45,6 +48,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -61,6 +65,7 @@ final class Control {
   private final MasterContext ports;
   private final Daemons daemons;
   private final Sessions sessions;
+  private final Quotas quotas;
   private final OpenTable openTable;
   private final ReplicaSets board;
   private final MasterSettler settler;
@@ -101,6 +106,7 @@ final class Control {
     this.ports = ports;
     this.daemons = parts.daemons();
     this.sessions = parts.sessions();
+    this.quotas = new Quotas(ports, sessions);
     this.openTable = parts.openTable();
     this.board = parts.board();
     this.settler = parts.settler();
@@ -265,8 +271,12 @@ final class Control {
     switch (request.getBodyCase()) {
       case RENEW_SESSION -> renew(request, responder);
       case CLOSE_SESSION -> close(request.getSession(), responder);
-      case STAT_FILESYSTEM ->
-          responder.reply(status.statFilesystem(request.getStatFilesystem().getVolume()));
+      case STAT_FILESYSTEM -> {
+        long volume = request.getStatFilesystem().getVolume();
+        responder.reply(quotas.limit(volume, status.statFilesystem(volume)));
+      }
+      case GET_QUOTA_ROOM -> responder.reply(quotas.room(request.getSession()));
+      case CONFIGURE_VOLUME -> configure(request.getConfigureVolume(), responder);
       case REPORT_MEMBER ->
           reports.onReport(request.getSession(), request.getReportMember(), responder::reply);
       case REGISTER_DAEMON -> register(request.getRegisterDaemon(), responder);
@@ -311,6 +321,29 @@ final class Control {
     }
   }
 
+  private void configure(ConfigureVolume change, Responder responder) {
+    logFromSecondLevel(
+        LogOperation.newBuilder().setConfigureVolume(change),
+        reply -> {
+          if (Replies.isOk(reply)) {
+            long volume = reply.getVolume().getVolume().getVolume();
+            delegations.recall(
+                quotas.onConfigured(volume), ports.times().operationNs(), code -> {});
+          }
+          responder.reply(reply);
+        });
+  }
+
+  private void logFromSecondLevel(LogOperation.Builder operation, Consumer<Reply> then) {
+    if (ports.level() < FeatureLevel.SECOND) {
+      then.accept(
+          Replies.failure(
+              ErrorCode.NOT_SUPPORTED, "this needs feature level 2: run lockstep cluster upgrade"));
+    } else {
+      ports.log(operation, then);
+    }
+  }
+
   private long timeoutNs(Request request) {
     long timeoutMs = Integer.toUnsignedLong(request.getTimeoutMs());
     return timeoutMs == 0 ? ports.times().operationNs() : TimeUnit.MILLISECONDS.toNanos(timeoutMs);
@@ -324,6 +357,7 @@ final class Control {
       responder.fail(ErrorCode.SESSION_ENDED, "session " + session + " has ended");
       return;
     }
+    quotas.onRenewed(session);
     RenewSession renewal = request.getRenewSession();
     openTable.tell(session, renewal.getOpenInodesList(), renewal.getOpenInodesComplete());
     responder.reply(

@@ -48,6 +48,8 @@ final class MasterRequests {
           BodyCase.LIST_VOLUMES,
           BodyCase.GET_VOLUME,
           BodyCase.CHANGE_VOLUME,
+          BodyCase.CONFIGURE_VOLUME,
+          BodyCase.GET_QUOTA_ROOM,
           BodyCase.SET_HEAL_RATE,
           BodyCase.RAISE_LEVEL,
           BodyCase.DELETE_VOLUME,

@@ -66,7 +66,7 @@ public final class GeneratedNames {
       batch.put(KeyLayout.counter(), Keys.numbers(firstInode + count));
       Change change = new Change(batch, now);
       addDirectories(change, change.inode(volume.getRoot()));
-      change.addUsage(volume.getVolume(), count, count * sizeBytes);
+      change.addUsage(volume.getVolume(), new Usage(count, count * sizeBytes), Usage.NONE);
       change.save();
       batch.commit();
     }

@@ -30,6 +30,17 @@ final class HeldBlocks {
   /** How often the bytes of the file have changed. */
   private long changes;
 
+  /** What the master has, or is about to get. */
+  private long reportedBytes;
+
+  long unreportedBytes() {
+    return bytes - reportedBytes;
+  }
+
+  void onReported(long reported) {
+    reportedBytes = reported;
+  }
+
   long bytes() {
     return bytes;
   }
@@ -37,6 +48,7 @@ final class HeldBlocks {
   /** Takes the value of the master: a lease was granted, or the master has changed the file. */
   void take(Attributes attributes) {
     bytes = Convert.allocated(attributes);
+    reportedBytes = bytes;
     written.clear();
     changes++;
   }

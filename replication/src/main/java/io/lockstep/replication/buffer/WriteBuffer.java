@@ -453,6 +453,26 @@ public final class WriteBuffer {
     }
   }
 
+  /** By how much {@link #allocated} has grown since it was last sent to the master. */
+  public long unreportedBytes() {
+    lock.lock();
+    try {
+      return owned ? blocks.unreportedBytes() : 0;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** This update is being sent to the master. */
+  public void onReported(RefreshInodes.Update update) {
+    lock.lock();
+    try {
+      blocks.onReported(update.getAllocated());
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** The state for {@link #learnAllocated}, taken when the members are asked. */
   public long blocksState() {
     lock.lock();

@@ -72,7 +72,8 @@ final class Engine {
    * @param leaseBase the ids of its leases are above this one
    * @param onClose runs when a descriptor is closed
    */
-  InodeContent open(FileId file, CacheDropper caches, long leaseBase, Runnable onClose) {
+  InodeContent open(
+      FileId file, CacheDropper caches, QuotaBudget quota, long leaseBase, Runnable onClose) {
     KernelPages pages = new KernelPages(session, hooks.coherence(), file.inode(), caches);
     FileLease lease = new FileLease(session, leases, hooks, file, pages, leaseBase);
     FileWrites written = new FileWrites(writes, lease, pages, busy);
@@ -80,6 +81,6 @@ final class Engine {
         new ReadSource(session, members, lease, written.buffer(), chunks, writtenFiles);
     FileReads reads = new FileReads(source, pages, hooks.coherence());
     written.writeBack().listen(reads::onWrittenWhole);
-    return new InodeContent(written, reads, hooks, onClose);
+    return new InodeContent(written, reads, quota, hooks, onClose);
   }
 }

@@ -22,6 +22,7 @@ import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.Losses;
 import io.lockstep.replication.writes.Resize;
 import io.lockstep.replication.writes.SetTimes;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AllocateObject;
 import io.lockstep.wire.message.Attributes;
@@ -51,10 +52,13 @@ final class InodeContent implements FileContent {
   private final FileWrites file;
   private final FileReads reads;
   private final BufferBudget budget;
+  private final QuotaBudget quota;
   private final EagerLockHooks hooks;
   private final Runnable onClose;
 
-  InodeContent(FileWrites file, FileReads reads, EagerLockHooks hooks, Runnable onClose) {
+  InodeContent(
+      FileWrites file, FileReads reads, QuotaBudget quota, EagerLockHooks hooks, Runnable onClose) {
+    this.quota = quota;
     this.session = file.shared().session();
     this.file = file;
     this.reads = reads;
@@ -110,12 +114,63 @@ final class InodeContent implements FileContent {
     WritesUnderWay.Write underWay =
         offset < 0 ? null : file.pages().writes().begin(offset, source.remaining());
     try {
+      charge(offset, source.remaining(), offset >= 0);
       return writeAll(offset, source, sync, begun);
     } finally {
       if (underWay != null) {
         file.pages().writes().end(underWay);
       }
     }
+  }
+
+  /**
+   * Takes the blocks that a range adds to the file from the quota, or throws QUOTA_EXCEEDED.
+   *
+   * @param offset -1 = at the end of the file
+   * @param paged whether the kernel may keep the pages of the range locked meanwhile
+   */
+  private void charge(long offset, long length, boolean paged) throws Outcome {
+    if (!quota.isLimited()) {
+      return;
+    }
+    long size = file.buffer().size();
+    boolean dense = offset >= 0 && file.buffer().allocated() >= size;
+    long added = dense ? Math.min(length, offset + length - size) : length;
+    if (added <= 0) {
+      return;
+    }
+    Object waiter = new Object();
+    if (paged) {
+      addWaitingWrite(waiter, offset, (int) length);
+    }
+    try {
+      if (!quota.tryTake(Convert.wholeBlocks(added)) && !hasData(offset, length)) {
+        reportSize();
+        throw new Outcome(ErrorCode.QUOTA_EXCEEDED, "");
+      }
+    } finally {
+      file.pages().waiters().remove(waiter);
+    }
+  }
+
+  private boolean hasData(long offset, long length) throws Outcome {
+    try {
+      return offset >= 0 && seek(offset, true) >= offset + length;
+    } catch (Outcome e) {
+      if (e.code() == ErrorCode.NO_SUCH_DEVICE_OR_ADDRESS) {
+        return false;
+      }
+      throw e;
+    }
+  }
+
+  /** Lets df show why a write was refused, and lets the deletion of this file make room at once. */
+  private void reportSize() throws Outcome {
+    file.awaitFirstLease();
+    flushBuffer();
+    CompletableFuture<Boolean> told = new CompletableFuture<>();
+    session.run(() -> file.tellMaster(told::complete));
+    session.await(told);
   }
 
   private long writeAll(long at, ByteBuffer source, boolean sync, Descriptor.Begun begun)
@@ -303,6 +358,7 @@ final class InodeContent implements FileContent {
             .build();
     Descriptor.Begun begun = descriptor.begin();
     if (!punch && !zero) {
+      charge(offset, length, false);
       perform(new Allocate(file, what, begun));
       return;
     }

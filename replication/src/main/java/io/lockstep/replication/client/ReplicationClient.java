@@ -71,6 +71,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
 
   private final MountSession session;
   private final Engine engine;
+  private final QuotaBudget quota;
   private final ObjectReads objects;
   private final ConcurrentHashMap<Long, Entry> entries = new ConcurrentHashMap<>();
   private volatile CacheDropper dropper = CacheDropper.NONE;
@@ -127,6 +128,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
       Waits waits,
       EagerLockHooks lockSeam) {
     this.session = new MountSession(master, agent, times, options, waits);
+    this.quota = new QuotaBudget(this.session, this::unreportedBytes);
     this.engine =
         new Engine(
             this.session,
@@ -247,6 +249,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     return engine.open(
         new FileId(inode, set),
         (of, waiting, dropped) -> dropper.drop(of, waiting, dropped),
+        quota,
         rides.base(),
         () -> release(inode));
   }
@@ -363,10 +366,17 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
             case RECALL_LEASE -> onRecall(push.getRecallLease());
             case QUERY_LEASE -> onQuery(push.getQueryLease());
             case LEASE_CLEARED -> onCleared(push.getLeaseCleared());
+            case QUOTA_ROOM -> quota.onRoom(push.getQuotaRoom());
             case SET_CONFIG -> engine.members.configs().learn(push.getSetConfig());
             case LOCK_SETTLED, LOCKS_LOST, RECALL_NAMES, RECALL_DELEGATION, BODY_NOT_SET -> {}
           }
         });
+  }
+
+  private long unreportedBytes() {
+    return entries.values().stream()
+        .mapToLong(entry -> entry.content.file().buffer().unreportedBytes())
+        .sum();
   }
 
   private void onRecall(RecallLease recall) {

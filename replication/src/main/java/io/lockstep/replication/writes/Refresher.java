@@ -72,6 +72,7 @@ final class Refresher {
           sent.then.forEach(then -> then.accept(true));
         } else {
           body.addUpdates(update);
+          buffer.onReported(update);
           batch.add(sent);
         }
       }

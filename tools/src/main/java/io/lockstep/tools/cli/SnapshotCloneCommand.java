@@ -8,6 +8,7 @@ import io.lockstep.tools.cli.options.VolumeSnapshots;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.Terminal;
 import io.lockstep.tools.cli.output.WideOption;
+import io.lockstep.tools.cli.views.VolumeViews;
 import io.lockstep.tools.cli.views.VolumeViews.VolumeView;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.message.CloneRecord;
@@ -62,7 +63,7 @@ final class SnapshotCloneCommand implements Callable<Integer> {
         throw UserError.failed("%s", snapshots.describe(ended));
       }
       VolumeRow row = made.find(connection);
-      output.print(VolumeView.of(row), VolumeCommand.table(List.of(row), wide));
+      output.print(VolumeView.of(row), VolumeViews.table(List.of(row), wide));
     }
     return 0;
   }

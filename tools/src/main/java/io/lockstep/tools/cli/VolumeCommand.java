@@ -15,7 +15,6 @@ import io.lockstep.tools.cli.views.VolumeViews;
 import io.lockstep.tools.cli.views.VolumeViews.VolumeView;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.RootOwner;
-import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.CreateVolume;
 import io.lockstep.wire.message.DeleteVolume;
 import io.lockstep.wire.message.ListVolumes;
@@ -41,7 +40,7 @@ import picocli.CommandLine.Spec;
       VolumeCommand.Create.class,
       VolumeCommand.ListAll.class,
       VolumeCommand.Info.class,
-      VolumeCommand.Change.class,
+      VolumeSetCommand.class,
       VolumeCommand.Delete.class,
       VolumeCheckCommand.class,
     },
@@ -54,26 +53,6 @@ final class VolumeCommand extends CommandGroup {
 
   VolumeCommand() {
     super("command");
-  }
-
-  static Table table(List<VolumeRow> rows, WideOption wide) {
-    Table table =
-        wide.table(
-            List.of("VOLUME", "STATE", "REPLICAS", "FILES", "SIZE", "SETS"), "CREATED", "ID");
-    for (VolumeRow row : rows) {
-      table.row(
-          wide.cells(
-              List.of(
-                  row.getName(),
-                  row.getState(),
-                  row.getReplicas() + " (min " + row.getMinReplicas() + ")",
-                  row.getInodes(),
-                  Words.bytes(row.getBytes()),
-                  VolumeViews.sets(row)),
-              Words.time(row.getCreatedMs()),
-              row.getVolume()));
-    }
-    return table;
   }
 
   @Command(
@@ -134,7 +113,7 @@ final class VolumeCommand extends CommandGroup {
                 .ask(Request.newBuilder().setCreateVolume(create).build(), CHANGE_NS)
                 .getVolume()
                 .getVolume();
-        output.print(VolumeView.of(row), table(List.of(row), wide));
+        output.print(VolumeView.of(row), VolumeViews.table(List.of(row), wide));
       }
       return 0;
     }
@@ -157,7 +136,7 @@ final class VolumeCommand extends CommandGroup {
             Request.newBuilder().setListVolumes(ListVolumes.getDefaultInstance()).build();
         List<VolumeRow> rows =
             connection.ask(list, ClusterOptions.ASK_NS).getListVolumes().getVolumesList();
-        output.print(rows.stream().map(VolumeView::of).toList(), table(rows, wide));
+        output.print(rows.stream().map(VolumeView::of).toList(), VolumeViews.table(rows, wide));
       }
       return 0;
     }
@@ -183,7 +162,7 @@ final class VolumeCommand extends CommandGroup {
       try (AdminConnection connection = cluster.connect()) {
         VolumeRow row = volume.name().find(connection);
         if (!output.isJson()) {
-          table(List.of(row), wide).print(output.out());
+          VolumeViews.table(List.of(row), wide).print(output.out());
           output.out().println("created " + Words.time(row.getCreatedMs()) + "\n");
         }
         VolumeView view = VolumeView.of(row);
@@ -216,45 +195,6 @@ final class VolumeCommand extends CommandGroup {
         }
       }
       return table;
-    }
-  }
-
-  @Command(
-      name = "set",
-      description = {
-        "Changes a volume that is in use.",
-        "While fewer replicas are in step than --min-replicas says, writes fail and reads go on."
-      },
-      mixinStandardHelpOptions = true,
-      footer = {"", "Example: lockstep volume set photos --min-replicas 1"})
-  static final class Change implements Callable<Integer> {
-    @Mixin private ClusterOptions cluster;
-    @Mixin private OutputOptions output;
-    @Mixin private WideOption wide;
-
-    @Mixin private VolumeName.Parameter volume;
-
-    @Option(
-        names = "--min-replicas",
-        paramLabel = "N",
-        required = true,
-        description = "writes need this many replicas in step")
-    private int minReplicas;
-
-    @Override
-    public Integer call() throws UserError, Outcome {
-      Bounds.within("--min-replicas", minReplicas, 1, REPLICAS_MAX);
-      try (AdminConnection connection = cluster.connect()) {
-        ChangeVolume change =
-            ChangeVolume.newBuilder()
-                .setName(volume.name().text())
-                .setMinReplicas(minReplicas)
-                .build();
-        connection.ask(Request.newBuilder().setChangeVolume(change).build(), CHANGE_NS);
-        VolumeRow row = volume.name().find(connection);
-        output.print(VolumeView.of(row), table(List.of(row), wide));
-      }
-      return 0;
     }
   }
 

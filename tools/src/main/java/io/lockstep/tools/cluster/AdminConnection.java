@@ -2,6 +2,7 @@ package io.lockstep.tools.cluster;
 
 import io.lockstep.core.AgentThread;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SystemClock;
 import io.lockstep.core.Times;
@@ -117,6 +118,18 @@ public final class AdminConnection implements AutoCloseable {
     Request request =
         Request.newBuilder().setClusterStatus(ClusterStatus.getDefaultInstance()).build();
     return ask(request, timeoutNs).getClusterStatus();
+  }
+
+  /**
+   * Fails unless the cluster is at this feature level. Below it, masters may not know the request.
+   */
+  public void requireLevel(int level, String feature) throws Outcome, UserError {
+    int found = FeatureLevel.of(status(Times.DEFAULT.operationNs()).getLevel());
+    if (found < level) {
+      throw UserError.failed(
+          "%s needs feature level %d, and the cluster is at %d: run lockstep cluster upgrade",
+          feature, level, found);
+    }
   }
 
   public Peer peer(String address) {

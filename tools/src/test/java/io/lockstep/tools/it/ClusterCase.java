@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.tools.it.TestCluster.Said;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.extension.AfterTestExecutionCallback;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -38,6 +40,29 @@ abstract class ClusterCase {
   static Path mounted(String role) throws Exception {
     Path point = cluster.top().resolve(role + "-point");
     return Files.exists(point) ? point : cluster.mount(role, VOLUME);
+  }
+
+  /**
+   * Runs a script of bash in a directory. Any command that fails fails the test. Returns stdout.
+   */
+  static String script(Path directory, String text) throws Exception {
+    Said said =
+        TestCluster.runProgram(
+            Map.of("LC_ALL", "C"),
+            List.of("bash", "-euxc", "cd \"$0\"\n" + text, directory.toString()));
+    assertThat(said.exitCode()).as(said.out() + said.err()).isZero();
+    return said.out().strip();
+  }
+
+  /** Deletes a volume, and waits until the next class of a shared cluster no longer sees it. */
+  static void deleteVolume(String name) {
+    cluster.eventually(
+        "volume " + name + " is gone",
+        60,
+        () -> {
+          cluster.ask("volume", "delete", name, "--force");
+          return cluster.ask("volume", "info", name).exitCode() != 0;
+        });
   }
 
   @AfterAll

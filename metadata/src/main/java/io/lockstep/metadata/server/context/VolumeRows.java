@@ -17,9 +17,12 @@ public record VolumeRows(Namespace namespace) {
 
   public VolumeRow row(KvReader state, VolumeRecord volume) {
     Usage usage = namespace.usage(state, volume.getVolume());
+    Usage charged = namespace.charged(state, volume.getVolume());
     return VolumeOperations.row(new Catalogue(state), volume)
         .setInodes(usage.files())
         .setBytes(usage.bytes())
+        .setChargedFiles(charged.files())
+        .setChargedBytes(charged.bytes())
         .build();
   }
 }

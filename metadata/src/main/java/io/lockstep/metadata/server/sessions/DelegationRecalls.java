@@ -38,6 +38,7 @@ public final class DelegationRecalls {
 
   private final MasterContext ports;
   private final Sessions sessions;
+  private final Quotas quotas;
   private final LongPredicate hasRoom;
   private final List<Waiter> waiters = new ArrayList<>();
 
@@ -57,6 +58,7 @@ public final class DelegationRecalls {
   public DelegationRecalls(MasterContext ports, Sessions sessions, LongPredicate hasRoom) {
     this.ports = ports;
     this.sessions = sessions;
+    this.quotas = new Quotas(ports, sessions);
     this.hasRoom = hasRoom;
   }
 
@@ -85,7 +87,9 @@ public final class DelegationRecalls {
   }
 
   private boolean mayHold(long session) {
-    return sessions.volume(session) != cutting && hasRoom.test(sessions.set(session));
+    return sessions.volume(session) != cutting
+        && quotas.allowsDelegations(sessions.volume(session))
+        && hasRoom.test(sessions.set(session));
   }
 
   private boolean isPaused(long directory) {

@@ -9,6 +9,7 @@ import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cli.views.DaemonWarnings;
 import io.lockstep.tools.cli.views.HealViews;
 import io.lockstep.tools.cli.views.HealViews.MemberView;
+import io.lockstep.tools.cli.views.QuotaViews;
 import io.lockstep.tools.cluster.LostStorage;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
@@ -79,6 +80,7 @@ public final class Diagnosis {
     for (VolumeRow volume : status.getVolumesList()) {
       unusable(volume, bySet).ifPresent(found::add);
     }
+    status.getVolumesList().forEach(volume -> found.addAll(QuotaViews.findings(volume, cluster)));
     Map<String, Finding> first = new LinkedHashMap<>();
     found.forEach(each -> first.putIfAbsent(each.about(), each));
     for (List<MemberView> alike : outOfStep(members)) {

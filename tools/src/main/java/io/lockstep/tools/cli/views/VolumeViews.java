@@ -1,6 +1,7 @@
 package io.lockstep.tools.cli.views;
 
 import io.lockstep.tools.cli.output.Table;
+import io.lockstep.tools.cli.output.WideOption;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.SetConfigMessage;
@@ -41,6 +42,10 @@ public final class VolumeViews {
       int minReplicas,
       long inodes,
       long bytes,
+      long quotaBytes,
+      long maxFiles,
+      long chargedBytes,
+      long chargedFiles,
       long createdMs,
       List<SetView> sets) {
     public static VolumeView of(VolumeRow row) {
@@ -52,6 +57,10 @@ public final class VolumeViews {
           row.getMinReplicas(),
           row.getInodes(),
           row.getBytes(),
+          row.getOptions().getQuotaBytes(),
+          row.getOptions().getFilesMax(),
+          row.getChargedBytes(),
+          row.getChargedFiles(),
           row.getCreatedMs(),
           row.getSetsList().stream().map(SetView::of).toList());
     }
@@ -91,6 +100,26 @@ public final class VolumeViews {
     }
     Table table = new Table("STORAGE", "REPLICAS", "IN STEP");
     modes.forEach((name, all) -> table.row(name, all.size(), Collections.frequency(all, "RW")));
+    return table;
+  }
+
+  public static Table table(List<VolumeRow> rows, WideOption wide) {
+    Table table =
+        wide.table(
+            List.of("VOLUME", "STATE", "REPLICAS", "FILES", "SIZE", "SETS"), "CREATED", "ID");
+    for (VolumeRow row : rows) {
+      table.row(
+          wide.cells(
+              List.of(
+                  row.getName(),
+                  row.getState(),
+                  row.getReplicas() + " (min " + row.getMinReplicas() + ")",
+                  QuotaViews.files(row),
+                  QuotaViews.bytes(row),
+                  sets(row)),
+              Words.time(row.getCreatedMs()),
+              row.getVolume()));
+    }
     return table;
   }
 }

@@ -1,0 +1,113 @@
+package io.lockstep.tools.cli;
+
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Limits;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Times;
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.options.Bounds;
+import io.lockstep.tools.cli.options.ClusterOptions;
+import io.lockstep.tools.cli.options.VolumeName;
+import io.lockstep.tools.cli.output.OutputOptions;
+import io.lockstep.tools.cli.output.WideOption;
+import io.lockstep.tools.cli.views.VolumeViews;
+import io.lockstep.tools.cli.views.VolumeViews.VolumeView;
+import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.config.Quantity;
+import io.lockstep.wire.message.ChangeVolume;
+import io.lockstep.wire.message.ConfigureVolume;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.VolumeOptions;
+import io.lockstep.wire.message.VolumeRow;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code lockstep volume set}. Confined to the main thread. */
+@Command(
+    name = "set",
+    description = {
+      "Changes a volume that is in use.",
+      "While fewer replicas are in step than --min-replicas says, writes fail and reads go on.",
+      "Beyond --quota or --max-files, programs get EDQUOT. Snapshots do not count."
+    },
+    mixinStandardHelpOptions = true,
+    footer = {"", "Example: lockstep volume set photos --quota 500GiB --max-files 1000000"})
+final class VolumeSetCommand implements Callable<Integer> {
+  private static final Quantity QUOTA = Quantity.bytes("4KiB", "1000000TiB");
+  private static final Set<String> NO_LIMIT = Set.of("none", "0");
+
+  @Mixin private ClusterOptions cluster;
+  @Mixin private OutputOptions output;
+  @Mixin private WideOption wide;
+  @Mixin private VolumeName.Parameter volume;
+
+  @Option(
+      names = "--min-replicas",
+      paramLabel = "N",
+      description = "writes need this many replicas in step")
+  private Integer minReplicas;
+
+  @Option(
+      names = "--quota",
+      paramLabel = "SIZE",
+      description = "the most that its files may occupy, counted once for all replicas; or none")
+  private String quota;
+
+  @Option(
+      names = "--max-files",
+      paramLabel = "N",
+      description = "the most files and directories that it may have; or none")
+  private String maxFiles;
+
+  @Override
+  public Integer call() throws UserError, Outcome {
+    VolumeOptions options = options();
+    boolean configures = !options.equals(VolumeOptions.getDefaultInstance());
+    if (minReplicas != null) {
+      Bounds.within("--min-replicas", minReplicas, 1, Limits.MEMBERS_MAX);
+    } else if (!configures) {
+      throw UserError.misuse(
+          "nothing to set: give an option such as --quota, --max-files or --min-replicas");
+    }
+    String name = volume.name().text();
+    try (AdminConnection connection = cluster.connect()) {
+      if (configures) {
+        connection.requireLevel(FeatureLevel.SECOND, "this option");
+      }
+      if (minReplicas != null) {
+        ChangeVolume.Builder change =
+            ChangeVolume.newBuilder().setName(name).setMinReplicas(minReplicas);
+        connection.ask(
+            Request.newBuilder().setChangeVolume(change).build(), Times.DEFAULT.operationNs());
+      }
+      if (configures) {
+        ConfigureVolume.Builder change =
+            ConfigureVolume.newBuilder().setName(name).setOptions(options);
+        connection.ask(
+            Request.newBuilder().setConfigureVolume(change).build(), Times.DEFAULT.operationNs());
+      }
+      VolumeRow row = volume.name().find(connection);
+      output.print(VolumeView.of(row), VolumeViews.table(List.of(row), wide));
+    }
+    return 0;
+  }
+
+  private VolumeOptions options() throws UserError {
+    VolumeOptions.Builder options = VolumeOptions.newBuilder();
+    if (quota != null) {
+      options.setQuotaBytes(NO_LIMIT.contains(quota) ? 0 : QUOTA.parse("--quota", quota));
+    }
+    if (maxFiles != null) {
+      if (!maxFiles.matches("none|[0-9]{1,18}")) {
+        throw UserError.misuse(
+            "--max-files is \"%s\", expected a number like 1000000, or none", maxFiles);
+      }
+      options.setFilesMax(NO_LIMIT.contains(maxFiles) ? 0 : Long.parseLong(maxFiles));
+    }
+    return options.build();
+  }
+}

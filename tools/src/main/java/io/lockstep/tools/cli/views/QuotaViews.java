@@ -1,0 +1,59 @@
+package io.lockstep.tools.cli.views;
+
+import io.lockstep.tools.cli.output.Finding;
+import io.lockstep.tools.cli.output.Words;
+import io.lockstep.wire.message.VolumeRow;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Shows how much of its quota a volume uses. Immutable. */
+public final class QuotaViews {
+  private static final double WARNING_SHARE = 0.9;
+
+  private QuotaViews() {}
+
+  /** The size of the volume, and its limit if it has one. */
+  public static String bytes(VolumeRow row) {
+    long limit = row.getOptions().getQuotaBytes();
+    return limit == 0
+        ? Words.bytes(row.getBytes())
+        : Words.bytes(row.getChargedBytes()) + " of " + Words.bytes(limit);
+  }
+
+  /** The same for the number of files. */
+  public static String files(VolumeRow row) {
+    long limit = row.getOptions().getFilesMax();
+    return limit == 0 ? Long.toString(row.getInodes()) : row.getChargedFiles() + " of " + limit;
+  }
+
+  /**
+   * The limits that are nearly or wholly used.
+   *
+   * @param cluster the options that name the cluster in a command
+   */
+  public static List<Finding> findings(VolumeRow row, String cluster) {
+    String next = "delete files, or raise it: lockstep volume set " + row.getName() + cluster;
+    List<Finding> found = new ArrayList<>();
+    if (isNear(row.getChargedBytes(), row.getOptions().getQuotaBytes())) {
+      found.add(
+          new Finding(
+              "the quota of volume " + row.getName(),
+              "is running out: " + bytes(row) + " are used",
+              "writes that would exceed it fail with EDQUOT",
+              next + " --quota SIZE"));
+    }
+    if (isNear(row.getChargedFiles(), row.getOptions().getFilesMax())) {
+      found.add(
+          new Finding(
+              "the file quota of volume " + row.getName(),
+              "is running out: " + files(row) + " are used",
+              "new files beyond it fail with EDQUOT",
+              next + " --max-files N"));
+    }
+    return found;
+  }
+
+  private static boolean isNear(long used, long limit) {
+    return limit != 0 && used >= WARNING_SHARE * limit;
+  }
+}
