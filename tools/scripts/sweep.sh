@@ -41,7 +41,8 @@ sweep_records() {
     while is_mounted "$directory"; do
       say "left behind: a mount on $directory"
       swept=$((swept + 1))
-      as_root umount -l "$directory" || break
+      # By force: a mount that was killed while it dropped pages ends only when its connection is aborted.
+      as_root umount --no-canonicalize --force --lazy "$directory" || break
     done
   done
 }
