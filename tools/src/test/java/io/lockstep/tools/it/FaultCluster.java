@@ -27,6 +27,9 @@ final class FaultCluster implements AutoCloseable {
 
   static final String VOLUME = "demo";
 
+  private static final List<String> DAEMONS =
+      List.of(master(1), master(2), master(3), storage(1), storage(2), storage(3));
+
   /** A member that failed again and again has to wait up to a minute before it may return. */
   private static final int IN_STEP_SECONDS = 120;
 
@@ -54,11 +57,7 @@ final class FaultCluster implements AutoCloseable {
                 "DISK_FAULTS", diskFaults.control().toString()));
     this.groups = new ControlGroups(cluster.directory().records(), groupsName);
     cluster.closes(groups);
-    this.disks =
-        new PowerDisks(
-            cluster.directory(),
-            List.of(master(1), master(2), master(3), storage(1), storage(2), storage(3)),
-            256L << 20);
+    this.disks = new PowerDisks(cluster.directory(), DAEMONS, 256L << 20);
     cluster.closes(disks);
     this.network = new PrivateNetwork(groups);
   }
@@ -257,16 +256,19 @@ final class FaultCluster implements AutoCloseable {
     Files.delete(filler(number));
   }
 
-  /** Cuts the network, then copies all disks as they are at one instant. */
+  /**
+   * Cuts the network, kills all daemons, and copies all disks as they are at one instant. A daemon
+   * that outlived the copy could confirm what the copy lacks: this kernel keeps the unsent bytes of
+   * a dead process, and delivers them when the network is back.
+   */
   void cutPower() throws Exception {
-    // The network is cut first: nothing that is missing in the copy can then be confirmed.
     network.cutAll();
-    disks.copy();
-    for (int i = 1; i <= STORAGES; i++) {
-      kill(storage(i));
+    for (String role : DAEMONS) {
+      cluster.process(role).kill();
     }
-    for (int i = 1; i <= MASTERS; i++) {
-      kill(master(i));
+    disks.copy();
+    for (String role : DAEMONS) {
+      groups.awaitEmpty(role);
     }
   }
 
