@@ -58,7 +58,7 @@
       of its warnings fails the build; the checks switched off are those that mostly cry wolf here:
       ignored Netty futures, Javadoc shape, and split/inlining/immutability advice.
     -->
-    <lint.errorprone>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/target/generated-.*/.* -Xep:FutureReturnValueIgnored:OFF -Xep:MissingSummary:OFF -Xep:StringSplitter:OFF -Xep:InlineMeSuggester:OFF -Xep:MixedMutabilityReturnType:OFF -Xep:ImmutableEnumChecker:OFF</lint.errorprone>
+    <lint.errorprone>-Xplugin:ErrorProne -XepExcludedPaths:.*/target/generated-.*/.* -Xep:FutureReturnValueIgnored:OFF -Xep:MissingSummary:OFF -Xep:StringSplitter:OFF -Xep:InlineMeSuggester:OFF -Xep:MixedMutabilityReturnType:OFF -Xep:ImmutableEnumChecker:OFF</lint.errorprone>
     <lint.javac>-Xlint:all</lint.javac>
 
     <!-- JVM flags that only some Java versions know; set by the profiles below. -->

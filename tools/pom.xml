@@ -183,4 +183,41 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <!--
+      Error Prone on the sources of all modules, which the gate runs beside the tests. In one
+      compilation it is loaded and warmed up once. This module has all libraries on its class path.
+    -->
+    <profile>
+      <id>error-prone</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>all-sources</id>
+                <goals>
+                  <goal>testCompile</goal>
+                </goals>
+                <configuration>
+                  <compileSourceRoots>
+                    <root>${maven.multiModuleProjectDirectory}</root>
+                  </compileSourceRoots>
+                  <testIncludes>
+                    <include>*/src/*/java/**/*.java</include>
+                  </testIncludes>
+                  <outputDirectory>${project.build.directory}/checked</outputDirectory>
+                  <useIncrementalCompilation>false</useIncrementalCompilation>
+                  <createMissingPackageInfoClass>false</createMissingPackageInfoClass>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

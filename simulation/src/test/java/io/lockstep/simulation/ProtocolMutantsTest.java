@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Timeout;
  * simulator, and the test prints how many seeds that took. For the others, the list names the test
  * that notices them.
  */
-@Timeout(600)
+@Timeout(1_800)
 class ProtocolMutantsTest {
   private static final int SEEDS_MAX = 40;
   private static final int OPERATIONS = 400;

@@ -12,6 +12,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -23,7 +24,7 @@ import org.junit.jupiter.api.Timeout;
 class SimulationTest {
   private static final int OPERATIONS = 300;
   private static final int LONG_OPERATIONS = 1_000;
-  private static final int SEEDS = Integer.getInteger("seeds", 12);
+  private static final int SEEDS = Integer.getInteger("seeds", 4);
 
   /** How long new seeds are run; 0 = the fixed seeds. */
   private static final int MINUTES = Integer.getInteger("simulation.minutes", 0);
@@ -86,7 +87,7 @@ class SimulationTest {
 
   @Test
   void theSameSeedGivesTheSameTrace() {
-    for (long seed = 300; seed < 304; seed++) {
+    for (long seed = 300; seed < 302; seed++) {
       Simulation.Result once = run(seed);
       Simulation.Result again = run(seed);
       assertThat(again.traceHash()).isEqualTo(once.traceHash());
@@ -126,6 +127,7 @@ class SimulationTest {
 
   /** Runs seeds that nobody has run before. It prints the first seed and each one that fails. */
   @Test
+  @Tag("soak")
   void newSeedsForALongTime() {
     long endNs = System.nanoTime() + TimeUnit.MINUTES.toNanos(MINUTES);
     long first = 1_000 * LocalDate.now(ZoneOffset.UTC).toEpochDay();

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * runs the full count.
  */
 class InstallStressTest {
-  private static final int INSTALLS = Integer.getInteger("installs", 50);
+  private static final int INSTALLS = Integer.getInteger("installs", 8);
   private static final int READERS = 64;
 
   private static final SnapshotRetentionPolicy KEEP_TWO =

@@ -7,9 +7,8 @@ import io.lockstep.replication.eagerlock.EagerLockRules;
 import io.lockstep.replication.eagerlock.EagerLockVariant;
 import io.lockstep.replication.eagerlock.Mode;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
 
 /** The eager lock in every order of events; each check is shown to work by a machine it catches. */
 class EagerLockExplorerTest {
@@ -36,9 +35,18 @@ class EagerLockExplorerTest {
         .toList();
   }
 
-  @ParameterizedTest
-  @EnumSource(names = "AFR_BEFORE", mode = EnumSource.Mode.EXCLUDE)
-  void noOrderOfEventsBreaksIt(EagerLockVariant variant) {
+  @Test
+  void noOrderOfEventsBreaksIt() {
+    holdsInEveryOrder(EagerLockVariant.LOCKSTEP);
+  }
+
+  @Test
+  @Tag("soak")
+  void noOrderOfEventsBreaksAfrAfterItsFix() {
+    holdsInEveryOrder(EagerLockVariant.AFR_AFTER);
+  }
+
+  private static void holdsInEveryOrder(EagerLockVariant variant) {
     Exploration exploration = explore(variant, ALL);
     assertThat(exploration.found()).isEmpty();
     assertThat(exploration.isGood()).isTrue();

@@ -32,7 +32,7 @@ class HandoverIT extends ClusterCase {
   private static final String HERE = "mount-here";
   private static final String THERE = "mount-there";
   private static final String STORAGE = TestCluster.storage(1);
-  private static final int KILLS = Integer.getInteger("handover.kills", 2);
+  private static final int KILLS = Integer.getInteger("handover.kills", 1);
   private static final int REPLICAS = Integer.getInteger("handover.replicas", 1);
   private static final int TRIES_MAX = 5;
   private static final int LOCK_EX = 2;

@@ -176,7 +176,7 @@ class HealIT extends ClusterCase {
         "the lost daemon is noticed",
         15,
         () -> {
-          said[0] = cluster.lockstep("heal", "status").err();
+          said[0] = cluster.ask("heal", "status").err();
           return said[0].contains(begin + "storage replace " + lost);
         });
     String command = said[0].substring(said[0].indexOf(begin) + begin.length());

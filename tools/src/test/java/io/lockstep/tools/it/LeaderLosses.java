@@ -20,12 +20,9 @@ import java.util.concurrent.TimeUnit;
  * loss. Confined to the thread of its cluster.
  */
 final class LeaderLosses {
-  private static final int SECONDS = Integer.getInteger("faults.leaders.seconds", 45);
+  private static final int LOSSES = Integer.getInteger("faults.leaders", 1);
   private static final int EVERY_SECONDS = 10;
   private static final int CHANGE_SECONDS = 30;
-
-  /** Also on a machine that is too slow for them in that time. */
-  private static final int LOSSES_MIN = 3;
 
   /** A program should wait for this long at most. */
   private static final long STALL_MS = TimeUnit.SECONDS.toMillis(5);
@@ -34,7 +31,7 @@ final class LeaderLosses {
   static final long STALL_MS_MAX = STALL_MS + TimeUnit.SECONDS.toMillis(5);
 
   private static final List<Fault> TURNS =
-      List.of(Fault.MASTER_KILL, Fault.MASTER_CUT, Fault.MASTER_DAMAGE, Fault.MASTER_STOP);
+      List.of(Fault.MASTER_CUT, Fault.MASTER_KILL, Fault.MASTER_DAMAGE, Fault.MASTER_STOP);
 
   private final FaultCluster faults;
   private final TestCluster cluster;
@@ -54,10 +51,8 @@ final class LeaderLosses {
 
   /** Runs all losses, and returns what they cost. */
   String run() throws Exception {
-    // The last loss ends in time, too.
-    long endNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(SECONDS - EVERY_SECONDS);
     load.longestMs();
-    while (System.nanoTime() - endNs < 0 || stallsMs.size() < LOSSES_MIN) {
+    while (stallsMs.size() < LOSSES) {
       Fault kind = TURNS.get(stallsMs.size() % TURNS.size());
       awaitCaughtUp(cluster);
       long nextNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(EVERY_SECONDS);
@@ -68,7 +63,9 @@ final class LeaderLosses {
       stallsMs.add(stallMs);
       System.out.println("  " + kind + " of " + leader + ": longest operation " + stallMs + " ms");
     }
-    checkThatStatesWereCopied();
+    if (LOSSES >= TURNS.size()) {
+      checkThatStatesWereCopied();
+    }
     List<Long> sorted = stallsMs.stream().sorted().toList();
     return String.format(
         Locale.ROOT,

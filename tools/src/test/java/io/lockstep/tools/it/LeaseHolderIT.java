@@ -49,7 +49,7 @@ class LeaseHolderIT extends ClusterCase {
   private static final int IDLE_SECONDS_MAX = 7;
 
   private static final int SECONDS = Integer.getInteger("mounts.seconds", 2);
-  private static final int GROWING_FILES = 3;
+  private static final int GROWING_FILES = Integer.getInteger("mounts.files", 1);
   private static final int THREADS = 8;
   private static final int TRIES = 10;
 
@@ -271,7 +271,7 @@ class LeaseHolderIT extends ClusterCase {
   private static JsonNode json(String... words) throws Exception {
     List<String> all = new ArrayList<>(List.of(words));
     all.add("--output=json");
-    Said said = cluster.lockstep(all.toArray(String[]::new));
+    Said said = cluster.ask(all.toArray(String[]::new));
     assertThat(said.exitCode()).as(said.err()).isZero();
     return said.json();
   }

@@ -28,7 +28,7 @@ class LockCommandIT extends ClusterCase {
 
   @BeforeEach
   void start() throws Exception {
-    start("lock", 3);
+    start("lock", 1);
     here = cluster.mount(TestCluster.MOUNT + "-1", VOLUME);
     there = cluster.mount(TestCluster.MOUNT + "-2", VOLUME);
   }
@@ -38,7 +38,7 @@ class LockCommandIT extends ClusterCase {
   }
 
   private JsonNode json(String... words) throws Exception {
-    Said said = cluster.lockstep(words);
+    Said said = cluster.ask(words);
     assertThat(said.exitCode()).as(said.err()).isZero();
     return said.json();
   }

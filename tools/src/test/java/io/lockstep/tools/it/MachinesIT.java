@@ -32,9 +32,6 @@ import org.junit.jupiter.api.Timeout;
 class MachinesIT {
   private static final int HEAL_S = 60;
 
-  /** Whether also those faults happen of which {@link FaultRunIT} has a similar one. */
-  private static final boolean ALL = Boolean.getBoolean("machines.all");
-
   /** Operations that must be done during each fault. */
   private static final int PROGRESS = 100;
 
@@ -94,9 +91,11 @@ class MachinesIT {
 
   /**
    * Two machines work while one after another is cut in one direction, loses its power, is cut off,
-   * and is far away. Nobody may see anything old or torn.
+   * and is far away. Nobody may see anything old or torn. In the gate, FaultRunIT has these
+   * checkers.
    */
   @Test
+  @Tag("soak")
   @Order(2)
   void workGoesOnWhateverHappensToOneMachine() throws Exception {
     Path secret = machines.home(1, ".lockstep").resolve("machine").resolve("secret");
@@ -113,9 +112,7 @@ class MachinesIT {
       during(load, "hears nobody", () -> machines.cut(2, "in"));
       machines.mend();
       awaitHealed(1);
-      if (ALL) {
-        otherFaults(load);
-      }
+      otherFaults(load);
       load.end();
       List<String> verdict = load.judge();
       System.out.println(String.join("\n", verdict));

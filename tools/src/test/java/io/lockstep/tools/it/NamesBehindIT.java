@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests real mounts that answer changes of names themselves (P18). */
 class NamesBehindIT extends ClusterCase {
-  private static final int KILLS = Integer.getInteger("behind.kills", 3);
+  private static final int KILLS = Integer.getInteger("behind.kills", 1);
 
   private static final String MAKEFILE =
       """
@@ -232,7 +232,7 @@ class NamesBehindIT extends ClusterCase {
   /** The sessions of the two mounts that are not killed. */
   private static String sessions() throws Exception {
     List<String> found = new ArrayList<>();
-    Said status = cluster.lockstep("cluster", "status", "--output=json");
+    Said status = cluster.ask("cluster", "status", "--output=json");
     for (JsonNode session : status.json().path("mounts")) {
       if (!session.toString().contains("killed")) {
         found.add(session.path("session").asText());

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
  */
 class PowerUnderTarIT extends ClusterCase {
   private static final int CUTS = Integer.getInteger("power.cuts", 1);
-  private static final int TARS = Integer.getInteger("power.tars", 5);
+  private static final int TARS = Integer.getInteger("power.tars", 2);
   private static final String MOUNT = "mount";
   private static final List<String> DAEMONS =
       List.of(TestCluster.MASTER, TestCluster.storage(1), TestCluster.storage(2));

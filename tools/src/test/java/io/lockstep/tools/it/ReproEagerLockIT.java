@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.lockstep.tools.it.TestCluster.Said;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -28,8 +29,9 @@ class ReproEagerLockIT {
     return said;
   }
 
-  /** This variant has the bug. It shows that the next test would notice it. */
+  /** This variant has the bug. In the gate, EagerLockExplorerTest has the same mutant. */
   @Test
+  @Tag("soak")
   void afrBeforeItsFixLeavesALockThatBlocksAThirdMount() throws Exception {
     Said said = repro("afr-before");
     assertThat(said.exitCode()).as(said.err()).isEqualTo(1);

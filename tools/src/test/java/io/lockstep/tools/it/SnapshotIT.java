@@ -28,6 +28,8 @@ import org.junit.jupiter.api.Timeout;
 /** Tests snapshots of a volume that programs change on two mounts (P16). */
 @Timeout(value = 5, unit = TimeUnit.MINUTES)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@SharedCluster
+@Order(Integer.MAX_VALUE) // Last, because a long run replaces the storage daemons.
 class SnapshotIT extends ClusterCase {
   private static final int FILES = 20;
   private static final int MIB = 1 << 20;
@@ -44,9 +46,8 @@ class SnapshotIT extends ClusterCase {
 
   @BeforeAll
   static void start() throws Exception {
-    start("snapshots", 3);
-    here = cluster.mount("mount-a", VOLUME);
-    there = cluster.mount("mount-b", VOLUME);
+    here = mounted("mount-a");
+    there = mounted("mount-b");
   }
 
   private static void snapshot(String action, String name) throws Exception {
@@ -223,7 +224,7 @@ class SnapshotIT extends ClusterCase {
   @Test
   void cloneSharesBlocksAndOutlivesItsOrigin() throws Exception {
     cluster.createVolume("origin", 3);
-    Path top = cluster.mount("mount-c", "origin");
+    Path top = cluster.mount("mount-origin", "origin");
     String cut =
         change(top, "mkdir d; seq 999999 >d/a; ln d/a b; seq 99999 >c; seq 5 >e; ln -s c l");
     succeeds("snapshot", "create", "origin", "s");
@@ -237,7 +238,7 @@ class SnapshotIT extends ClusterCase {
     assertThat(refused.exitCode()).isEqualTo(1);
     assertThat(refused.err()).contains("there is a volume named 'twin' already");
 
-    Path twin = cluster.mount("mount-d", "twin");
+    Path twin = cluster.mount("mount-twin", "twin");
     assertThat(change(twin, "true")).isEqualTo(cut);
     String own = change(twin, "seq 3 | dd of=b conv=notrunc,fsync seek=9 status=none; rm c");
     assertThat(change(top, "true")).isEqualTo(later);
@@ -251,7 +252,7 @@ class SnapshotIT extends ClusterCase {
           return volumes.contains("twin") && !volumes.contains("origin");
         });
     assertThat(change(twin, "dd if=b iflag=nocache count=0 status=none")).isEqualTo(own);
-    unmount("mount-d");
+    unmount("mount-twin");
     succeeds("volume", "check", "twin");
     succeeds("volume", "delete", "twin", "--force");
   }
@@ -262,7 +263,7 @@ class SnapshotIT extends ClusterCase {
   void revertGoesBackAndForwardAgain() throws Exception {
     String volume = "branches";
     cluster.createVolume(volume, 3);
-    Path top = cluster.mount("mount-c", volume);
+    Path top = cluster.mount("mount-origin", volume);
     String first = change(top, "mkdir d; seq 99999 >d/a; ln d/a b; seq 9 >c; seq 5 >e; ln -s c l");
     succeeds("snapshot", "create", volume, "first");
     String second = change(top, "seq 7 >>b; rm -r d c l; mv e f; chmod 600 f; seq 3 >new");
@@ -291,7 +292,7 @@ class SnapshotIT extends ClusterCase {
   private static void revertAndMount(String volume, String snapshot) throws Exception {
     unmount();
     succeeds("snapshot", "revert", volume, snapshot);
-    cluster.mount("mount-c", volume);
+    cluster.mount("mount-origin", volume);
   }
 
   private static void revertWithoutAndReplace(String volume, String snapshot, int lost)
@@ -307,7 +308,7 @@ class SnapshotIT extends ClusterCase {
   }
 
   private static void unmount() throws Exception {
-    unmount("mount-c");
+    unmount("mount-origin");
   }
 
   private static void unmount(String mount) throws Exception {
@@ -316,7 +317,7 @@ class SnapshotIT extends ClusterCase {
         "the session ends",
         60,
         () -> {
-          String status = cluster.lockstep("cluster", "status").out();
+          String status = cluster.ask("cluster", "status").out();
           return status.contains(VOLUME) && !status.contains(mount + "-point");
         });
   }
