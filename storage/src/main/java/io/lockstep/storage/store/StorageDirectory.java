@@ -162,6 +162,13 @@ public final class StorageDirectory implements AutoCloseable {
     return Files.exists(file) ? identity(file).getLong() : 0;
   }
 
+  /** The daemon that a data directory belongs to. */
+  public static UUID daemonOf(Path root) throws IOException, Outcome {
+    ByteBuffer content = identity(root.resolve(IDENTITY));
+    content.position(content.position() + Long.BYTES);
+    return new UUID(content.getLong(), content.getLong());
+  }
+
   private static void checkExpected(
       Path root, long cluster, UUID daemon, long expectedCluster, UUID expectedDaemon)
       throws Outcome {

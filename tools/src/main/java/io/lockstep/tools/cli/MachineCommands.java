@@ -21,6 +21,7 @@ import io.lockstep.wire.message.JoinToken;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -90,11 +91,18 @@ final class MachineCommands {
         names = "--port",
         paramLabel = "PORT",
         defaultValue = "" + HostPort.MASTER_PORT,
-        description = "of its master; storage gets the next one (default: ${DEFAULT-VALUE})")
+        description = "of its master; its disks get the next ones (default: ${DEFAULT-VALUE})")
     private int port;
 
+    @Option(
+        names = "--disk",
+        paramLabel = "DIR",
+        description =
+            "where a disk for data is mounted; once for each disk (default: the data is in --dir)")
+    private List<Path> disks = new ArrayList<>();
+
     MachineFile file(String listen) throws UserError {
-      Bounds.within("--port", port, 1, 65_534);
+      Bounds.within("--port", port, 1, 65_535 - Math.max(1, disks.size()));
       return MachineFile.of(name, listen, port);
     }
   }
@@ -125,7 +133,7 @@ final class MachineCommands {
     public Integer call() throws UserError, IOException, Outcome {
       Machine machine = where.machine(where.directory());
       metrics.keepIfNew(where.directory());
-      machine.init(self.file(listen));
+      machine.init(self.file(listen), self.disks);
       print(spec, machine.token(2, Duration.ofDays(1)));
       return 0;
     }
@@ -219,7 +227,7 @@ final class MachineCommands {
       String address = listen == null ? OwnAddress.towards(parsed.getMastersList()) : listen;
       ClusterDirectory directory = where.directory();
       metrics.keepIfNew(directory);
-      where.machine(directory).join(parsed, self.file(address), masters);
+      where.machine(directory).join(parsed, self.file(address), masters, self.disks);
       if (!parsed.getName().isEmpty()) {
         output.err().println("this machine may mount volumes now: lockstep mount VOLUME DIR");
         output.err().flush();
@@ -285,7 +293,7 @@ final class MachineCommands {
   static final class Run implements Callable<Integer> {
     @Mixin private MachineOption where;
 
-    @Parameters(paramLabel = "ROLE", description = "master or storage")
+    @Parameters(paramLabel = "ROLE", description = "master, storage, or storage-N for disk N")
     private String role;
 
     @Override

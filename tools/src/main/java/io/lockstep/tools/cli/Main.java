@@ -8,6 +8,7 @@ import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.config.HomePath;
 import io.lockstep.tools.process.Version;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -150,6 +151,9 @@ public final class Main implements Callable<Integer> {
       }
       if (e instanceof IOException failure) {
         return complain(command, IoReason.withFile(failure), ExitCodes.FAILED);
+      }
+      if (e instanceof UncheckedIOException failure) {
+        return complain(command, IoReason.withFile(failure.getCause()), ExitCodes.FAILED);
       }
       throw e;
     }

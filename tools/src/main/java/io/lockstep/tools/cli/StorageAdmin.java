@@ -4,13 +4,19 @@ import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.output.OutputOptions;
+import io.lockstep.tools.cli.output.ProcessTable;
+import io.lockstep.tools.cli.output.Steps;
 import io.lockstep.tools.cli.output.Table;
 import io.lockstep.tools.cli.output.Terminal;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cli.views.LockViews;
 import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.LostStorage;
 import io.lockstep.tools.cluster.Rebuild;
+import io.lockstep.tools.machine.DiskDaemons;
+import io.lockstep.tools.quickstart.LocalCluster;
+import io.lockstep.tools.quickstart.LocalProcesses;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.ForgetDaemon;
@@ -18,8 +24,12 @@ import io.lockstep.wire.message.MoveRow;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Retirement;
 import io.lockstep.wire.message.VolumeRow;
+import java.io.IOException;
 import java.io.PrintWriter;
+import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
@@ -183,6 +193,45 @@ final class StorageAdmin {
     }
   }
 
+  private static DiskDaemons disks(ClusterDirectory directory, PrintWriter err) throws UserError {
+    return new DiskDaemons(
+        new LocalCluster(directory, LocalCluster.launcher(), false, Map.of()),
+        Steps.printedTo(err));
+  }
+
+  /** {@code lockstep storage add}. Confined to the main thread. */
+  @Command(
+      name = "add",
+      description = {
+        "Adds a disk to this machine or quickstart, and starts a storage daemon for it.",
+        "Its data goes into DIR/lockstep. It starts with the other processes from now on."
+      },
+      mixinStandardHelpOptions = true,
+      footer = {"", "Example: lockstep storage add /mnt/disk2"})
+  static final class Addition implements Callable<Integer> {
+    @Mixin private ClusterOptions cluster;
+    @Mixin private OutputOptions output;
+
+    @Parameters(paramLabel = "DIR", description = "where the disk is mounted")
+    private Path disk;
+
+    @Override
+    public Integer call() throws UserError, IOException, InterruptedException {
+      // Without a master, the daemon would wait in vain.
+      cluster.connectToDestroy().close();
+      ClusterDirectory directory = cluster.local(cluster.find()).orElseThrow(Addition::notJoined);
+      DiskDaemons disks = disks(directory, output.err());
+      disks.add(disk);
+      ProcessTable.print(output, new LocalProcesses(disks.cluster(), step -> {}).status());
+      return 0;
+    }
+
+    private static UserError notJoined() {
+      return UserError.failed(
+          "this machine has not joined that cluster; next: lockstep join TOKEN --disk DIR");
+    }
+  }
+
   /** {@code lockstep storage replace}. Confined to the main thread. */
   @Command(
       name = "replace",
@@ -247,7 +296,7 @@ final class StorageAdmin {
       name = "remove",
       description = {
         "Forgets a storage daemon that was stopped and has no replicas.",
-        "If it is started again, it is a new one."
+        "If it is started again, it is a new one. For one of several disks, run this on its machine: it stops the daemon for good."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep storage remove storage-2"})
@@ -266,20 +315,45 @@ final class StorageAdmin {
     private String daemon;
 
     @Override
-    public Integer call() throws UserError, Outcome {
+    public Integer call() throws UserError, Outcome, IOException, InterruptedException {
       try (AdminConnection connection = cluster.connectToDestroy()) {
         DaemonRow row = find(connection.status(ClusterOptions.ASK_NS), daemon);
         if (gone) {
           Retirement retirement = Retirement.newBuilder().setGone(true).build();
           retire(connection, row, retirement, spec.commandLine().getErr());
         }
-        connection.ask(
+
+        Request.Builder forget =
             Request.newBuilder()
-                .setForgetDaemon(ForgetDaemon.newBuilder().setDaemon(row.getDaemon()))
-                .build(),
-            ClusterOptions.ASK_NS);
+                .setForgetDaemon(ForgetDaemon.newBuilder().setDaemon(row.getDaemon()));
+        if (maybeEndHere(connection, row)) {
+          Rebuild.askOnceStopped(connection, forget);
+        } else {
+          connection.ask(forget.build(), ClusterOptions.ASK_NS);
+        }
       }
       return 0;
+    }
+
+    /** Ends the daemon if it has no replicas, and is that of a disk of this machine. */
+    private boolean maybeEndHere(AdminConnection connection, DaemonRow row)
+        throws UserError, Outcome, IOException, InterruptedException {
+      Optional<ClusterDirectory> local = cluster.local(cluster.find());
+      if (local.isEmpty()) {
+        return false;
+      }
+      DiskDaemons disks = disks(local.get(), spec.commandLine().getErr());
+      Optional<String> role = disks.removable(row);
+      List<VolumeRow> volumes = connection.status(ClusterOptions.ASK_NS).getVolumesList();
+      if (role.isEmpty() || volumes.stream().anyMatch(volume -> StorageView.isOn(volume, row))) {
+        return false;
+      }
+      if (row.getAlive()) {
+        // Otherwise it could get a replica before it has stopped.
+        retire(connection, row, Retirement.getDefaultInstance(), spec.commandLine().getErr());
+      }
+      disks.remove(role.get());
+      return true;
     }
   }
 }

@@ -17,10 +17,11 @@ import picocli.CommandLine.Option;
     name = "storage",
     description = {
       "Runs a storage daemon, until SIGTERM.",
-      "Other commands list the daemons of a cluster, replace one and let one leave."
+      "Other commands list the daemons of a cluster, add or replace one, and let one leave."
     },
     subcommands = {
       StorageAdmin.Listing.class,
+      StorageAdmin.Addition.class,
       StorageAdmin.Replacement.class,
       StorageAdmin.Drain.class,
       StorageAdmin.Removal.class,

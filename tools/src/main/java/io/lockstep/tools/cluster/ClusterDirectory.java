@@ -31,6 +31,7 @@ import java.util.stream.Stream;
  *   run/              records, ready files, locks
  *   log/              one file per process, rotated
  *   metrics           the first port for metrics, if the processes serve them
+ *   disks             the storage daemons, if a disk was named ({@link DiskList})
  *
  *   mount-point       quickstart: where the volume is mounted
  *   master-port       quickstart: where the master listens; master-2-port ... if there are several
@@ -39,7 +40,7 @@ import java.util.stream.Stream;
  *   machine           one of several machines: its name and address ({@link MachineFile})
  *   masters           one of several machines: the masters when it joined
  *   masters-wanted    one of several machines: how many masters the cluster should have
- *   storage/          one of several machines: data of its storage daemon
+ *   storage/          one of several machines: data of its storage daemon, without --disk
  * </pre>
  *
  * {@code ~/.lockstep/latest} lists the clusters that were started here and not stopped, latest
@@ -57,7 +58,7 @@ public record ClusterDirectory(Path top) {
   public static final int MASTERS_MAX = 5;
 
   private static final Set<String> FILES =
-      Set.of("secret", "mount-point", "machine", "masters", "masters-wanted", "metrics");
+      Set.of("secret", "mount-point", "machine", "masters", "masters-wanted", "metrics", "disks");
   public static final String STORAGE = "storage";
 
   public ClusterDirectory {
@@ -136,7 +137,7 @@ public record ClusterDirectory(Path top) {
   }
 
   public Path data(String role) {
-    return top.resolve(role);
+    return top.resolve(disks().read().getOrDefault(role, Path.of(role)));
   }
 
   public Path run() {
@@ -217,7 +218,24 @@ public record ClusterDirectory(Path top) {
 
   /** The roles of the storage daemons. */
   public List<String> storages() {
-    return isMachine() ? List.of(STORAGE) : STORAGES;
+    return List.copyOf(disks().read().keySet());
+  }
+
+  public DiskList disks() {
+    return new DiskList(top.resolve("disks"), isMachine() ? List.of(STORAGE) : STORAGES);
+  }
+
+  /** The masters of which the storage daemons have heard last. */
+  public List<String> heardMasters() {
+    Set<String> heard = new LinkedHashSet<>();
+    for (String role : storages()) {
+      try {
+        heard.addAll(StorageDirectory.mastersOf(data(role)));
+      } catch (IOException e) {
+        // One bad disk must not stop the commands of its machine. Its daemon reports it.
+      }
+    }
+    return List.copyOf(heard);
   }
 
   /** The roles of all processes, in the order of starting. */
@@ -236,8 +254,7 @@ public record ClusterDirectory(Path top) {
   /** The current or last addresses of all masters, separated by commas, as options take them. */
   public String masterAddress() throws IOException, UserError {
     if (isMachine()) {
-      // The storage daemon keeps its own list up to date.
-      Set<String> known = new LinkedHashSet<>(StorageDirectory.mastersOf(data(STORAGE)));
+      Set<String> known = new LinkedHashSet<>(heardMasters());
       known.addAll(Files.readAllLines(mastersFile()));
       return String.join(",", known);
     }

@@ -47,13 +47,22 @@ public record MetricsPorts(ClusterDirectory directory) {
 
   /** The arguments that make the process of this role serve metrics; none if it shall not. */
   public List<String> arguments(String role) throws IOException {
-    int distance = role.equals(ClusterDirectory.STORAGE) ? 1 : ROLES.indexOf(role);
+    int distance = distance(role);
     HostPort first = Files.exists(file()) ? HostPort.parse(Files.readString(file()).trim()) : null;
     if (first == null || distance < 0) {
       return List.of();
     }
     String setting = "metrics=" + new HostPort(first.host(), first.port() + distance);
     return role.equals(ClusterDirectory.MOUNT) ? List.of("-o", setting) : List.of("--" + setting);
+  }
+
+  private int distance(String role) {
+    if (ROLES.contains(role) || !directory.storages().contains(role)) {
+      return ROLES.indexOf(role);
+    }
+    // In a quickstart, the ports after those of the first three disks are taken.
+    int skipped = directory.isMachine() ? 0 : ROLES.size() - ROLES.indexOf(ClusterDirectory.MOUNT);
+    return DiskList.number(role) + skipped;
   }
 
   private Path file() {

@@ -1,6 +1,7 @@
 package io.lockstep.tools.cluster;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.wire.message.ListMoves;
@@ -72,6 +73,23 @@ public final class Rebuild {
         throw UserError.failed(
             "%s; the master goes on when it can: lockstep heal status shows how far it is",
             waitsFor.isEmpty() ? "nothing has moved for 10 minutes" : waitsFor);
+      }
+      LockSupport.parkNanos(POLL_NS);
+    }
+  }
+
+  /** Asks again for a while if the master has not noticed yet that the daemon has stopped. */
+  public static void askOnceStopped(AdminConnection connection, Request.Builder request)
+      throws Outcome {
+    long deadlineNs = System.nanoTime() + ASK_NS;
+    while (true) {
+      try {
+        connection.ask(request.build(), ASK_NS);
+        return;
+      } catch (Outcome e) {
+        if (e.code() != ErrorCode.RESOURCE_BUSY || System.nanoTime() - deadlineNs >= 0) {
+          throw e;
+        }
       }
       LockSupport.parkNanos(POLL_NS);
     }

@@ -23,7 +23,6 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 
 /**
@@ -32,13 +31,12 @@ import java.util.function.Consumer;
  */
 final class Departure {
   private static final long ASK_NS = TimeUnit.SECONDS.toNanos(30);
-  private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(200);
 
   private final AdminConnection connection;
   private final String machine;
   private final Consumer<String> progress;
 
-  /** Stops the storage daemon of this machine. */
+  /** Stops the storage daemons of this machine. */
   interface StorageStop {
     void run() throws IOException, UserError;
   }
@@ -63,54 +61,45 @@ final class Departure {
     }
     ClusterStatusReply status = status();
     Optional<VolumeRow> scarce = scarce(status);
-    if (scarce.isPresent() && own(status).isPresent()) {
+    if (scarce.isPresent() && !own(status).isEmpty()) {
       refuseIfTooFew(scarce.get(), others(status), fewerReplicas);
     }
   }
 
   /**
-   * Returns when no replica is on this machine, and its storage daemon is stopped and forgotten.
+   * Returns when no replica is on this machine, and its storage daemons are stopped and forgotten.
    */
   void leaveStorage(StorageStop stop) throws Outcome, IOException, UserError {
     ClusterStatusReply status = status();
-    Optional<DaemonRow> own = own(status);
+    List<DaemonRow> own = own(status);
     if (own.isEmpty()) {
       stop.run();
       return;
     }
-    DaemonRow daemon = own.get();
     // A daemon that has stopped leaves although no other machine can take its replicas.
     boolean gone = scarce(status).isPresent();
     if (gone) {
       stop.run();
     }
     progress.accept("moving the replicas of this machine to others");
-    askOnceStopped(
-        Request.newBuilder()
-            .setRetireDaemon(
-                RetireDaemon.newBuilder()
-                    .setDaemon(daemon.getDaemon())
-                    .setRetirement(Retirement.newBuilder().setGone(gone))));
-    Rebuild.await(connection, daemon.getDaemon(), moves -> {});
+    for (DaemonRow daemon : own) {
+      Rebuild.askOnceStopped(
+          connection,
+          Request.newBuilder()
+              .setRetireDaemon(
+                  RetireDaemon.newBuilder()
+                      .setDaemon(daemon.getDaemon())
+                      .setRetirement(Retirement.newBuilder().setGone(gone))));
+    }
+    for (DaemonRow daemon : own) {
+      Rebuild.await(connection, daemon.getDaemon(), moves -> {});
+    }
     stop.run();
-    askOnceStopped(
-        Request.newBuilder()
-            .setForgetDaemon(ForgetDaemon.newBuilder().setDaemon(daemon.getDaemon())));
-  }
-
-  /** Asks again for a while if the master has not noticed yet that the daemon has stopped. */
-  private void askOnceStopped(Request.Builder request) throws Outcome {
-    long deadlineNs = System.nanoTime() + ASK_NS;
-    while (true) {
-      try {
-        ask(request);
-        return;
-      } catch (Outcome e) {
-        if (e.code() != ErrorCode.RESOURCE_BUSY || System.nanoTime() - deadlineNs >= 0) {
-          throw e;
-        }
-      }
-      LockSupport.parkNanos(POLL_NS);
+    for (DaemonRow daemon : own) {
+      Rebuild.askOnceStopped(
+          connection,
+          Request.newBuilder()
+              .setForgetDaemon(ForgetDaemon.newBuilder().setDaemon(daemon.getDaemon())));
     }
   }
 
@@ -118,11 +107,11 @@ final class Departure {
     return connection.status(ASK_NS);
   }
 
-  /** The storage daemon of this machine. */
-  private Optional<DaemonRow> own(ClusterStatusReply status) {
+  /** The storage daemons of this machine. */
+  private List<DaemonRow> own(ClusterStatusReply status) {
     return status.getDaemonsList().stream()
         .filter(daemon -> daemon.getMachine().equals(machine))
-        .findFirst();
+        .toList();
   }
 
   /** A volume for which the other machines are too few. */

@@ -27,22 +27,23 @@ public record KnownMasters(ClusterDirectory directory) {
     return directory.data(ClusterDirectory.MASTER);
   }
 
-  private Path storage() {
-    return directory.data(ClusterDirectory.STORAGE);
-  }
-
   /**
    * The addresses that the storage daemon heard last; with a single master, those of the joining.
    */
   private List<String> latest() throws IOException {
-    List<String> heard = StorageDirectory.mastersOf(storage());
+    List<String> heard = directory.heardMasters();
     return heard.isEmpty() ? Files.readAllLines(directory.mastersFile()) : heard;
   }
 
   /** Whether this machine has stored data of the cluster, and has no data of a master. */
   boolean hasOnlyStorage() {
     try {
-      return MasterDirectory.clusterOf(own()) == 0 && StorageDirectory.clusterOf(storage()) != 0;
+      for (String role : directory.storages()) {
+        if (StorageDirectory.clusterOf(directory.data(role)) != 0) {
+          return MasterDirectory.clusterOf(own()) == 0;
+        }
+      }
+      return false;
     } catch (IOException | Outcome e) {
       // The process of a damaged directory says what is wrong, and the other one can run.
       return false;
@@ -106,8 +107,10 @@ public record KnownMasters(ClusterDirectory directory) {
     DurableFiles.replace(
         directory.mastersFile(),
         (String.join("\n", addresses) + "\n").getBytes(StandardCharsets.UTF_8));
-    if (!StorageDirectory.mastersOf(storage()).isEmpty()) {
-      StorageDirectory.keepMasters(storage(), addresses);
+    for (String role : directory.storages()) {
+      if (!StorageDirectory.mastersOf(directory.data(role)).isEmpty()) {
+        StorageDirectory.keepMasters(directory.data(role), addresses);
+      }
     }
   }
 }

@@ -6,6 +6,7 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.cluster.DiskList;
 import io.lockstep.tools.config.SecretFile;
 import io.lockstep.tools.process.PrivateDirectory;
 import io.lockstep.tools.quickstart.DemoVolume;
@@ -20,6 +21,7 @@ import io.lockstep.wire.message.MasterRow;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,8 +29,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
- * The part of a cluster that runs on this machine: a storage daemon, and on the first machines a
- * master. Confined to its caller.
+ * The part of a cluster that runs on this machine: a storage daemon for each disk, and on the first
+ * machines a master. Confined to its caller.
  */
 public final class Machine {
   private static final long READY_NS = TimeUnit.SECONDS.toNanos(60);
@@ -51,7 +53,12 @@ public final class Machine {
 
   /** Makes this the first machine of a new cluster, and starts it. */
   public void init(MachineFile self) throws IOException, UserError, Outcome {
-    prepare(self, List.of(self.masterAddress()));
+    init(self, List.of());
+  }
+
+  /** The same, with the data on these disks. */
+  public void init(MachineFile self, List<Path> disks) throws IOException, UserError, Outcome {
+    prepare(self, List.of(self.masterAddress()), disks);
     PrivateDirectory.make(directory.data(ClusterDirectory.MASTER));
     Enrolment.first(self.name(), directory);
     start();
@@ -66,7 +73,16 @@ public final class Machine {
    */
   public void join(JoinToken token, MachineFile self, int masters)
       throws IOException, UserError, Outcome {
-    prepare(self, token.getMastersList());
+    join(token, self, masters, List.of());
+  }
+
+  /** The same, with the data on these disks. */
+  public void join(JoinToken token, MachineFile self, int masters, List<Path> disks)
+      throws IOException, UserError, Outcome {
+    if (!token.getName().isEmpty() && !disks.isEmpty()) {
+      throw UserError.misuse("this token is for a client, which stores nothing; leave --disk out");
+    }
+    prepare(self, token.getMastersList(), disks);
     progress.accept("asking " + String.join(", ", token.getMastersList()) + " for a certificate");
     if (!Enrolment.join(token, self.name(), directory).may(Role.STORAGE)) {
       directory.becomeLatest();
@@ -115,14 +131,15 @@ public final class Machine {
     start();
   }
 
-  private void prepare(MachineFile self, List<String> masters) throws IOException, UserError {
+  private void prepare(MachineFile self, List<String> masters, List<Path> disks)
+      throws IOException, UserError {
     if (directory.exists()) {
       throw UserError.failed(
           "this machine belongs to a cluster already (%s); start it with lockstep cluster start, or"
               + " leave that cluster first with lockstep cluster leave",
           directory.top());
     }
-    PrivateDirectory.make(directory.top());
+    new LocalDisks(directory, progress).begin(disks);
     self.write(directory.machineFile());
     Files.write(directory.mastersFile(), masters);
   }
@@ -138,9 +155,9 @@ public final class Machine {
       return;
     }
     MachineFile self = MachineFile.read(directory.machineFile());
-    startStorage(self);
+    startStorages();
     if (!known.isOwnLost()) {
-      awaitStorage();
+      awaitStorages();
     }
     try {
       if (masters().contains(self.name()) || Files.exists(known.own())) {
@@ -179,27 +196,41 @@ public final class Machine {
       progress.accept("starting the master");
       cluster.start(ClusterDirectory.MASTER, masterWords(self, mastersMax));
     }
-    startStorage(self);
+    startStorages();
     if (master) {
       cluster.awaitReady(ClusterDirectory.MASTER, READY_NS);
     }
-    awaitStorage();
+    awaitStorages();
   }
 
-  private void startStorage(MachineFile self) throws IOException, UserError {
-    if (cluster.live(ClusterDirectory.STORAGE).isEmpty()) {
-      progress.accept("starting storage");
-      cluster.start(ClusterDirectory.STORAGE, storageWords(self));
+  void startStorage(String role) throws IOException, UserError {
+    cluster.start(role, storageWords(MachineFile.read(directory.machineFile()), role));
+  }
+
+  private void startStorages() throws IOException, UserError {
+    for (String role : directory.storages()) {
+      if (cluster.needsStart(role, progress)) {
+        progress.accept("starting " + role);
+        startStorage(role);
+      }
     }
     // Also if the start fails: doctor has to find this machine.
     directory.becomeLatest();
   }
 
-  private void awaitStorage() throws IOException, UserError {
+  private void awaitStorages() throws IOException, UserError {
+    for (String role : directory.storages()) {
+      if (!directory.disks().isMissing(role)) {
+        awaitStorage(role);
+      }
+    }
+  }
+
+  private void awaitStorage(String role) throws IOException, UserError {
     try {
-      cluster.awaitReady(ClusterDirectory.STORAGE, READY_NS);
+      cluster.awaitReady(role, READY_NS);
     } catch (UserError e) {
-      if (cluster.live(ClusterDirectory.STORAGE).isEmpty()) {
+      if (cluster.live(role).isEmpty()) {
         throw e;
       }
       throw UserError.failed(
@@ -209,7 +240,7 @@ public final class Machine {
   }
 
   /**
-   * Makes the calling process the master or the storage daemon of this machine, so that other
+   * Makes the calling process the master or a storage daemon of this machine, so that other
    * commands find it. Returns the options that it must run with.
    */
   public List<String> adopt(String role) throws IOException, UserError {
@@ -220,7 +251,7 @@ public final class Machine {
     }
     known.keepWanted();
     List<String> words =
-        role.equals(ClusterDirectory.MASTER) ? masterWords(self, 0) : storageWords(self);
+        role.equals(ClusterDirectory.MASTER) ? masterWords(self, 0) : storageWords(self, role);
     List<String> options = new ArrayList<>(words.subList(1, words.size()));
     options.addAll(cluster.adopt(role));
     directory.becomeLatest();
@@ -242,11 +273,11 @@ public final class Machine {
     return words;
   }
 
-  private List<String> storageWords(MachineFile self) throws IOException, UserError {
-    List<String> words = new ArrayList<>(words("storage", ClusterDirectory.STORAGE, self));
+  private List<String> storageWords(MachineFile self, String role) throws IOException, UserError {
+    List<String> words = new ArrayList<>(words("storage", role, self));
     words.add("--masters=" + directory.masterAddress());
     words.add("--machine=" + self.name());
-    words.add("--port=" + (self.port() + 1));
+    words.add("--port=" + (self.port() + DiskList.number(role)));
     return words;
   }
 
@@ -255,7 +286,7 @@ public final class Machine {
         command,
         "--data=" + directory.data(role),
         "--host=" + self.listen(),
-        "--name=" + self.name(),
+        "--name=" + (role.equals(ClusterDirectory.MASTER) ? self.name() : self.storageName(role)),
         "--secret-file=" + directory.secretFile());
   }
 
@@ -324,7 +355,7 @@ public final class Machine {
       Departure departure = new Departure(connection, self, progress);
       departure.check(fewerReplicas);
       local.stopMounts();
-      departure.leaveStorage(() -> cluster.stop(List.of(ClusterDirectory.STORAGE)));
+      departure.leaveStorage(() -> cluster.stop(directory.storages()));
       departure.leaveMasters();
     }
     local.stop();
@@ -333,13 +364,15 @@ public final class Machine {
 
   /** Removes what made this machine part of the cluster. Its data is on the others. */
   private void forget() throws IOException {
+    List<Path> data = directory.roles().stream().map(directory::data).toList();
     Enrolment.end(directory);
     Files.deleteIfExists(directory.secretFile());
     Files.deleteIfExists(directory.machineFile());
     Files.deleteIfExists(directory.mastersFile());
     Files.deleteIfExists(directory.wantedMastersFile());
-    for (String role : List.of(ClusterDirectory.MASTER, ClusterDirectory.STORAGE)) {
-      DurableFiles.deleteTree(directory.data(role));
+    Files.deleteIfExists(directory.disks().file());
+    for (Path each : data) {
+      DurableFiles.deleteTree(each);
     }
   }
 }

@@ -1,6 +1,7 @@
 package io.lockstep.tools.machine;
 
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cluster.DiskList;
 import io.lockstep.tools.config.Entries;
 import io.lockstep.tools.config.YamlFile;
 import io.lockstep.wire.HostPort;
@@ -15,9 +16,10 @@ import java.util.regex.Pattern;
  *
  * @param name unique in the cluster
  * @param listen a host name or address of this machine that the other machines reach
- * @param port of its master, if it has one; storage has the next port
+ * @param port of its master, if it has one; its disks have the next ports
  */
 public record MachineFile(String name, String listen, int port) {
+  private static final int NAME_LENGTH_MAX = 64;
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9._-]{1,64}");
   private static final Pattern HOST = Pattern.compile("[^\\s,\\[\\]]{1,255}");
 
@@ -71,5 +73,12 @@ public record MachineFile(String name, String listen, int port) {
   /** host:port of its master. */
   public String masterAddress() {
     return new HostPort(listen, port).toString();
+  }
+
+  /** The name of one of its storage daemons: {@code oak}, {@code oak-disk2}, and so on. */
+  public String storageName(String role) {
+    int number = DiskList.number(role);
+    String suffix = number == 1 ? "" : "-disk" + number;
+    return name.substring(Math.max(0, name.length() + suffix.length() - NAME_LENGTH_MAX)) + suffix;
   }
 }

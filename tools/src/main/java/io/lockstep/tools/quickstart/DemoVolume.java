@@ -90,7 +90,12 @@ public final class DemoVolume {
     return alive(connection.status(ASK_NS));
   }
 
+  /** The disks of one machine count once. */
   private static long alive(ClusterStatusReply status) {
-    return status.getDaemonsList().stream().filter(DaemonRow::getAlive).count();
+    return status.getDaemonsList().stream()
+        .filter(DaemonRow::getAlive)
+        .map(row -> row.getMachine().isEmpty() ? row.getAddress() : row.getMachine())
+        .distinct()
+        .count();
   }
 }

@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 
 /**
  * Starts and stops the processes of a cluster in one directory. Each process is started through the
@@ -90,12 +91,28 @@ public final class LocalCluster {
     start(role, words);
   }
 
+  /** Whether this storage daemon does not run, and can. Says so if its disk is missing. */
+  public boolean needsStart(String role, Consumer<String> progress) throws IOException {
+    if (directory.disks().isMissing(role)) {
+      progress.accept(missingDisk(role));
+      return false;
+    }
+    return live(role).isEmpty();
+  }
+
+  private String missingDisk(String role) {
+    return String.format(
+        "%s cannot start: %s is missing; mount its disk, or for a new disk there: lockstep storage add %s",
+        role, directory.data(role), Shell.quote(directory.data(role).getParent()));
+  }
+
   public void startStorage(String role, String masterAddress) throws IOException {
     start(
         role,
         List.of(
             "storage",
             "--data=" + directory.data(role),
+            "--name=" + role,
             "--masters=" + masterAddress,
             "--secret-file=" + directory.secretFile()));
   }
@@ -168,6 +185,9 @@ public final class LocalCluster {
       throw UserError.failed(
           "%s runs already, as process %d; next: lockstep cluster stop --dir %s",
           role, other.get().pid(), Shell.quote(directory.top()));
+    }
+    if (directory.disks().isMissing(role)) {
+      throw UserError.failed("%s", missingDisk(role));
     }
     List<String> options = prepare(role);
     // The output of this process goes to whoever has started it. An older one would mislead doctor.

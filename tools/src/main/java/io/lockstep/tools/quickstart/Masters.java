@@ -80,7 +80,7 @@ public final class Masters {
       }
       // Stop all: they would call the old port for ever.
       progress.accept("port " + before + " is taken: moving the master to " + port);
-      List<String> callers = new ArrayList<>(ClusterDirectory.STORAGES);
+      List<String> callers = new ArrayList<>(directory.storages());
       callers.add(ClusterDirectory.MOUNT);
       cluster.stop(callers);
     }

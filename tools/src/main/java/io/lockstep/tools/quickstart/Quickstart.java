@@ -84,8 +84,8 @@ public final class Quickstart {
     boolean mounted = prepareMount(mount);
     SecretFile.ensure(directory.secretFile());
     String master = new Masters(cluster).start(masters, progress);
-    for (String role : ClusterDirectory.STORAGES) {
-      if (cluster.live(role).isEmpty()) {
+    for (String role : directory.storages()) {
+      if (cluster.needsStart(role, progress)) {
         progress.accept("starting " + role);
         cluster.startStorage(role, master);
       }
@@ -97,7 +97,7 @@ public final class Quickstart {
           ClusterDirectory.MOUNT, master, DemoVolume.NAME, mount.directory(), List.of("--wait=60"));
     }
     for (String role : directory.roles()) {
-      if (!role.equals(ClusterDirectory.MOUNT)) {
+      if (!role.equals(ClusterDirectory.MOUNT) && !directory.disks().isMissing(role)) {
         cluster.awaitReady(role, READY_NS);
       }
     }

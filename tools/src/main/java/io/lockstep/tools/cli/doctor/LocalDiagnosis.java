@@ -111,6 +111,17 @@ public final class LocalDiagnosis {
       throws UserError, IOException {
     String role = row.role();
     Finding finding = Finding.of(name(role, directory), row.state(), row.next());
+    if (directory.disks().isMissing(role)) {
+      Path disk = directory.data(role).getParent();
+      return finding
+          .because("its disk " + disk + " is not mounted, or has lost its data")
+          .after(
+              "for a new disk there: lockstep storage add "
+                  + Shell.quote(disk)
+                  + " --dir "
+                  + Shell.quote(directory.top())
+                  + "; otherwise mount it, then");
+    }
     if (row.state() != ProcessState.DEAD) {
       return finding;
     }
@@ -132,8 +143,10 @@ public final class LocalDiagnosis {
     if (!directory.isMachine()) {
       return role;
     }
-    String machine = MachineFile.read(directory.machineFile()).name();
-    return role.equals(ClusterDirectory.MASTER) ? MasterViews.named(machine) : machine;
+    MachineFile self = MachineFile.read(directory.machineFile());
+    return role.equals(ClusterDirectory.MASTER)
+        ? MasterViews.named(self.name())
+        : self.storageName(role);
   }
 
   /** Says why a process has ended, by the last lines of its output and of its log. */

@@ -56,7 +56,7 @@ public final class NextStep {
   private static String toStart(String ofQuickstart, Optional<ClusterDirectory> local)
       throws UserError {
     return local.filter(ClusterDirectory::isMachine).isPresent()
-        ? "next, on each machine concerned: lockstep cluster start"
+        ? "next: on each machine concerned: lockstep cluster start"
         : of(ofQuickstart, local);
   }
 
@@ -100,7 +100,7 @@ public final class NextStep {
     try {
       List<ClusterDirectory> quickstarts = new ArrayList<>(ClusterDirectory.started());
       if (directory != null) {
-        quickstarts.add(new ClusterDirectory(directory));
+        quickstarts.add(0, new ClusterDirectory(directory));
       }
       for (ClusterDirectory each : quickstarts) {
         boolean started = each.isMachine() || each.masterPort().kept() != 0;

@@ -1,0 +1,141 @@
+package io.lockstep.tools.machine;
+
+import io.lockstep.core.DurableFiles;
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.cluster.DiskList;
+import io.lockstep.tools.process.PrivateDirectory;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/**
+ * Gives disks to a machine or a quickstart. The data goes into a directory of its own on the disk.
+ * So other files there are never touched, and a disk that is not mounted is told from an empty one.
+ * Immutable.
+ */
+record LocalDisks(ClusterDirectory directory, Consumer<String> progress) {
+  private static final String DATA = "lockstep";
+
+  /** The disks of a new machine; none = its own directory. */
+  void begin(List<Path> given) throws IOException, UserError {
+    Map<String, Path> disks = new LinkedHashMap<>();
+    for (Path disk : given) {
+      Path data = data(disk);
+      if (disks.containsValue(data)) {
+        throw UserError.misuse("--disk %s is given twice", disk);
+      }
+      disks.put(admit(data, disks), data);
+    }
+    for (Path data : disks.values()) {
+      make(data);
+    }
+    PrivateDirectory.make(directory.top());
+    if (disks.isEmpty()) {
+      Files.deleteIfExists(directory.disks().file());
+    } else {
+      directory.disks().write(disks);
+    }
+  }
+
+  /**
+   * Returns the role of its daemon. A disk at a known place keeps its role, so this can be
+   * repeated.
+   */
+  String add(Path disk) throws IOException, UserError {
+    Path data = data(disk);
+    Map<String, Path> disks = directory.disks().read();
+    Optional<String> known =
+        disks.keySet().stream().filter(role -> disks.get(role).equals(data)).findFirst();
+    String role = known.isPresent() ? known.get() : admit(data, disks);
+    make(data);
+    disks.put(role, data);
+    directory.disks().write(disks);
+    return role;
+  }
+
+  void remove(String role) throws IOException {
+    Map<String, Path> disks = directory.disks().read();
+    Path data = directory.top().resolve(disks.remove(role));
+    directory.disks().write(disks);
+    progress.accept(data + " is no longer used, and may be deleted");
+  }
+
+  private static void make(Path data) throws IOException {
+    PrivateDirectory.make(data);
+    DurableFiles.sync(data.getParent());
+  }
+
+  private static Path data(Path disk) throws IOException, UserError {
+    if (!Files.isDirectory(disk)) {
+      throw UserError.misuse(
+          "%s is no directory; expected the directory at which a disk is mounted", disk);
+    }
+    Path real = disk.toRealPath();
+    if (!real.toString().matches(".*")) {
+      throw UserError.misuse("%s has a line break in its name; mount the disk elsewhere", disk);
+    }
+    if (isVolume(real)) {
+      throw UserError.misuse("%s is in a volume of Lockstep; expected a local disk", disk);
+    }
+    return real.resolve(DATA);
+  }
+
+  /** Checks a new disk against the others, and returns its role. */
+  private String admit(Path data, Map<String, Path> others) throws IOException, UserError {
+    if (Files.exists(data, LinkOption.NOFOLLOW_LINKS) && !isEmptyDirectory(data)) {
+      throw UserError.failed(
+          "%s is in use or has old data; choose another disk, or move that away", data);
+    }
+    int number = 1;
+    for (Map.Entry<String, Path> each : others.entrySet()) {
+      Path other = directory.top().resolve(each.getValue());
+      if (data.startsWith(other)) {
+        throw UserError.misuse(
+            "%s is inside the data of %s; expected another disk", data.getParent(), each.getKey());
+      }
+      number = Math.max(number, DiskList.number(each.getKey()) + 1);
+    }
+    warnIfShared(data.getParent(), others);
+    return ClusterDirectory.STORAGE + (number == 1 ? "" : "-" + number);
+  }
+
+  private void warnIfShared(Path disk, Map<String, Path> others) throws IOException {
+    for (Path data : others.values()) {
+      Path other = directory.top().resolve(data).getParent();
+      if (Files.exists(other) && device(other).equals(device(disk))) {
+        progress.accept(
+            "warning: "
+                + disk
+                + " and "
+                + other
+                + " are on one filesystem, whose space is counted twice");
+        return;
+      }
+    }
+  }
+
+  private static boolean isVolume(Path path) throws IOException {
+    return Files.getFileStore(path).type().equals("fuse.lockstep");
+  }
+
+  private static Object device(Path path) throws IOException {
+    return Files.getAttribute(path, "unix:dev");
+  }
+
+  private static boolean isEmptyDirectory(Path path) throws IOException {
+    if (!Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS) || isVolume(path)) {
+      return false;
+    }
+    try (Stream<Path> files = Files.list(path)) {
+      return files.findAny().isEmpty();
+    }
+  }
+}
