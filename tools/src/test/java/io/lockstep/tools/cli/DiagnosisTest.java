@@ -86,7 +86,7 @@ class DiagnosisTest {
                     .setMode(MemberMode.RW.number()))
             .build();
     return ClusterStatusReply.newBuilder()
-        .addVolumes(VolumeRow.newBuilder().setName("demo").addSets(set))
+        .addVolumes(VolumeRow.newBuilder().setName("demo").setReplicas(3).addSets(set))
         .addAllDaemons(List.of(daemons))
         .addDaemons(daemon(TWO, "storage-2", true))
         .addDaemons(daemon(THREE, "storage-3", true))

@@ -16,7 +16,7 @@ class KnownMastersTest {
 
   KnownMastersTest(@TempDir Path top) throws IOException {
     directory = new ClusterDirectory(top);
-new MachineFile("a", "a", 1).write(directory.machineFile());
+    new MachineFile("a", "a", 1).write(directory.machineFile());
     known = new KnownMasters(directory);
     known.replace(List.of("a:1"));
   }
