@@ -485,6 +485,7 @@ final class Control {
       reply.setRegister(true);
     } else if (Replies.isOk(outcome)) {
       daemons.onHeartbeat(said, ports.nowNs());
+      settler.maybeFetchMissing(said.getReplicasList());
       sessions.onSetsWithoutInodes(status.setsWithoutInodes());
       board.onHeard(id, said.getIncarnation(), said.getReplicasList());
     }

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.function.Predicate;
 
 /**
  * One disk, which outlives the runs of its daemon. Data is durable after a sync of its file, names
@@ -34,6 +35,7 @@ public final class SimDisk {
   private long allocationsToFull = -1;
 
   private Runnable fill = () -> {};
+  private Predicate<Path> broken = path -> false;
   private long byteNs;
   private long bytesRead;
   private int syncFailures;
@@ -93,6 +95,11 @@ public final class SimDisk {
     syncFailures = count;
   }
 
+  /** From now on, these files cannot be opened. */
+  public void breakFiles(Predicate<Path> which) {
+    broken = which;
+  }
+
   /** The next {@code count} synced writes of rows fail. */
   public void failRows(int count) {
     rowFailures = count;
@@ -133,6 +140,7 @@ public final class SimDisk {
 
   /** Cancels all faults of this disk. */
   public void heal() {
+    broken = path -> false;
     byteNs = 0;
     syncFailures = 0;
     rowFailures = 0;
@@ -165,6 +173,12 @@ public final class SimDisk {
     if (operationsToCut >= 0 && operationsToCut-- == 0) {
       operationsToCut = -1;
       throw new PowerCut(host);
+    }
+  }
+
+  void onOpen(Path file) throws IOException {
+    if (broken.test(file)) {
+      throw new IOException("Input/output error");
     }
   }
 

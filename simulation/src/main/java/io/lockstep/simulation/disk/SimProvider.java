@@ -65,6 +65,7 @@ final class SimProvider extends FileSystemProvider {
   public FileChannel newFileChannel(
       Path path, Set<? extends OpenOption> options, FileAttribute<?>... attributes)
       throws IOException {
+    system.disk().onOpen(path);
     SimPath name = (SimPath) path;
     SimFileSystem.Node node = system.node(name);
     if (node == null) {

@@ -109,7 +109,11 @@ final class ImageCase implements AutoCloseable {
   }
 
   void write(String name, long offset, int length, boolean sync) {
-    assertThat(run(writer(), () -> writeNow(name, offset, length, sync))).isEqualTo(ErrorCode.OK);
+    assertThat(tryWrite(name, offset, length, sync)).isEqualTo(ErrorCode.OK);
+  }
+
+  ErrorCode tryWrite(String name, long offset, int length, boolean sync) {
+    return run(writer(), () -> writeNow(name, offset, length, sync));
   }
 
   /** Writes a block of the image that reaches only one member, and kills the writer. */

@@ -1,6 +1,7 @@
 package io.lockstep.storage.heal;
 
 import io.lockstep.storage.marks.DirtyMark;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -8,5 +9,16 @@ import org.jspecify.annotations.Nullable;
  *
  * @param pendingVersion version of the pending mark about that member; 0 = none
  * @param dirty the object's dirty mark on the listed member, or null
+ * @param missing whether heal has given up on the listed copy (I14)
+ * @param missedBy all members that the listed copy has a pending mark about
  */
-public record Found(long inode, long pendingVersion, @Nullable DirtyMark dirty) {}
+public record Found(
+    long inode,
+    long pendingVersion,
+    @Nullable DirtyMark dirty,
+    boolean missing,
+    Set<Integer> missedBy) {
+  public Found(long inode, long pendingVersion, @Nullable DirtyMark dirty) {
+    this(inode, pendingVersion, dirty, false, Set.of());
+  }
+}

@@ -3,6 +3,7 @@ package io.lockstep.storage.heal;
 import io.lockstep.core.Range;
 import io.lockstep.core.Token;
 import io.lockstep.storage.marks.DirtyMark;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,6 +32,17 @@ public sealed interface HealEffect {
    */
   record Begin(
       long inode, long task, SourceState source, @Nullable DirtyMark sourceDirty, boolean continues)
+      implements HealEffect {}
+
+  /**
+   * Durably marks the local object as missing (I14): {@code onDone}.
+   *
+   * @param missedBy members that a source has a pending mark about
+   * @param last whether no source has the object, and this member has missed no write of it. Then a
+   *     whole copy stays as it is
+   */
+  record GiveUp(
+      long inode, long task, @Nullable DirtyMark sourceDirty, Set<Integer> missedBy, boolean last)
       implements HealEffect {}
 
   /** Deletes the local object with this token, as the source has done: {@code onDone}. */

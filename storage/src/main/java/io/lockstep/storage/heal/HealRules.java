@@ -60,6 +60,16 @@ public class HealRules {
     return inStep ? unsettled : unsettled.union(own.missed()).union(source.missed());
   }
 
+  /** I14: whether a copy that has missed no write stays whole if all sources miss the object. */
+  public boolean keepsLastCopy() {
+    return true;
+  }
+
+  /** I14: whether a member in step refuses changes of an object that it misses. */
+  public boolean refusesChangesOfMissing() {
+    return true;
+  }
+
   /** Whether a repair goes on where the last try stopped. */
   public boolean keepsPosition() {
     return true;

@@ -9,7 +9,10 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,6 +29,9 @@ import org.jspecify.annotations.Nullable;
  * <p>A comparison of all objects goes on where the last one was interrupted. What this member has
  * missed of the earlier objects since then is marked, as with a replica that was whole.
  *
+ * <p>If only a few objects are left, and a bad copy has failed each of them again and again, the
+ * next sweep gives up on them (I14).
+ *
  * <p>Confined to the control agent.
  */
 public final class Healer {
@@ -39,6 +45,12 @@ public final class Healer {
   private static final int FAILURES_IN_A_ROW_MAX = 64;
 
   private static final int FAILED_MAX = 4096;
+
+  /** With more bad objects than this, a disk is at fault, and the member stays out of step. */
+  public static final int MISSING_MAX = 32;
+
+  /** With the pauses between them, about 3 s. */
+  private static final int STRIKES_MAX = 5;
 
   private static final long PAUSE_MIN_NS = 100_000_000L;
   private static final long PAUSE_MAX_NS = 5_000_000_000L;
@@ -62,9 +74,21 @@ public final class Healer {
     final Map<Integer, Long> pendingVersions = new TreeMap<>();
     @Nullable DirtyMark ownDirty;
     @Nullable DirtyMark sourceDirty;
+    final Set<Integer> missedBy = new TreeSet<>();
+    int missingSources;
+  }
+
+  /**
+   * The last repair of an object, which has failed. Immutable.
+   *
+   * @param strikes how many repairs in a row have failed because of a bad copy
+   */
+  private record Failure(boolean comparesAll, int strikes) {
+    static final Failure NONE = new Failure(false, 0);
   }
 
   private final List<Integer> sources;
+  private final BooleanSupplier mayGiveUp;
 
   /** All objects up to this inode were compared once. Behind it, unmarked ones are repaired too. */
   private long compared;
@@ -77,6 +101,7 @@ public final class Healer {
   private boolean failedInSweep;
   private int failuresInARow;
   private boolean abandoned;
+  private boolean givingUp;
   private boolean listsAll;
   private int pagesAwaited;
   private boolean pageFailed;
@@ -91,18 +116,23 @@ public final class Healer {
   private final ArrayDeque<Map.Entry<Long, Item>> waiting = new ArrayDeque<>();
   private final Map<Long, ObjectRepair> repairs = new HashMap<>();
 
-  /** The objects whose last repair failed, and whether it had to compare all their bytes. */
-  private final Map<Long, Boolean> failed = new HashMap<>();
+  private final Map<Long, Failure> failed = new HashMap<>();
+
+  /** A healer that gives up on no object. */
+  public Healer(List<Integer> sources, long compared) {
+    this(sources, compared, () -> false);
+  }
 
   /**
    * @param sources ids of the RW members
    * @param compared the last {@link HealEffect.Compared} of this replica; 0 = there was none, ALL =
    *     the replica was whole
    */
-  public Healer(List<Integer> sources, long compared) {
+  public Healer(List<Integer> sources, long compared, BooleanSupplier mayGiveUp) {
     Check.that(!sources.isEmpty(), "nothing to heal from");
     this.sources = List.copyOf(sources);
     this.compared = compared;
+    this.mayGiveUp = mayGiveUp;
   }
 
   public State state() {
@@ -131,11 +161,15 @@ public final class Healer {
     }
     if (code.isOk()) {
       for (Found found : page) {
+        // A source lists what it misses itself, too.
+        boolean suspect = firstSweep && (listsAll || !found.missing() || found.dirty() != null);
         boolean wanted =
-            found.pendingVersion() != 0 || firstSweep || failed.containsKey(found.inode());
+            found.pendingVersion() != 0 || suspect || failed.containsKey(found.inode());
         if (wanted) {
           Item item = window.computeIfAbsent(found.inode(), i -> new Item());
           item.sourceDirty = DirtyMark.newer(item.sourceDirty, found.dirty());
+          item.missedBy.addAll(found.missedBy());
+          item.missingSources += found.missing() ? 1 : 0;
           if (found.pendingVersion() != 0) {
             item.pendingVersions.put(member, found.pendingVersion());
           }
@@ -205,6 +239,10 @@ public final class Healer {
     failedInSweep = false;
     failuresInARow = 0;
     abandoned = false;
+    givingUp =
+        mayGiveUp.getAsBoolean()
+            && failed.size() <= MISSING_MAX
+            && failed.values().stream().allMatch(failure -> failure.strikes() >= STRIKES_MAX);
     return listWindow();
   }
 
@@ -286,11 +324,14 @@ public final class Healer {
               item.pendingVersions,
               item.ownDirty,
               item.sourceDirty);
-      if (listsAll || failed.getOrDefault(repair.inode(), false)) {
+      if (listsAll || failed.getOrDefault(repair.inode(), Failure.NONE).comparesAll()) {
         repair.compareAll();
       }
       repairs.put(task, repair);
-      effects.add(repair.start());
+      effects.add(
+          givingUp && failed.containsKey(repair.inode())
+              ? repair.giveUp(item.missedBy, item.missingSources == sources.size())
+              : repair.start());
     }
     return repairs.isEmpty() ? onWindowDone() : effects;
   }
@@ -318,7 +359,10 @@ public final class Healer {
     } else {
       failedInSweep = true;
       failuresInARow++;
-      failed.put(repair.inode(), repair.comparesAll());
+      boolean badCopy =
+          repair.failure() == ErrorCode.IO_ERROR || repair.failure() == ErrorCode.CORRUPT;
+      int strikes = badCopy ? failed.getOrDefault(repair.inode(), Failure.NONE).strikes() + 1 : 0;
+      failed.put(repair.inode(), new Failure(repair.comparesAll(), strikes));
       if (failuresInARow >= FAILURES_IN_A_ROW_MAX || failed.size() >= FAILED_MAX) {
         abandoned = true;
         waiting.clear();

@@ -19,6 +19,7 @@ import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -63,7 +64,9 @@ final class ObjectRepair {
     FINISH,
     /** Deletes the local object, which is deleted at the source. */
     DELETE,
-    /** The object equals the source. */
+    /** Marks the local object as missing. */
+    GIVE_UP,
+    /** The object equals the source, or is marked as missing. */
     DONE,
     /** The repair failed. The object stays marked. */
     FAILED;
@@ -92,7 +95,10 @@ final class ObjectRepair {
   private int blocksAsked;
   private boolean whole;
   private boolean sharing;
-  private boolean deleted;
+
+  /** False if the object is deleted or missing. */
+  private boolean endsWhole = true;
+
   private ErrorCode failure = ErrorCode.OK;
   private final ArrayDeque<Range> differing = new ArrayDeque<>();
   private final ArrayDeque<Map.Entry<Integer, Long>> toClear = new ArrayDeque<>();
@@ -169,6 +175,18 @@ final class ObjectRepair {
     return new StatSource(inode, task, member());
   }
 
+  /**
+   * In place of {@link #start}. The local mark then stands for the pending marks of the sources.
+   */
+  HealEffect giveUp(Set<Integer> missedBy, boolean missingAtAllSources) {
+    state = State.GIVE_UP;
+    endsWhole = false;
+    // A missed write leaves a pending mark on every source (P2).
+    boolean missedNothing = !whole && pendingVersions.size() < sources.size();
+    return new HealEffect.GiveUp(
+        inode, task, sourceDirty, missedBy, missingAtAllSources && missedNothing);
+  }
+
   @Nullable HealEffect onStat(ErrorCode code, SourceState found) {
     Check.that(state == State.STAT, "state of object %x arrived in %s", inode, state);
     if (!code.isOk()) {
@@ -176,7 +194,7 @@ final class ObjectRepair {
     }
     if (found.tombstone()) {
       state = State.DELETE;
-      deleted = true;
+      endsWhole = false;
       return new DeleteLocal(inode, task, found.newest());
     }
     sourceSize = found.sizeBytes();
@@ -229,7 +247,7 @@ final class ObjectRepair {
     return switch (state) {
       case BEGIN -> onBegun(code, Regions.ALL);
       case COPY -> code.isOk() ? copyOrCompare() : nextSource(code);
-      case SYNC, DELETE -> code.isOk() ? beginClearing() : fail(code);
+      case SYNC, DELETE, GIVE_UP -> code.isOk() ? beginClearing() : fail(code);
       case CLEAR_PENDING -> code.isOk() ? clearNext() : fail(code);
       case FINISH -> code.isOk() ? end() : fail(code);
       case STAT, SHARE, COMPARE, DONE, FAILED ->
@@ -245,7 +263,7 @@ final class ObjectRepair {
     Check.that(state == State.BEGIN, "object %x was begun in %s", inode, state);
     scope = toCompare;
     if (code == ErrorCode.OBJECT_DELETED) {
-      deleted = true;
+      endsWhole = false;
       return beginClearing();
     }
     return code.isOk() ? copyOrCompare() : fail(code);
@@ -302,7 +320,7 @@ final class ObjectRepair {
       state = State.CLEAR_PENDING;
       return new ClearPendingAt(inode, task, next.getKey(), next.getValue());
     }
-    if (deleted) {
+    if (!endsWhole) {
       return end();
     }
     state = State.FINISH;

@@ -10,5 +10,15 @@ public enum Copy {
    * A sync of the bytes failed. What is read may exist in memory only, and be gone after a power
    * failure. So a heal must not rely on these bytes, not even in a later run.
    */
-  LOST
+  LOST,
+  /**
+   * Heal has given up (I14). The bytes are as little to be trusted as lost ones, and may also lack
+   * writes that were synced. Stored from feature level 2 on.
+   */
+  MISSING;
+
+  /** Whether a repair must delete the bytes before it begins. */
+  public boolean isUntrusted() {
+    return this == LOST || this == MISSING;
+  }
 }

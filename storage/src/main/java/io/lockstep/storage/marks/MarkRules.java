@@ -196,7 +196,7 @@ public class MarkRules {
       next = next.withNewest(newest);
     }
     next = next.withDirty(DirtyMark.newer(marks.dirty(), sourceDirty));
-    next = next.withCopy(marks.copy() == Copy.LOST ? Copy.LOST : Copy.HALF);
+    next = next.withCopy(marks.copy().isUntrusted() ? marks.copy() : Copy.HALF);
     List<Integer> untold = missedBy.stream().filter(member -> isUntold(marks, member)).toList();
     next = renewPending(next, untold, epoch);
     return new Admit(next, !next.equals(marks));
@@ -216,6 +216,25 @@ public class MarkRules {
     return new Admit(next, !next.equals(marks));
   }
 
+  /**
+   * Heal gives up on the object (I14). The copy still takes over the marks of its sources, as in
+   * {@link #onRepairBegin}: it may become the only one that tells others what they have missed.
+   */
+  public final ObjectMarks onGivenUp(
+      ObjectMarks marks,
+      @Nullable DirtyMark sourceDirty,
+      Collection<Integer> missedBy,
+      long epoch) {
+    return onRepairBegin(marks, marks.newest(), sourceDirty, missedBy, epoch) instanceof Admit admit
+        ? admit.marks().withCopy(afterGivingUp())
+        : marks;
+  }
+
+  /** The master has settled the other copies of a missing object, and knows its size. */
+  public final ObjectMarks onSettledElsewhere(ObjectMarks marks) {
+    return marks.withDirty(null);
+  }
+
   /** The bytes are about to be deleted. The copy is not whole until a heal has ended. */
   public final Admit onRenewal(ObjectMarks marks) {
     if (marks.tombstone()) {
@@ -228,7 +247,8 @@ public class MarkRules {
 
   /** A sync of the bytes failed. Neither this run nor a later one may trust them. */
   public final Decision onSyncFailed(ObjectMarks marks) {
-    ObjectMarks next = marks.tombstone() ? marks : marks.withCopy(afterFailedSync(marks));
+    ObjectMarks next =
+        marks.tombstone() || marks.isMissing() ? marks : marks.withCopy(afterFailedSync(marks));
     return new Admit(next, !next.equals(marks));
   }
 
@@ -268,6 +288,11 @@ public class MarkRules {
    */
   public boolean letsMountClearResidue() {
     return false;
+  }
+
+  /** I14: the state of a copy that cannot be healed. */
+  protected Copy afterGivingUp() {
+    return Copy.MISSING;
   }
 
   /** The state of the copy after a failed sync. */

@@ -13,7 +13,8 @@ import java.util.TreeMap;
  *
  * <pre>
  * u8  version: 1, or 2 if regions follow (from feature level 2 on)
- * u8  flags: 1 tombstone, 2 present, 4 healing, 8 dirty, 16 lost (beside healing)
+ * u8  flags: 1 tombstone, 2 present, 4 healing, 8 dirty, 16 lost (beside healing),
+ *            32 missing (beside healing; from feature level 2 on)
  * u64 newest.term   u64 newest.sequence
  * u64 versions      u64 size
  * if dirty:  u64 token.term  u64 token.sequence  u64 cycle  u32 layer
@@ -34,6 +35,7 @@ public final class MarksFormat {
   private static final int HEALING = 4;
   private static final int DIRTY = 8;
   private static final int LOST = 16;
+  private static final int MISSING = 32;
   private static final int FIXED_BYTES = 2 + 4 * 8 + 1;
   private static final int DIRTY_BYTES = 3 * 8 + 4;
   private static final int PENDING_BYTES = 4 + 2 * 8;
@@ -57,6 +59,7 @@ public final class MarksFormat {
             | (marks.present() ? PRESENT : 0)
             | (marks.healing() ? HEALING : 0)
             | (marks.copy() == Copy.LOST ? LOST : 0)
+            | (marks.isMissing() ? MISSING : 0)
             | (dirty != null ? DIRTY : 0);
     bytes.put((byte) (regions.length == 0 ? PLAIN : WITH_REGIONS)).put((byte) flags);
     putToken(bytes, marks.newest());
@@ -137,6 +140,9 @@ public final class MarksFormat {
   private static Copy copy(int flags) {
     if ((flags & HEALING) == 0) {
       return Copy.WHOLE;
+    }
+    if ((flags & MISSING) != 0) {
+      return Copy.MISSING;
     }
     return (flags & LOST) == 0 ? Copy.HALF : Copy.LOST;
   }

@@ -70,6 +70,10 @@ public record ObjectMarks(
     return copy != Copy.WHOLE;
   }
 
+  public boolean isMissing() {
+    return copy == Copy.MISSING;
+  }
+
   /** Whether the object belongs in the index of marked objects. */
   public boolean isMarked() {
     return dirty != null || healing() || !pending.isEmpty();
@@ -118,7 +122,7 @@ public record ObjectMarks(
 
   /** A lost copy may differ anywhere. */
   ObjectMarks withCopy(Copy now) {
-    MarkedRegions where = now == Copy.LOST ? regions.onRepair(Regions.ALL) : regions;
+    MarkedRegions where = now.isUntrusted() ? regions.onRepair(Regions.ALL) : regions;
     return new ObjectMarks(newest, dirty, pending, versions, tombstone, now, present, size, where);
   }
 

@@ -2,10 +2,12 @@ package io.lockstep.storage.server;
 
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Totals;
+import io.lockstep.storage.heal.Healer;
 import io.lockstep.storage.registry.ReplicaRecord;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.repair.HealRunner;
+import io.lockstep.storage.server.replicas.Census;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ListActivityReply;
 import io.lockstep.wire.message.ReplicaRow;
@@ -20,14 +22,14 @@ final class ReplicaRows {
 
   /** Called on the control agent. */
   static List<ReplicaRow> of(
-      DaemonContext context, ReplicaKeeper replicas, Map<Long, HealRunner> heals) {
+      DaemonContext context, ReplicaKeeper replicas, Map<Long, HealRunner> heals, Census census) {
     List<ReplicaRow> rows = new ArrayList<>();
     for (ReplicaRecord record : replicas.records()) {
       ReplicaRow.Builder row =
           ReplicaRow.newBuilder().setSet(record.set()).setState(record.state().name());
       Replica replica = context.replicas().get(record.set());
       if (replica != null) {
-        fill(row, replica);
+        fill(row.setCounting(census.isCounting()), replica);
         if (replica.view().mode() != MemberMode.RW) {
           replica.stalls.rows(context.nowNs()).forEach(row::setHealStall);
         }
@@ -67,7 +69,10 @@ final class ReplicaRows {
     if (replica.isLost()) {
       row.setState("LOST");
     }
+    List<Long> missing = replica.missing.inodes();
     row.setEpoch(replica.view().epoch())
+        .setMissingObjects(missing.size())
+        .addAllMissingInodes(missing.stream().limit(Healer.MISSING_MAX).toList())
         .setObjects(Math.max(0, replica.objects.sum()))
         .setDirty(Math.max(0, replica.dirty.sum()))
         .setPending(Math.max(0, replica.pending.sum()))

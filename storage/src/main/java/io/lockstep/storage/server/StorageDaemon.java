@@ -267,7 +267,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
   /** What the daemon is doing. Call it on the control agent. */
   public StorageReport report() {
     boolean heard = registration != null && registration.isHeard();
-    return StorageReport.of(context, heard, ReplicaRows.of(context, replicas, heals));
+    return StorageReport.of(context, heard, ReplicaRows.of(context, replicas, heals, census));
   }
 
   /** Counters by name. */
@@ -299,7 +299,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
             master,
             configs,
             address,
-            () -> ReplicaRows.of(context, replicas, heals),
+            () -> ReplicaRows.of(context, replicas, heals, census),
             this::onRegistered,
             names -> whenRevoked.accept(names),
             onFatal);
@@ -547,7 +547,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     } else if (inStep.add(replica.set)) {
       if (running != null && !replica.isLost()) {
         // This configuration has overtaken the answer to the heal's report.
-        replica.note("");
+        replica.onHealed();
       }
       replicas.onInStep(replica.set);
       scrubber.tick();

@@ -5,7 +5,6 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
-import io.lockstep.storage.marks.Copy;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.marks.Regions;
 import io.lockstep.wire.Payload;
@@ -137,7 +136,7 @@ public final class StoredObject {
    * an earlier run. The object is {@link #renew renewed} before anything is added to it.
    */
   public boolean isLost() {
-    return backing.failure() != null || (marks.copy() == Copy.LOST && !repair.isRenewed());
+    return backing.failure() != null || (marks.copy().isUntrusted() && !repair.isRenewed());
   }
 
   /** Whether a file of a settled record is missing or has another size: damage (P15). */

@@ -54,6 +54,9 @@ class MarksFormatTest {
     assertThat(HexFormat.of().formatHex(MarksFormat.encode(lost)))
         .isEqualTo("01" + "14" + "00".repeat(32) + "00");
     assertThat(MarksFormat.decode(MarksFormat.encode(lost))).isEqualTo(lost);
+    ObjectMarks missing = ObjectMarks.NONE.withCopy(Copy.MISSING);
+    assertThat(HexFormat.of().formatHex(MarksFormat.encode(missing))).startsWith("0124");
+    assertThat(MarksFormat.decode(MarksFormat.encode(missing))).isEqualTo(missing);
   }
 
   @Test

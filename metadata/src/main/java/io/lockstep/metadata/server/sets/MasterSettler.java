@@ -15,6 +15,7 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ListMarks;
 import io.lockstep.wire.message.ListMarksReply;
 import io.lockstep.wire.message.ObjectState;
+import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayDeque;
@@ -52,12 +53,16 @@ public final class MasterSettler {
   /** The same for later sweeps, which hold up nobody. */
   private static final long LATER_WAIT_NS = TimeUnit.SECONDS.toNanos(10);
 
+  /** Between two tries to fetch a missing object. */
+  private static final long FETCH_NS = TimeUnit.SECONDS.toNanos(30);
+
   /** Since when a closed set has been settling at this epoch. */
   private record Closed(long epoch, long sinceNs) {}
 
   private final MasterContext ports;
   private final Lockd lockd;
   private final Map<Long, Closed> closed = new HashMap<>();
+  private final Map<Long, Long> fetchedNs = new HashMap<>();
   private final Namespace namespace;
   private final ArrayDeque<Runnable> waiting = new ArrayDeque<>();
   private final long patienceNs;
@@ -96,6 +101,19 @@ public final class MasterSettler {
    */
   public void onHalfCopies(LongConsumer then) {
     onHalfCopy = then;
+  }
+
+  /** Has lockd settle the objects that a daemon misses, so that it fetches them (I14). */
+  public void maybeFetchMissing(List<ReplicaRow> replicas) {
+    long nowNs = ports.nowNs();
+    fetchedNs.values().removeIf(thenNs -> nowNs - thenNs >= FETCH_NS);
+    for (ReplicaRow replica : replicas) {
+      for (long inode : replica.getMissingInodesList()) {
+        if (!replica.getHealing() && fetchedNs.putIfAbsent(inode, nowNs) == null) {
+          lockd.holdBack(replica.getSet(), List.of(inode), false, code -> {});
+        }
+      }
+    }
   }
 
   private boolean isHalfCopy(long inode) {

@@ -23,6 +23,7 @@ import io.lockstep.wire.message.SealObject;
 import io.lockstep.wire.message.SettleObject;
 import io.lockstep.wire.message.StatObject;
 import io.lockstep.wire.message.SyncObjects;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.LongSummaryStatistics;
@@ -42,6 +43,9 @@ import java.util.concurrent.TimeUnit;
  *
  * <p>Every step may be repeated. A try that ends early leaves the marks, so the next try continues.
  * A member that copies for long reports what is left, and is asked again as long as that shrinks.
+ *
+ * <p>An RW member that misses the object (I14) is only sealed. At the end it is asked to fetch the
+ * object, and nobody waits for that.
  *
  * <p>Confined to the master agent.
  */
@@ -74,6 +78,7 @@ final class ObjectSettling {
   private final Namespace namespace;
   private final SetConfig config;
   private final List<Member> members;
+  private final List<Member> missing = new ArrayList<>();
   private final long inode;
   private final boolean seal;
   private final Listener then;
@@ -97,7 +102,7 @@ final class ObjectSettling {
     this.ports = ports;
     this.namespace = namespace;
     this.config = config;
-    this.members = members;
+    this.members = new ArrayList<>(members);
     this.inode = inode;
     this.token = token;
     this.seal = !token.equals(Token.NONE);
@@ -136,6 +141,13 @@ final class ObjectSettling {
       then.onEnded(Result.SETTLED);
       return;
     }
+    members.stream().filter(this::misses).forEach(missing::add);
+    members.removeAll(missing);
+    if (!missing.isEmpty() && members.stream().noneMatch(each -> each.mode() == MemberMode.RW)) {
+      onNoCopy();
+      return;
+    }
+    missing.forEach(member -> states.remove(member.id()));
     if (members.stream().allMatch(this::isSettled)) {
       onClean();
       return;
@@ -159,9 +171,38 @@ final class ObjectSettling {
     }
   }
 
+  private boolean misses(Member member) {
+    return member.mode() == MemberMode.RW && states.get(member.id()).getMissing();
+  }
+
+  /** Nobody can use the file. If its size is in doubt, it waits for a copy or for its deletion. */
+  private void onNoCopy() {
+    Attributes known = ports.read(state -> namespace.attributes(state, inode));
+    boolean waits =
+        known != null
+            && known.getNlink() > 0
+            && states.values().stream().anyMatch(ObjectState::getDirty);
+    then.onEnded(
+        waits
+            ? new Result(ErrorCode.CORRUPT, null, "no replica in step has the file")
+            : Result.SETTLED);
+  }
+
+  /** The source changes again only after a newer seal or epoch, and either one ends the fetch. */
+  private void onEqual() {
+    List<Member> sources = members.stream().filter(each -> each.mode() == MemberMode.RW).toList();
+    if (seal && !missing.isEmpty()) {
+      // One of them may have a bad block, so each try picks one by chance.
+      int turn = Long.hashCode(ports.nowNs() / 1000);
+      Request fetch = settleRequest(sources.get(Math.floorMod(turn, sources.size())), REPORT_MS);
+      ports.askAll(missing, member -> fetch, ports.times().memberCallNs(), replies -> {});
+    }
+    then.onEnded(Result.SETTLED);
+  }
+
   /** Whether a broken-off settling left this RW member a mixed copy. A WO member heals anyway. */
   static boolean isHalfSettled(Member member, ObjectState state) {
-    return state.getHalfRepaired() && member.mode() == MemberMode.RW;
+    return state.getHalfRepaired() && !state.getMissing() && member.mode() == MemberMode.RW;
   }
 
   private boolean isSettled(Member member) {
@@ -222,10 +263,10 @@ final class ObjectSettling {
             && readers.stream().mapToLong(ObjectState::getSize).distinct().count() == 1;
     Attributes known = ports.read(state -> namespace.attributes(state, inode));
     if (seal && equal && known != null && known.getSize() != readers.get(0).getSize()) {
-      refresh(readers.get(0), () -> then.onEnded(Result.SETTLED));
+      refresh(readers.get(0), this::onEqual);
     } else {
       // The master keeps its times: an application may have set them, and members know only writes.
-      then.onEnded(Result.SETTLED);
+      onEqual();
     }
   }
 
@@ -420,6 +461,7 @@ final class ObjectSettling {
     return config.members().stream()
         .map(Member::id)
         .filter(id -> members.stream().noneMatch(member -> member.id() == id))
+        .filter(id -> missing.stream().noneMatch(member -> member.id() == id))
         .toList();
   }
 
@@ -469,7 +511,7 @@ final class ObjectSettling {
         ports.times().memberCallNs(),
         replies -> {
           if (!endedByFailure(replies)) {
-            then.onEnded(Result.SETTLED);
+            onEqual();
           }
         });
   }

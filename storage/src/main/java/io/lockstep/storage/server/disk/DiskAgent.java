@@ -200,6 +200,7 @@ public final class DiskAgent {
     }
     batch.putMarks(object.key(), next, mustBeDurable);
     replica.onMarks(object.marks(), next);
+    replica.missing.onMarks(object.key().inode(), object.marks(), next);
     object.setMarks(next);
   }
 

@@ -6,6 +6,7 @@ import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
 import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.RequestTallies;
 import io.lockstep.wire.Stalls;
@@ -43,6 +44,11 @@ public final class Replica {
       return config.epoch();
     }
 
+    /** Whether the log calls this member RW, also in an earlier run. */
+    public boolean isReader() {
+      return config.readers().stream().anyMatch(reader -> reader.id() == member);
+    }
+
     /** The other members in step that can be reached. */
     public List<Integer> others() {
       return config.readers().stream()
@@ -78,6 +84,8 @@ public final class Replica {
 
   /** What settling still has to compare. */
   public final LongAdder settleLeftBytes = new LongAdder();
+
+  public final MissingObjects missing = new MissingObjects();
 
   /** Reads, writes and syncs. */
   public final RequestTallies requests = new RequestTallies();
@@ -126,6 +134,24 @@ public final class Replica {
 
   public void note(String text) {
     note = text;
+  }
+
+  /** Forgets the last failure, unless it tells why objects are still missing. */
+  public void onHealed() {
+    if (missing.inodes().isEmpty()) {
+      note = "";
+    }
+  }
+
+  /** Whether this member is in step but for this object (I14). */
+  public boolean misses(StoredObject object) {
+    return object.marks().isMissing() && view.isReader();
+  }
+
+  public void checkHas(StoredObject object) throws Outcome {
+    if (misses(object)) {
+      throw new Outcome(ErrorCode.CORRUPT, "object " + object.key() + " is missing here");
+    }
   }
 
   /** Whether the replica's directory is gone. It is neither served nor created anew. */
@@ -209,6 +235,7 @@ public final class Replica {
             .setExists(exists)
             .setTombstone(marks.tombstone())
             .setHalfRepaired(marks.healing())
+            .setMissing(marks.isMissing())
             .setSize(size)
             .setNewestToken(Convert.message(marks.newest()));
     if (marks.dirty() != null) {

@@ -75,6 +75,11 @@ abstract class ChangeOperation extends RequestOperation {
       throw new Outcome(ErrorCode.BAD_REQUEST, "a change needs the token of its lease");
     }
     object = object(agent, context.getInode());
+    if (!touchesData() && replica().misses(object)) {
+      // An absent member has missed no write that this one does not know of (I14).
+      reply(Replies.OK);
+      return false;
+    }
     if (ObjectReset.holds(agent, replica(), object, this)) {
       return false;
     }
@@ -122,6 +127,9 @@ abstract class ChangeOperation extends RequestOperation {
   }
 
   private void checkObject(DiskAgent agent) throws Outcome {
+    if (agent.healRules().refusesChangesOfMissing()) {
+      replica().checkHas(object);
+    }
     if (object.failure() != null) {
       throw new Outcome(
           ErrorCode.IO_ERROR, "object " + object.key() + " stopped: " + object.failure());

@@ -73,6 +73,13 @@ public abstract class ItemOperation extends DiskOperation {
         if (ObjectReset.holds(agent, replica, object, this)) {
           return false;
         }
+        // Only post-ops ask for the allocated bytes. They would fail for all their files, for ever.
+        boolean awaited = object.marks().dirty() != null && !request.getAllocated();
+        if (replica.misses(object) && !awaited) {
+          done();
+          return false;
+        }
+        replica.checkHas(object);
         checkUsable(object);
         DiskAgent.SyncListener listener =
             (code, message) -> {
@@ -126,7 +133,7 @@ public abstract class ItemOperation extends DiskOperation {
                 && view.config().open()
                 && object.repair().hasResidue()
                 && !agent.markRules().letsMountClearResidue();
-        if (!admit.persist() || stays) {
+        if (!admit.persist() || stays || replica.misses(object)) {
           return true;
         }
         checkUsable(object);

@@ -77,6 +77,9 @@ public final class Listings {
   }
 
   private ObjectState state(ObjectKey key, ObjectMarks marks) {
+    if (marks.isMissing()) {
+      return Replica.state(key.inode(), marks, false, 0).build();
+    }
     try {
       BasicFileAttributes file =
           Files.readAttributes(directories.object(key), BasicFileAttributes.class);

@@ -29,6 +29,7 @@ import io.lockstep.wire.message.SeekObject;
 import io.lockstep.wire.message.SeekObjectReply;
 import io.lockstep.wire.message.StatObject;
 import java.io.IOException;
+import java.util.List;
 
 /** Operations that read or seal an object, for clients, members and the master. Immutable. */
 public final class Reads {
@@ -118,6 +119,10 @@ public final class Reads {
       @Override
       public boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
         StoredObject object = object(agent, request.getInode());
+        if (request.getSettling() && replica().misses(object)) {
+          reply(state(object));
+          return false;
+        }
         if (object.failure() != null) {
           throw new Outcome(ErrorCode.IO_ERROR, "stopped: " + object.failure());
         }
@@ -185,8 +190,9 @@ public final class Reads {
         Replica.View view = replica().checkSettling(request.getEpoch());
         object = object(agent, request.getInode());
         Token token = Convert.token(request.getToken());
-        Decision decision =
-            agent.markRules().onSeal(object.marks(), token, view.config().absent(), view.epoch());
+        // An absent member may have the last good copy, which a pending mark would discredit (I14).
+        List<Integer> absent = replica().misses(object) ? List.of() : view.config().absent();
+        Decision decision = agent.markRules().onSeal(object.marks(), token, absent, view.epoch());
         if (decision instanceof Decision.Refuse refuse) {
           throw new Outcome(
               refuse.code(), "object " + object.key() + " knows token " + object.marks().newest());
@@ -200,6 +206,10 @@ public final class Reads {
 
       @Override
       public void onCommitted(DiskAgent agent) {
+        if (replica().misses(object)) {
+          reply(state(object));
+          return;
+        }
         agent.sync(
             object,
             (code, message) -> {

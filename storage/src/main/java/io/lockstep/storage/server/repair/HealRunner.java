@@ -1,6 +1,7 @@
 package io.lockstep.storage.server.repair;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Member;
 import io.lockstep.core.Outcome;
@@ -76,7 +77,11 @@ public final class HealRunner implements RepairSteps.Machine {
     this.replica = replica;
     this.view = view;
     this.beganNs = context.nowNs();
-    this.healer = new Healer(view.config().readers().stream().map(Member::id).toList(), compared);
+    this.healer =
+        new Healer(
+            view.config().readers().stream().map(Member::id).toList(),
+            compared,
+            () -> context.data().level() >= FeatureLevel.SECOND);
     // Addresses may change within an epoch, so they are looked up for each call.
     this.steps =
         new RepairSteps(
@@ -227,7 +232,13 @@ public final class HealRunner implements RepairSteps.Machine {
     ListMarksReply page = reply.getListMarks();
     List<Found> found = new ArrayList<>();
     for (ObjectState object : page.getObjectsList()) {
-      found.add(new Found(object.getInode(), pendingVersion(object), dirty(object)));
+      found.add(
+          new Found(
+              object.getInode(),
+              pendingVersion(object),
+              dirty(object),
+              object.getMissing(),
+              RepairSteps.missedBy(object)));
     }
     ErrorCode heard = code.isOk() && !reply.hasListMarks() ? ErrorCode.BAD_REQUEST : code;
     ifRunning(
@@ -296,7 +307,7 @@ public final class HealRunner implements RepairSteps.Machine {
         code,
         reply.getMessage());
     if (code.isOk()) {
-      replica.note("");
+      replica.onHealed();
     }
     run(healer.onReported(code));
     for (SetConfigMessage config : reply.getSetConfigs().getSetsList()) {

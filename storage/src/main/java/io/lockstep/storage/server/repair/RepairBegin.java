@@ -2,8 +2,6 @@ package io.lockstep.storage.server.repair;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
-import io.lockstep.core.Member;
-import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.storage.heal.HealEffect;
@@ -12,11 +10,8 @@ import io.lockstep.storage.heal.SourceState;
 import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.server.disk.DiskAgent;
-import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.RepairState;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -47,7 +42,8 @@ final class RepairBegin extends RepairOperation {
    */
   @Override
   boolean servesStopped(DiskAgent agent) {
-    return !owner.settling() && !taken().isTouched() && !agent.isSyncing(object());
+    boolean replaceable = !owner.settling() || object().marks().isMissing();
+    return replaceable && !taken().isTouched() && !agent.isSyncing(object());
   }
 
   @Override
@@ -58,10 +54,7 @@ final class RepairBegin extends RepairOperation {
     }
     checkSeal(object().marks().newest());
     checkSeal(source.newest());
-    // Tasks of settlers are negative.
-    if (!owner.settling() && object().repairTask() < 0) {
-      throw new Outcome(ErrorCode.CONFLICT, "the object is being settled");
-    }
+    checkNotSettling();
     if (!object().exists() && !object().marks().tombstone() && source.sizeBytes() > 0) {
       agent.space().inodes().checkRoomForRepair();
     }
@@ -73,7 +66,7 @@ final class RepairBegin extends RepairOperation {
                 object().marks(),
                 source.newest(),
                 object().repair().uncleared(begin.sourceDirty()),
-                outOfStep(),
+                outOfStep(source.missedBy()),
                 owner.epoch(),
                 scope);
     if (decision instanceof Decision.Refuse refuse) {
@@ -94,9 +87,7 @@ final class RepairBegin extends RepairOperation {
     if (!agent.marksRegions() || object().isDamaged()) {
       return Regions.ALL;
     }
-    Replica.View view = owner.replica().view();
-    boolean inStep =
-        view.config().readers().stream().anyMatch(member -> member.id() == view.member());
+    boolean inStep = owner.replica().view().isReader();
     // No mark tells of a file that something else has cut off.
     Regions tail =
         Regions.of(
@@ -107,22 +98,6 @@ final class RepairBegin extends RepairOperation {
         .scope(object().marks().regions(), source, inStep)
         .union(tail)
         .alignedTo(Limits.BLOCK_BYTES);
-  }
-
-  /**
-   * Other members that are out of step and that the source has a pending mark about. This copy
-   * needs the same marks: it may become the only one that they can heal from.
-   */
-  private Set<Integer> outOfStep() {
-    Replica.View view = owner.replica().view();
-    Set<Integer> missing = new TreeSet<>();
-    for (Member member : view.config().members()) {
-      boolean other = member.id() != view.member() && member.mode() != MemberMode.RW;
-      if (other && source.missedBy().contains(member.id())) {
-        missing.add(member.id());
-      }
-    }
-    return missing;
   }
 
   @Override

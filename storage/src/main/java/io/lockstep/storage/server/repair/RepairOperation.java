@@ -1,6 +1,7 @@
 package io.lockstep.storage.server.repair;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
@@ -21,6 +22,8 @@ import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -55,7 +58,7 @@ abstract class RepairOperation extends DiskOperation {
     }
   }
 
-  private static final byte[] NO_SUMS = {};
+  static final byte[] NO_SUMS = {};
 
   final Owner owner;
   private final long inode;
@@ -113,6 +116,13 @@ abstract class RepairOperation extends DiskOperation {
     checkSeal(object.marks().newest());
   }
 
+  /** A heal cannot take an object from settling, whose tasks are negative. */
+  final void checkNotSettling() throws Outcome {
+    if (!owner.settling() && object.repairTask() < 0) {
+      throw new Outcome(ErrorCode.CONFLICT, "the object is being settled");
+    }
+  }
+
   /** Fails if another session was granted the object after it was sealed: settling then ends. */
   final void checkSeal(Token newest) throws Outcome {
     if (isOvertaken(newest)) {
@@ -130,6 +140,22 @@ abstract class RepairOperation extends DiskOperation {
   final TakenRanges taken() {
     boolean healing = owner.replica().view().mode() == MemberMode.WO && !owner.settling();
     return healing ? object.repair().taken(owner.epoch()) : new TakenRanges();
+  }
+
+  /**
+   * Other members that are out of step and that the source has a pending mark about. This copy
+   * needs the same marks: it may become the only one that they can heal from.
+   */
+  final Set<Integer> outOfStep(Set<Integer> missedBy) {
+    Replica.View view = owner.replica().view();
+    Set<Integer> missing = new TreeSet<>();
+    for (Member member : view.config().members()) {
+      boolean other = member.id() != view.member() && member.mode() != MemberMode.RW;
+      if (other && missedBy.contains(member.id())) {
+        missing.add(member.id());
+      }
+    }
+    return missing;
   }
 
   /** Submits this step again after the sync that it waited for. */
@@ -361,7 +387,7 @@ abstract class RepairOperation extends DiskOperation {
           object().repair().end();
           Decision.Admit whole =
               (Decision.Admit) agent.markRules().onRepairEnd(marks, /* ownDirty= */ null);
-          boolean usable = hasTakenPart() && object().failure() == null;
+          boolean usable = hasTakenPart() && object().failure() == null && !marks.isMissing();
           boolean begun = marks.dirty() != null && isOvertaken(marks.dirty().token());
           if (usable && begun && whole.persist()) {
             agent.putMarks(owner.replica(), object(), whole.marks(), batch, true);

@@ -26,6 +26,9 @@ import io.lockstep.wire.message.PullObject;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.StatObject;
+import io.lockstep.wire.message.SyncObjects;
+import java.util.Iterator;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -107,6 +110,8 @@ final class RepairSteps {
               begin,
               (code, scope) ->
                   context.toControl(() -> machine.onBegun(begin.task(), code, scope))));
+    } else if (effect instanceof HealEffect.GiveUp giveUp) {
+      giveUp(giveUp, replica.view().others().iterator());
     } else if (effect instanceof HealEffect.DeleteLocal delete) {
       submit(
           delete.inode(),
@@ -235,13 +240,15 @@ final class RepairSteps {
                   state.getTombstone(),
                   Math.max(0, Math.min(state.getSize(), Limits.FILE_BYTES_MAX)),
                   Convert.token(state.getNewestToken()),
-                  state.getPendingList().stream()
-                      .map(PendingMark::getMember)
-                      .collect(Collectors.toSet()),
+                  missedBy(state),
                   regions(state.getUnsettledRegions()),
                   regions(state.getMissedRegions()),
                   state.getStamp()));
         });
+  }
+
+  static Set<Integer> missedBy(ObjectState state) {
+    return state.getPendingList().stream().map(PendingMark::getMember).collect(Collectors.toSet());
   }
 
   /** A source that names no valid regions may differ anywhere. */
@@ -288,6 +295,21 @@ final class RepairSteps {
                   reply.getObjectState().getDirty(),
                   done(effect.task())));
         });
+  }
+
+  /** The sources sync first, as far as they can: this copy will not make up for their power cut. */
+  private void giveUp(HealEffect.GiveUp effect, Iterator<Integer> unsynced) {
+    if (unsynced.hasNext()) {
+      SyncObjects.Builder sync =
+          SyncObjects.newBuilder().setSet(replica.set).setEpoch(epoch).addInodes(effect.inode());
+      ask(
+          effect.inode(),
+          unsynced.next(),
+          Request.newBuilder().setSyncObjects(sync),
+          reply -> giveUp(effect, unsynced));
+    } else {
+      submit(effect.inode(), new RepairGiveUp(owner(effect.task()), effect, done(effect.task())));
+    }
   }
 
   private void clearPending(HealEffect.ClearPendingAt effect) {

@@ -7,6 +7,7 @@ import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.heal.Settler;
 import io.lockstep.storage.heal.SourceState;
 import io.lockstep.storage.marks.Decision;
+import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskAgent;
@@ -36,6 +37,10 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
   private boolean sharedWhole;
   private final ComparisonTurns turns;
   private boolean hasTurn;
+
+  /** Whether the object is missing here (I14). Set before the control agent hears of the seal. */
+  private boolean fetches;
+
   private String cause = "";
 
   /**
@@ -117,6 +122,10 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
                         ? replica().checkSettling(request.getEpoch())
                         : replica().checkEpoch(request.getEpoch());
                 StoredObject object = object(agent, request.getInode());
+                if (copiesOther() || isSource()) {
+                  replica().checkHas(object);
+                }
+                fetches = replica().misses(object);
                 Decision decision =
                     agent
                         .markRules()
@@ -130,9 +139,10 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
                       refuse.code(),
                       "object " + object.key() + " knows token " + object.marks().newest());
                 }
-                Decision.Admit admit = (Decision.Admit) decision;
-                if (admit.persist()) {
-                  agent.putMarks(replica(), object, admit.marks(), batch, true);
+                ObjectMarks sealed = ((Decision.Admit) decision).marks();
+                ObjectMarks next = fetches ? agent.markRules().onSettledElsewhere(sealed) : sealed;
+                if (!next.equals(object.marks())) {
+                  agent.putMarks(replica(), object, next, batch, true);
                 }
                 return true;
               }
@@ -195,6 +205,9 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
   }
 
   private void answer() {
+    if (fetches) {
+      call.replica().onHealed();
+    }
     context.counters().settledObjects.increment();
     context
         .disk(request.getInode())
@@ -246,6 +259,9 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
   @Override
   public void onFailure(long inode, String reason) {
     cause = ": " + reason;
+    if (fetches) {
+      call.replica().note("heal: " + reason);
+    }
   }
 
   @Override

@@ -28,6 +28,7 @@ public final class Census {
   private Map<Long, Replica> replicas = Map.of();
   private ObjectKey last = new ObjectKey(0, 0);
   private long counted;
+  private volatile boolean counting;
 
   public Census(DaemonContext context) {
     this.context = context;
@@ -59,8 +60,14 @@ public final class Census {
     if (counted <= AT_ONCE_MAX) {
       context.toControl(serve);
     } else {
+      counting = true;
       context.onIo(() -> countRest(serve, closing, onFatal));
     }
+  }
+
+  /** Whether the counts may still be too low. On any thread. */
+  public boolean isCounting() {
+    return counting;
   }
 
   private void countRest(Runnable serve, BooleanSupplier closing, Consumer<Outcome> onFatal) {
@@ -77,6 +84,7 @@ public final class Census {
                 count(key, marks);
                 return !closing.getAsBoolean();
               });
+      counting = false;
       if (counted == 0) {
         context.toControl(serve);
       }
@@ -90,6 +98,7 @@ public final class Census {
     Replica replica = replicas.get(key.set());
     if (replica != null && !replica.isLost()) {
       replica.onMarks(ObjectMarks.NONE, marks);
+      replica.missing.onMarks(key.inode(), ObjectMarks.NONE, marks);
     }
   }
 }

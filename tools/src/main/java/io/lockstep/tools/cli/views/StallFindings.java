@@ -10,6 +10,7 @@ import io.lockstep.wire.message.StallRow;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongFunction;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Describes the steps of healing and settling that fail again and again. Immutable. */
@@ -22,9 +23,34 @@ public final class StallFindings {
   /** The files that {@link #of} names. */
   public static Stream<Long> inodes(ClusterStatusReply status) {
     Stream<StallRow> heals = status.getDaemonsList().stream().flatMap(StallFindings::heals);
-    return Stream.concat(heals, status.getSettleStallsList().stream())
-        .map(StallRow::getInode)
-        .filter(inode -> inode != 0);
+    Stream<Long> stalled =
+        Stream.concat(heals, status.getSettleStallsList().stream()).map(StallRow::getInode);
+    Stream<Long> missing =
+        status.getDaemonsList().stream()
+            .flatMap(StallFindings::incomplete)
+            .flatMap(replica -> replica.getMissingInodesList().stream());
+    return Stream.concat(stalled, missing).filter(inode -> inode != 0);
+  }
+
+  private static Stream<ReplicaRow> incomplete(DaemonRow daemon) {
+    return daemon.getReplicasList().stream()
+        .filter(replica -> daemon.getAlive() && replica.getMissingObjects() > 0);
+  }
+
+  private static Finding missing(String daemon, ReplicaRow replica, LongFunction<String> file) {
+    return new Finding(
+        daemon,
+        "cannot heal "
+            + replica.getMissingInodesList().stream()
+                .map(file::apply)
+                .collect(Collectors.joining(", ")),
+        whyMissing(replica),
+        "mend that cause, and the daemon fetches each file within a minute. If no replica has a good copy, delete the file and restore it from a backup");
+  }
+
+  private static String whyMissing(ReplicaRow replica) {
+    String cause = replica.getNote().isEmpty() ? "" : "; " + replica.getNote();
+    return "the replica goes on without " + replica.getMissingObjects() + " of its files" + cause;
   }
 
   private static Stream<StallRow> heals(DaemonRow daemon) {
@@ -37,6 +63,7 @@ public final class StallFindings {
     List<Finding> found = new ArrayList<>();
     for (DaemonRow daemon : status.getDaemonsList()) {
       String name = Words.name(daemon.getName(), daemon.getDaemon());
+      incomplete(daemon).forEach(replica -> found.add(missing(name, replica, file)));
       heals(daemon)
           .forEach(
               stall ->
@@ -62,6 +89,9 @@ public final class StallFindings {
   static String note(ClusterStatusReply status, ReplicaRow replica) {
     if (replica.hasHealStall()) {
       return "heal: " + why(replica.getHealStall());
+    }
+    if (replica.getMissingObjects() > 0) {
+      return whyMissing(replica);
     }
     return status.getSettleStallsList().stream()
         .filter(stall -> stall.getSet() == replica.getSet())

@@ -1,0 +1,187 @@
+package io.lockstep.simulation.cluster;
+
+import static io.lockstep.simulation.cluster.ImageCase.BLOCK;
+import static io.lockstep.simulation.cluster.ImageCase.IMAGE;
+import static io.lockstep.simulation.cluster.ImageCase.MIB;
+import static io.lockstep.simulation.cluster.ImageCase.SMALL;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.SetConfig;
+import io.lockstep.simulation.disk.SimMarkRules;
+import io.lockstep.storage.heal.HealRules;
+import io.lockstep.storage.marks.Copy;
+import io.lockstep.storage.marks.MarkRules;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** Tests I14: members get in step without an object that they cannot heal. */
+class MissingObjectTest {
+  private static void breakImage(ImageCase image, int member) {
+    String name = String.format("%016x.0", image.inode());
+    image.storage(member).disk().breakFiles(file -> file.toString().endsWith(name));
+  }
+
+  /** The member misses a write of the image, and cannot open that file when it is back. */
+  private static void spoil(ImageCase image, int member) {
+    image.storage(member).kill(false);
+    image.write(IMAGE, MIB, BLOCK, true);
+    image.pass(3);
+    breakImage(image, member);
+    image.storage(member).start();
+    image.pass(15);
+  }
+
+  /** Only the first member has the image. */
+  private static ImageCase twoMissIt(Variants variants) {
+    ImageCase image = new ImageCase(variants, MIB);
+    image.storage(3).kill(false);
+    image.write(IMAGE, MIB, BLOCK, true);
+    image.storage(2).kill(false);
+    for (int member : List.of(2, 3)) {
+      breakImage(image, member);
+      image.storage(member).start();
+    }
+    image.pass(25);
+    return image;
+  }
+
+  private static void mendDisks(ImageCase image) {
+    image.cluster.storages().forEach(node -> node.disk().heal());
+  }
+
+  @Test
+  void otherFilesGoOnAndTheObjectIsFetchedOnceTheCauseIsGone() {
+    try (ImageCase image = twoMissIt(Variants.production())) {
+      SetConfig config = image.cluster.masters().config();
+      assertThat(config.readers()).hasSize(3);
+      image.write(SMALL, 0, BLOCK, true);
+      assertThat(image.read(IMAGE)).isEqualTo(ErrorCode.OK);
+      image.pass(40);
+      mendDisks(image);
+      assertThat(image.endsEqual()).isTrue();
+      assertThat(image.cluster.masters().config()).as("no member was blamed").isEqualTo(config);
+    }
+  }
+
+  @Test
+  void fileWithEnoughGoodCopiesTakesWrites() {
+    try (ImageCase image = new ImageCase(Variants.production(), MIB)) {
+      spoil(image, 3);
+      assertThat(image.cluster.masters().config().readers()).hasSize(3);
+      image.write(IMAGE, 0, BLOCK, true);
+      mendDisks(image);
+      assertThat(image.endsEqual()).isTrue();
+    }
+  }
+
+  @Test
+  void badSourceDoesNotKeepTheOthersOut() {
+    try (ImageCase image = new ImageCase(Variants.production(), MIB)) {
+      image.storage(3).kill(false);
+      image.write(IMAGE, 0, BLOCK, true);
+      image.pass(3);
+      image.storage(2).kill(false);
+      breakImage(image, 1);
+      image.storage(3).start();
+      image.pass(20);
+      image.write(SMALL, 0, BLOCK, true);
+      image.storage(2).start();
+      image.pass(10);
+      mendDisks(image);
+      assertThat(image.endsEqual()).isTrue();
+    }
+  }
+
+  @Test
+  void memberThatMissesTheObjectStillKnowsWhoElseIsStale() {
+    try (ImageCase image = new ImageCase(Variants.production(), MIB)) {
+      image.storage(3).kill(false);
+      image.write(IMAGE, 0, BLOCK, true);
+      image.storage(2).kill(false);
+      breakImage(image, 2);
+      image.storage(2).start();
+      image.pass(20);
+      image.storage(1).kill(false);
+      image.storage(3).start();
+      image.pass(20);
+      image.write(SMALL, 0, BLOCK, true);
+      assertThat(image.read(IMAGE)).isNotEqualTo(ErrorCode.OK);
+      image.storage(1).start();
+      mendDisks(image);
+      assertThat(image.endsEqual()).isTrue();
+    }
+  }
+
+  @Test
+  void takingAMissingCopyForAHalfSettledOneIsCaught() {
+    MarkRules mutant =
+        new SimMarkRules() {
+          @Override
+          protected Copy afterGivingUp() {
+            return Copy.HALF;
+          }
+        };
+    assertThat(readsWithoutAGoodCopy(Variants.production())).isFalse();
+    assertThat(readsWithoutAGoodCopy(Variants.production().with(mutant))).isTrue();
+  }
+
+  private static boolean readsWithoutAGoodCopy(Variants variants) {
+    try (ImageCase image = twoMissIt(variants)) {
+      image.cluster.storages().forEach(node -> node.kill(true));
+      image.pass(4);
+      mendDisks(image);
+      image.storage(2).start();
+      image.storage(3).start();
+      image.pass(40);
+      assertThat(image.read(SMALL)).isEqualTo(ErrorCode.OK);
+      return image.read(IMAGE).isOk();
+    }
+  }
+
+  @Test
+  void givingUpTheLastGoodCopyIsCaught() {
+    HealRules mutant =
+        new HealRules() {
+          @Override
+          public boolean keepsLastCopy() {
+            return false;
+          }
+        };
+    assertThat(readsAfterItsHolderWasAway(Variants.production())).isTrue();
+    assertThat(readsAfterItsHolderWasAway(Variants.production().with(mutant))).isFalse();
+  }
+
+  private static boolean readsAfterItsHolderWasAway(Variants variants) {
+    try (ImageCase image = twoMissIt(variants)) {
+      image.dieWriting(0, "storage1");
+      image.storage(1).kill(true);
+      image.pass(40);
+      image.storage(1).start();
+      image.pass(10);
+      return image.read(IMAGE).isOk();
+    }
+  }
+
+  @Test
+  void confirmingAWriteWithOneGoodCopyIsCaught() {
+    HealRules mutant =
+        new HealRules() {
+          @Override
+          public boolean refusesChangesOfMissing() {
+            return false;
+          }
+        };
+    assertThat(writesToOneCopy(Variants.production())).isFalse();
+    assertThat(writesToOneCopy(Variants.production().with(mutant))).isTrue();
+  }
+
+  private static boolean writesToOneCopy(Variants variants) {
+    try (ImageCase image = twoMissIt(variants)) {
+      image.refuse((host, request) -> request.hasPullObject());
+      mendDisks(image);
+
+      return image.tryWrite(IMAGE, 0, BLOCK, true).isOk();
+    }
+  }
+}
