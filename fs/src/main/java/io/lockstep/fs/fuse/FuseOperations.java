@@ -42,7 +42,7 @@ final class FuseOperations {
     this.journal = journal;
     this.frame = new RequestFrame(fuse, vfs, caches);
     this.locks = new LockOperations(fuse, frame, vfs.locks(), journal);
-    this.xattrs = new XattrOperations(fuse, frame, vfs);
+    this.xattrs = new XattrOperations(fuse, frame, vfs, caches);
   }
 
   RequestFrame frame() {

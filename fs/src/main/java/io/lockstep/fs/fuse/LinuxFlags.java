@@ -74,7 +74,8 @@ public final class LinuxFlags {
         access == O_WRONLY || access == O_RDWR,
         (flags & O_EXCL) != 0,
         (flags & O_TRUNC) != 0,
-        isDirect(flags));
+        isDirect(flags),
+        isAppend(flags));
   }
 
   static boolean isDirect(int flags) {

@@ -2,6 +2,7 @@ package io.lockstep.fs.fuse;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.kernel.KernelCaches;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.Caller;
@@ -10,15 +11,18 @@ import io.lockstep.wire.message.Caller;
 final class XattrOperations {
   private static final int ERANGE = 34;
   private static final ByteString TRUSTED = ByteString.copyFromUtf8("trusted.");
+  private static final ByteString CAPABILITY = ByteString.copyFromUtf8("security.capability");
 
   private final FuseLibrary fuse;
   private final RequestFrame frame;
   private final Vfs vfs;
+  private final KernelCaches caches;
 
-  XattrOperations(FuseLibrary fuse, RequestFrame frame, Vfs vfs) {
+  XattrOperations(FuseLibrary fuse, RequestFrame frame, Vfs vfs, KernelCaches caches) {
     this.fuse = fuse;
     this.frame = frame;
     this.vfs = vfs;
+    this.caches = caches;
   }
 
   void setxattr(long request, long node, long name, long value, long size, int flags) {
@@ -43,7 +47,12 @@ final class XattrOperations {
         Kind.GETXATTR,
         request,
         node,
-        t -> xattr(t, vfs.getXattr(frame.inode(node), t.name(name)), size));
+        t -> {
+          if (size == 0 && t.name(name).equals(CAPABILITY)) {
+            caches.onChangeAnnounced(t.pid(), node);
+          }
+          xattr(t, vfs.getXattr(frame.inode(node), t.name(name)), size);
+        });
   }
 
   void listxattr(long request, long node, long size) {

@@ -71,7 +71,9 @@ final class Handles {
       vfs.directories().inherit(kept.getHandle(), kept.getInode());
       return;
     }
-    OpenMode mode = new OpenMode(kept.getRead(), kept.getWrite(), false, false, kept.getDirect());
+    OpenMode mode =
+        new OpenMode(
+            kept.getRead(), kept.getWrite(), false, false, kept.getDirect(), kept.getAppend());
     vfs.files().inherit(kept.getHandle(), kept.getInode(), kept.getSet(), mode);
     OpenFile file = vfs.files().get(kept.getHandle());
     if (kept.getLostWrites()) {
@@ -126,6 +128,7 @@ final class Handles {
             .setRead(file.mode().read())
             .setWrite(file.mode().write())
             .setDirect(file.mode().direct())
+            .setAppend(file.mode().append())
             .build();
     log.put(KeptFile.entry(kept));
     KeptFile opened = new KeptFile(file, kept, log);

@@ -51,7 +51,7 @@ public final class KernelCaches {
   private final SizeNotices sizes;
   private final MovedDirectories moved;
   private final Timeouts timeouts;
-  private final FailedWrites failed = new FailedWrites(FailedWrites::stackOf);
+  private final FailedWrites failed = new FailedWrites(Sender::of);
 
   /**
    * @param looseSeconds how long the kernel may keep everything, without a lease; usually 0
@@ -96,6 +96,12 @@ public final class KernelCaches {
     failed.onRequest(thread, kind, node);
   }
 
+  /** The kernel asks for the capabilities of a file, as it does before a program changes it. */
+  public void onChangeAnnounced(int thread, long node) {
+    failed.onAnnounced(thread, node);
+    sizes.onChangeAnnounced(node);
+  }
+
   // ---- names and attributes
 
   public Answer lookup(int thread, long parent, ByteString name) throws Outcome {
@@ -136,14 +142,45 @@ public final class KernelCaches {
   public Answer setAttributes(
       int thread, Caller caller, long node, long handle, AttributeChange change) throws Outcome {
     Long size = change.newSize();
-    if (size != null && handle != Files.NO_HANDLE && failed.takeRollback(thread, node, handle)) {
-      sizes.onTold(node, size);
-      // The kernel ignores this error. A program that was mistaken for the kernel gets it.
-      throw new Outcome(ErrorCode.IO_ERROR, "a failed write is not rolled back");
-    }
-    Attributes after = vfs.setAttributes(caller, inode(node), handle, change);
+    boolean execute =
+        size == null || handle == Files.NO_HANDLE || checkTruncation(thread, node, handle, size);
+    Attributes after =
+        execute
+            ? vfs.setAttributes(caller, inode(node), handle, change)
+            : vfs.attributes(inode(node));
     sizes.onSet(node, after.getSize());
     return answer(node, after, 0, looseSeconds);
+  }
+
+  /**
+   * Refuses the kernel's rollback of a failed write. If the sender is unknown, the size decides: a
+   * rollback goes to the very size that the kernel knows.
+   *
+   * @return false if the file has that size already; another mount may be about to append
+   */
+  private boolean checkTruncation(int thread, long node, long handle, long size) throws Outcome {
+    Sender sender = failed.onTruncation(thread, node, handle);
+    if (sender == Sender.PROGRAM) {
+      return true;
+    }
+    if (sender == Sender.UNKNOWN) {
+      OpenMode mode = vfs.files().get(handle).mode();
+      if (!mode.direct() && !mode.append()) {
+        return true;
+      }
+      long realSize = vfs.attributes(inode(node)).getSize();
+      if (!sizes.mayBeOwn(node, size, realSize)) {
+        return true;
+      }
+      if (size == realSize) {
+        return false;
+      }
+    }
+    sizes.onTold(node, size);
+    // After its next stat, the kernel announces truncations again.
+    kernel.dropAttributes(node);
+    // The kernel ignores this error. A program that was mistaken for the kernel gets it.
+    throw new Outcome(ErrorCode.IO_ERROR, "a failed write is not rolled back");
   }
 
   /** The answer to a request that has made a name in a directory. */

@@ -85,6 +85,14 @@ final class SizeNotices {
     sizes.settled(node, size);
   }
 
+  void onChangeAnnounced(long node) {
+    sizes.changeBegins(node);
+  }
+
+  boolean mayBeOwn(long node, long size, long realSize) {
+    return sizes.mayBeOwn(node, size, realSize);
+  }
+
   /** A read-ahead has met the end of the file. Fails if the kernel must ask again. */
   void checkShortReadAhead(long node, Range asked, long end) throws Outcome {
     if (sizes.refusesReadAhead(node, asked, end)) {

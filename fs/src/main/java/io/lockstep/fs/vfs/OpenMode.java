@@ -8,9 +8,20 @@ package io.lockstep.fs.vfs;
  * @param exclusive creation fails if the name exists
  * @param truncate the file is cut to 0 bytes
  * @param direct a write returns only when every RW member has received it
+ * @param append it was opened for appending
  */
 public record OpenMode(
-    boolean read, boolean write, boolean exclusive, boolean truncate, boolean direct) {
+    boolean read,
+    boolean write,
+    boolean exclusive,
+    boolean truncate,
+    boolean direct,
+    boolean append) {
   public static final OpenMode READ = new OpenMode(true, false, false, false, false);
   public static final OpenMode READ_WRITE = new OpenMode(true, true, false, false, false);
+
+  public OpenMode(
+      boolean read, boolean write, boolean exclusive, boolean truncate, boolean direct) {
+    this(read, write, exclusive, truncate, direct, false);
+  }
 }

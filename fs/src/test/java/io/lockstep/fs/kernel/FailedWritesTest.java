@@ -12,14 +12,14 @@ import io.lockstep.fs.vfs.OperationLog.Kind;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Tests what follows a failed append. As on a mount without root, the stack is usually unknown. */
+/** Tests what follows a failed append. Usually, /proc shows nothing. */
 class FailedWritesTest {
   private static final int THREAD = 100;
   private static final long NODE = 7;
   private static final long HANDLE = 3;
 
-  private String stack = "";
-  private final FailedWrites failed = new FailedWrites(thread -> stack);
+  private Sender seen = Sender.UNKNOWN;
+  private final FailedWrites failed = new FailedWrites(thread -> seen);
 
   private static Write appendAt(long offset) {
     return new Write(THREAD, NODE, HANDLE, new Range(offset, offset + 10), Route.DIRECT, true);
@@ -27,7 +27,7 @@ class FailedWritesTest {
 
   private boolean isRollback(int thread) {
     failed.onRequest(thread, Kind.SETATTR, NODE);
-    return failed.takeRollback(thread, NODE, HANDLE);
+    return failed.onTruncation(thread, NODE, HANDLE) == Sender.KERNEL;
   }
 
   @BeforeEach
@@ -44,15 +44,23 @@ class FailedWritesTest {
 
   @Test
   void programMayTruncateAfterItsWriteHasFailed() {
-    failed.onRequest(THREAD, Kind.GETXATTR, NODE);
-    assertThat(isRollback(THREAD)).isFalse();
+    failed.onAnnounced(THREAD, NODE);
+    assertThat(failed.onTruncation(THREAD, NODE, HANDLE)).isEqualTo(Sender.PROGRAM);
+    assertThat(failed.onTruncation(THREAD, NODE, HANDLE)).isEqualTo(Sender.UNKNOWN);
   }
 
   @Test
-  void stackDecidesIfItIsKnown() {
-    stack = "fuse_do_setattr fuse_setattr notify_change";
+  void announcementOfAWriteCoversNoTruncation() throws Outcome {
+    failed.onAnnounced(THREAD, NODE);
+    failed.checkPiece(new Write(THREAD, NODE, HANDLE, new Range(0, 1), Route.PAGES, false));
+    assertThat(failed.onTruncation(THREAD, NODE, HANDLE)).isEqualTo(Sender.UNKNOWN);
+  }
+
+  @Test
+  void procDecidesIfItShowsTheSender() {
+    seen = Sender.PROGRAM;
     assertThat(isRollback(THREAD)).isFalse();
-    stack = "fuse_do_setattr fuse_direct_IO";
+    seen = Sender.KERNEL;
     assertThat(isRollback(THREAD)).isTrue();
   }
 

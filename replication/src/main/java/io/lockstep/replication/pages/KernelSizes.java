@@ -3,7 +3,9 @@ package io.lockstep.replication.pages;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Clock;
 import io.lockstep.core.Range;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -38,6 +40,7 @@ public final class KernelSizes {
 
   private static final int FILES_MAX = 4096;
   private static final int REFUSED_MAX = 64;
+  private static final int OFFERED_MAX = 8;
   private static final long UNKNOWN = -1;
 
   private static final class File {
@@ -52,11 +55,28 @@ public final class KernelSizes {
     /** The read-aheads that were refused since the kernel was last told a size. */
     private final List<Range> refused = new ArrayList<>();
 
+    /** An answer has raised {@link #heard}, and requests under way may still have the old size. */
+    private boolean news;
+
+    /** Whether {@link #changeBegins} was ever called. */
+    private boolean announced;
+
+    /** The last sizes that the kernel was offered. It has taken one of them. */
+    private final Deque<Long> offered = new ArrayDeque<>(1);
+
     private boolean doubt;
     private boolean written;
     private int writes;
     private boolean changed;
     private long changedNs;
+
+    void offer(long size) {
+      offered.remove(size);
+      offered.add(size);
+      if (offered.size() > OFFERED_MAX) {
+        offered.remove();
+      }
+    }
 
     void changed(long nowNs) {
       changed = true;
@@ -118,6 +138,7 @@ public final class KernelSizes {
       file.doubt |= end == FAILED;
       file.least = Math.max(file.least, end);
       file.heard = Math.max(file.heard, end);
+      file.offer(file.heard);
       file.changed(clock.nowNs());
     } finally {
       lock.unlock();
@@ -129,6 +150,7 @@ public final class KernelSizes {
     lock.lock();
     try {
       File file = file(node);
+      file.news |= file.told == UNKNOWN || size > file.heard;
       if (file.told == UNKNOWN || file.reaches(size) || file.writes == 0 || size < file.told) {
         file.heard = size;
       }
@@ -184,6 +206,7 @@ public final class KernelSizes {
       file.changed(clock.nowNs());
     }
     file.told = size;
+    file.offer(size);
     file.refused.clear();
     file.least = Math.min(file.least, size);
   }
@@ -194,6 +217,35 @@ public final class KernelSizes {
     try {
       File file = files.get(node);
       return file != null && file.reaches(size);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** A program begins to change the file, so the kernel has had its earlier answers. */
+  public void changeBegins(long node) {
+    lock.lock();
+    try {
+      File file = file(node);
+      file.news = false;
+      file.announced = true;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Whether an unannounced request may carry this size because it is the kernel's own. If no change
+   * was ever announced, an earlier process may have offered any smaller size.
+   *
+   * @param realSize of the file now
+   */
+  public boolean mayBeOwn(long node, long size, long realSize) {
+    lock.lock();
+    try {
+      File file = file(node);
+      boolean outgrown = !file.news && size < file.heard;
+      return !outgrown && (file.offered.contains(size) || (!file.announced && size <= realSize));
     } finally {
       lock.unlock();
     }

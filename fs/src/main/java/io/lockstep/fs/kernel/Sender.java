@@ -1,0 +1,67 @@
+package io.lockstep.fs.kernel;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
+
+/** Who has sent a truncation. Immutable. */
+enum Sender {
+  /** By ftruncate(2). */
+  PROGRAM,
+  /** To roll back a write. */
+  KERNEL,
+  /** Either of them. */
+  UNKNOWN;
+
+  private static final int TRIES = 20;
+  private static final long PAUSE_NS = TimeUnit.MICROSECONDS.toNanos(50);
+  private static final boolean ARM = "aarch64".equals(System.getProperty("os.arch"));
+  private static final String FTRUNCATE = ARM ? "46" : "77";
+
+  /** The five forms of write(2), and io_submit(2). Not io_uring, which truncates, too. */
+  private static final Set<String> WRITES =
+      ARM
+          ? Set.of("64", "66", "68", "70", "287", "2")
+          : Set.of("1", "18", "20", "296", "328", "209");
+
+  /**
+   * Asks /proc where a thread waits. Root may read its stack, and a user who could debug it may
+   * read its system call.
+   */
+  static Sender of(int thread) {
+    String stack = read(thread, "stack", text -> text.contains("fuse_"));
+    if (stack.contains("fuse_direct_IO")) {
+      return KERNEL;
+    }
+    if (stack.contains("notify_change")) {
+      return PROGRAM;
+    }
+    String call = read(thread, "syscall", text -> !text.startsWith("running")).split(" ", -1)[0];
+    if (WRITES.contains(call)) {
+      return KERNEL;
+    }
+    return call.equals(FTRUNCATE) ? PROGRAM : UNKNOWN;
+  }
+
+  /** Empty if the file cannot be read, or the thread does not fall asleep. */
+  private static String read(int thread, String file, Predicate<String> asleep) {
+    try {
+      for (int i = 0; i < TRIES; i++) {
+        String text =
+            Files.readString(Path.of("/proc/" + thread, file), StandardCharsets.ISO_8859_1);
+        if (asleep.test(text)) {
+          return text;
+        }
+        LockSupport.parkNanos(PAUSE_NS);
+      }
+      return "";
+    } catch (IOException e) {
+      return "";
+    }
+  }
+}
