@@ -247,7 +247,8 @@ public class PlacementRules {
     return place == null ? null : place.retirement();
   }
 
-  private static boolean isGone(Member member, Map<UUID, Place> places) {
+  /** Whether an operator has given the member's daemon up, and it is silent. */
+  public static boolean isGone(Member member, Map<UUID, Place> places) {
     Place place = places.get(member.daemon());
     return place != null
         && place.retirement() != null

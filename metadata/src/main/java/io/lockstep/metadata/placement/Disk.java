@@ -15,13 +15,14 @@ public record Disk(Place place, long usedBytes, boolean suspect, Map<Long, Repli
   /**
    * One replica on the disk. Immutable.
    *
-   * @param epoch that it had adopted when it reported
+   * @param epoch that it had adopted when it reported; 0 = it has not counted its objects yet
    * @param bytes an estimate of the room that it takes
    * @param lost its directory is gone or damaged
    * @param stalled its heal keeps failing
+   * @param incomplete it lacks objects that it could not heal (I14)
    */
-  public record Replica(long epoch, long bytes, boolean lost, boolean stalled) {
-    static final Replica NONE = new Replica(0, 0, false, false);
+  public record Replica(long epoch, long bytes, boolean lost, boolean stalled, boolean incomplete) {
+    static final Replica NONE = new Replica(0, 0, false, false, false);
   }
 
   public UUID daemon() {

@@ -187,6 +187,7 @@ public final class Planner {
       } else if (step.equals(PlacementRules.KEEP)
           && !set.pinned()
           && !joining.containsKey(set.id())
+          && members.stream().noneMatch(member -> layout.replica(set, member).incomplete())
           && layout.sources(set).size() == members.size()) {
         movable.add(set.id());
       }
@@ -207,12 +208,33 @@ public final class Planner {
           return PlacementRules.KEEP;
         }
         layout.onComing(join.place().daemon(), layout.bytes(set));
-      } else if (step instanceof Step.Leave leave
-          && set.pinned()
-          && leave.members().stream().anyMatch(layout.sources(set)::contains)) {
+      }
+      return step instanceof Step.Leave leave ? guarded(set, leave) : step;
+    }
+
+    /**
+     * I14: a member in step may lack single objects, of which one that leaves has the last copy.
+     */
+    private Step guarded(PlacedSet set, Step.Leave leave) {
+      if (set.pinned() && leave.members().stream().anyMatch(layout.sources(set)::contains)) {
         return new Step.Keep("a clone or a revert of the volume has to end first");
       }
-      return step;
+      if (leave.members().stream()
+          .allMatch(member -> PlacementRules.isGone(member, layout.places()))) {
+        return leave;
+      }
+      for (Member member : layout.sources(set)) {
+        Disk.Replica replica = layout.replica(set, member);
+        boolean stays = !leave.members().contains(member);
+        if (stays && replica.incomplete()) {
+          return new Step.Keep(
+              layout.places().get(member.daemon()).name() + " cannot heal some files");
+        }
+        if (stays && replica.epoch() < set.config().epoch()) {
+          return PlacementRules.KEEP;
+        }
+      }
+      return leave;
     }
 
     private Step target(PlacedSet set, List<Place> taken) {

@@ -148,6 +148,14 @@ class PlacementRulesTest {
   }
 
   @Test
+  void successorOnTheMachineOfAMemberIsPassedOver() {
+    place(1, true, 10_000, "alpha", null);
+    place(5, true, 50_000, "alpha", null);
+    retire(2, true, 5, false);
+    assertThat(run()).isEqualTo("+storage-4 healed -storage-2");
+  }
+
+  @Test
   void fullOrSilentDaemonsTakeNothing() {
     retire(2, true, null, false);
     place(4, true, BYTES, null);

@@ -38,6 +38,7 @@ import picocli.CommandLine.Mixin;
     description = "The cluster as a whole, and the part of this machine in it.",
     subcommands = {
       ClusterCommand.Status.class,
+      RepairCommand.Settings.class,
       UpgradeCommand.class,
       MachineCommands.Init.class,
       MachineCommands.Invitation.class,

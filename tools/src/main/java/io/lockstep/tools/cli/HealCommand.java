@@ -14,11 +14,16 @@ import io.lockstep.tools.cli.views.HealViews;
 import io.lockstep.tools.cli.views.HealViews.HealView;
 import io.lockstep.tools.cli.views.HealViews.MemberView;
 import io.lockstep.tools.cli.views.LockViews;
+import io.lockstep.tools.cli.views.RepairViews;
 import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.cluster.Rebuild;
 import io.lockstep.wire.message.ClusterStatusReply;
+import io.lockstep.wire.message.ListMovesReply;
 import io.lockstep.wire.message.VolumeRow;
+import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.function.ToLongFunction;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
@@ -33,14 +38,22 @@ final class HealCommand extends CommandGroup {
     super("command");
   }
 
+  /** What {@code heal status} prints as JSON. */
+  record StatusView(
+      boolean clean,
+      long bytesPerSecond,
+      List<MemberView> members,
+      RepairViews.RepairView repair) {}
+
   @Command(
       name = "status",
       description = {
         "Shows each member: clean, healing with its progress, waiting to be healed, verifying (its "
             + "rebuild is read back), damaged, lost (its directory is gone), full (its disk is), "
             + "closed (too few members are back), out of step (it "
-            + "failed, and has not come back), or away.",
-        "Exit code 0 if all are clean, 1 otherwise."
+            + "failed, and has not come back), moving (to another disk), or away.",
+        "The members of a volume with several sets are summed up; --wide shows each.",
+        "Exit code 0 if all are clean or moving, 1 otherwise."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep heal status --volume demo"})
@@ -57,8 +70,12 @@ final class HealCommand extends CommandGroup {
         VolumeRow only = volume.find(connection);
         ClusterStatusReply status = connection.status(ClusterOptions.ASK_NS);
         HealView view = HealViews.view(status, only);
-        output.print(view, table(view));
-        boolean complete = StorageAdmin.explain(connection, status, output.err());
+        ListMovesReply moves = Rebuild.all(connection);
+        output.print(
+            new StatusView(
+                view.clean(), view.bytesPerSecond(), view.members(), RepairViews.view(moves)),
+            table(view));
+        boolean complete = StorageAdmin.explain(moves, status, output.err());
         String next = HealViews.next(view, status.getLeader());
         if (!next.isEmpty()) {
           output.err().println("lockstep: " + next);
@@ -76,16 +93,22 @@ final class HealCommand extends CommandGroup {
               "SET",
               "MEMBER",
               "ADDRESS");
-      for (MemberView member : view.members()) {
+      Collection<List<MemberView>> lines =
+          wide.isGiven()
+              ? view.members().stream().map(List::of).toList()
+              : RepairViews.alike(view.members());
+      for (List<MemberView> alike : lines) {
+        MemberView member = alike.get(0);
+        long daemons = alike.stream().map(MemberView::name).distinct().count();
         table.row(
             wide.cells(
                 List.of(
                     member.volume(),
-                    member.name(),
-                    member.state(),
-                    healed(member),
-                    member.dirty(),
-                    member.pending(),
+                    daemons == 1 ? member.name() : daemons + " daemons",
+                    member.state() + (alike.size() == 1 ? "" : " (" + alike.size() + " replicas)"),
+                    healed(alike),
+                    sum(alike, MemberView::dirty),
+                    sum(alike, MemberView::pending),
                     member.note()),
                 member.mode(),
                 member.set(),
@@ -95,13 +118,19 @@ final class HealCommand extends CommandGroup {
       return table;
     }
 
-    private static String healed(MemberView member) {
-      String bytes = Words.bytes(member.healBytes());
-      if (member.healTotal() == 0) {
+    private static long sum(List<MemberView> members, ToLongFunction<MemberView> figure) {
+      return members.stream().mapToLong(figure).sum();
+    }
+
+    private static String healed(List<MemberView> members) {
+      long total = sum(members, MemberView::healTotal);
+      String bytes = Words.bytes(sum(members, MemberView::healBytes));
+      if (total == 0) {
         return bytes;
       }
-      String done = member.healDone() + "/" + member.healTotal() + ", " + bytes;
-      long seconds = (member.healLeftMs() + 999) / 1000;
+      String done = sum(members, MemberView::healDone) + "/" + total + ", " + bytes;
+      long seconds =
+          (members.stream().mapToLong(MemberView::healLeftMs).max().orElse(0) + 999) / 1000;
       String left = seconds < 120 ? seconds + " s" : seconds / 60 + " min";
       return seconds == 0 ? done : done + ", about " + left + " left";
     }

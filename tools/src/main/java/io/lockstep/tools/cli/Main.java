@@ -63,6 +63,7 @@ public final class Main implements Callable<Integer> {
     COMMANDS.put("doctor", DoctorCommand.class);
     COMMANDS.put("top", TopCommand.class);
     COMMANDS.put("heal", HealCommand.class);
+    COMMANDS.put("repair", RepairCommand.class);
     COMMANDS.put("scrub", ScrubCommand.class);
     COMMANDS.put("lock", LockCommand.class);
     COMMANDS.put("bench", BenchCommand.class);

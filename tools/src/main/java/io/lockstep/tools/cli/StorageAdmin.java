@@ -10,6 +10,7 @@ import io.lockstep.tools.cli.output.Table;
 import io.lockstep.tools.cli.output.Terminal;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cli.views.LockViews;
+import io.lockstep.tools.cli.views.RepairViews;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.LostStorage;
@@ -20,6 +21,7 @@ import io.lockstep.tools.quickstart.LocalProcesses;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.ForgetDaemon;
+import io.lockstep.wire.message.ListMovesReply;
 import io.lockstep.wire.message.MoveRow;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Retirement;
@@ -101,38 +103,20 @@ final class StorageAdmin {
     return found.get(0);
   }
 
-  /** Describes how far a replica is, like {@code 12 of 40 files, 1.0 MiB of 3.5 MiB}. */
-  static String progress(MoveRow move) {
-    String what =
-        "volume "
-            + move.getVolume()
-            + (move.getName().isEmpty()
-                ? " has a replica too few"
-                : ": " + move.getName() + " is being replaced");
-    if (move.getSuccessor().isEmpty()) {
-      return what + (move.getWaitsFor().isEmpty() ? "" : ": " + move.getWaitsFor());
-    }
-    return String.format(
-        "%s by %s: %d of %d files, %s of %s",
-        what,
-        move.getSuccessor(),
-        move.getObjectsDone(),
-        move.getObjectsTotal(),
-        Words.bytes(move.getBytesDone()),
-        Words.bytes(move.getBytesTotal()));
-  }
-
   /**
    * Prints how far each move is, and the command that rebuilds a daemon that has lost its data.
    * Returns whether no replica is on its way or missing.
    */
   static boolean explain(AdminConnection connection, ClusterStatusReply status, PrintWriter err)
       throws Outcome {
-    List<MoveRow> moves = Rebuild.moves(connection);
-    moves.forEach(move -> err.println("lockstep: " + progress(move)));
+    return explain(Rebuild.all(connection), status, err);
+  }
+
+  static boolean explain(ListMovesReply moves, ClusterStatusReply status, PrintWriter err) {
+    RepairViews.lines(moves).forEach(line -> err.println("lockstep: " + Words.oneLine(line)));
     LostStorage.explain(status, err);
     err.flush();
-    return moves.isEmpty();
+    return moves.getMovesCount() == 0;
   }
 
   /** Lets the daemon retire and waits until it has no replica, with progress on a terminal. */
@@ -147,7 +131,10 @@ final class StorageAdmin {
         moves -> {
           if (shown) {
             // Back to the beginning of the line, and clear it.
-            err.print("\r\033[K" + progress(moves.get(0)));
+            err.print(
+                "\r\033[K"
+                    + RepairViews.progress(moves.get(0))
+                    + (moves.size() > 1 ? "; " + (moves.size() - 1) + " more" : ""));
             err.flush();
           }
         });

@@ -5,6 +5,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.wire.message.ListMoves;
+import io.lockstep.wire.message.ListMovesReply;
 import io.lockstep.wire.message.MoveRow;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RetireDaemon;
@@ -31,10 +32,14 @@ public final class Rebuild {
   private Rebuild() {}
 
   public static List<MoveRow> moves(AdminConnection connection) throws Outcome {
+    return all(connection).getMovesList();
+  }
+
+  /** With the moves that even out the disks, and the settings. */
+  public static ListMovesReply all(AdminConnection connection) throws Outcome {
     return connection
         .ask(Request.newBuilder().setListMoves(ListMoves.getDefaultInstance()).build(), ASK_NS)
-        .getListMoves()
-        .getMovesList();
+        .getListMoves();
   }
 
   /** Orders the daemon to retire. Returns when the order is in the master's log. */

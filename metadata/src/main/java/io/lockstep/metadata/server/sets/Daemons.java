@@ -228,10 +228,11 @@ public final class Daemons {
             replicas.put(
                 set,
                 new Disk.Replica(
-                    row.getEpoch(),
+                    row.getCounting() ? 0 : row.getEpoch(),
                     daemon.bytes(set),
                     row.getState().equals("LOST"),
-                    row.hasHealStall())));
+                    row.hasHealStall(),
+                    row.getMissingObjects() > 0)));
     boolean suspect = daemon.failedNs != null && nowNs - daemon.failedNs < SUSPECT_NS;
     return new Disk(place(daemon, nowNs), daemon.usedBytes(), suspect, replicas);
   }

@@ -6,6 +6,7 @@ import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.NextStep;
 import io.lockstep.tools.cli.views.ClusterViews;
+import io.lockstep.tools.cli.views.RepairViews;
 import io.lockstep.tools.cli.views.StallFindings;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
@@ -22,6 +23,7 @@ import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.FileLockRow;
 import io.lockstep.wire.message.ListLeases;
 import io.lockstep.wire.message.ListLeasesReply;
+import io.lockstep.wire.message.ListMovesReply;
 import io.lockstep.wire.message.ListOperations;
 import io.lockstep.wire.message.OperationRow;
 import io.lockstep.wire.message.Reply;
@@ -135,7 +137,10 @@ public final class Examination {
     Diagnosis.cluster(status, ill, cluster.words()).forEach(this::add);
     Stream<Long> damaged = Diagnosis.damaged(status).map(row -> row.getScrub().getLostInode());
     found.addAll(Diagnosis.damage(status, files(connection, damaged), cluster.words()));
-    Diagnosis.moves(Rebuild.moves(connection)).forEach(this::add);
+    ListMovesReply moves = Rebuild.all(connection);
+    found.replaceAll(each -> RepairViews.withOutlook(each, status, moves, cluster.words()));
+    RepairViews.pause(moves, cluster.words())
+        .ifPresentOrElse(this::add, () -> Diagnosis.moves(moves.getMovesList()).forEach(this::add));
     List<ReadyFile> mounts = MountRecord.ofCluster(ClusterDirectory.state(), status.getCluster());
     LocalDiagnosis.keepers(mounts).forEach(this::add);
     VersionGaps.of(status, view.masters()).forEach(this::add);

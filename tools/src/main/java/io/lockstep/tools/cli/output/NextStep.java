@@ -22,7 +22,8 @@ public final class NextStep {
   public static final String ELSEWHERE = "next: look at that process on its host";
 
   /** For a full disk. */
-  public static final String FULL = "delete files in the volume, or make that disk larger";
+  public static final String FULL =
+      "delete files in the volume, add a disk, or make that disk larger";
 
   private static final String GENERAL =
       "to start a process again, repeat the command that started it; its log says why it ended";

@@ -209,7 +209,7 @@ public final class HealViews {
     if (replica.getHealing()) {
       return "healing";
     }
-    if (replica.getScrub().getLostBlocks() > 0) {
+    if (replica.getScrub().getLostBlocks() > 0 || replica.getMissingObjects() > 0) {
       return DAMAGED;
     }
     // A small rebuild ends before its daemon has reported the replica. A new set has had none.
