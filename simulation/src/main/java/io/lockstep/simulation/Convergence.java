@@ -1,5 +1,6 @@
 package io.lockstep.simulation;
 
+import io.lockstep.core.Member;
 import io.lockstep.core.SetConfig;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MountNode;
@@ -94,8 +95,10 @@ final class Convergence {
             ? cluster.time().nowNs() + (REST_SECONDS - 10) * 1_000_000_000L
             : restEndNs;
     leases();
-    marks();
-    bytes();
+    for (SetConfig set : cluster.masters().configs()) {
+      marks(set);
+      bytes(set);
+    }
   }
 
   private void leases() {
@@ -106,10 +109,10 @@ final class Convergence {
     }
   }
 
-  private void marks() {
-    SetConfig config = cluster.masters().config();
-    for (StorageNode node : cluster.storages()) {
-      for (int member = 0; member <= config.members().size(); member++) {
+  private void marks(SetConfig config) {
+    int last = config.members().stream().mapToInt(Member::id).max().orElse(0);
+    for (StorageNode node : cluster.members(config)) {
+      for (int member = 0; member <= last; member++) {
         ListMarks list =
             ListMarks.newBuilder()
                 .setSet(config.set())
@@ -126,10 +129,10 @@ final class Convergence {
     }
   }
 
-  private void bytes() {
-    SetConfig config = cluster.masters().config();
+  private void bytes(SetConfig config) {
+    List<StorageNode> members = cluster.members(config);
     Map<String, String> first = new TreeMap<>();
-    for (StorageNode node : cluster.storages()) {
+    for (StorageNode node : members) {
       ListObjects list = ListObjects.newBuilder().setSet(config.set()).setEntriesMax(1000).build();
       Reply reply = ask(node.address(), Request.newBuilder().setListObjects(list).build());
       Map<String, String> found = new TreeMap<>();
@@ -152,11 +155,18 @@ final class Convergence {
                 + java.util.HexFormat.of()
                     .formatHex(hashed.getHashObject().getCrcs().toByteArray()));
       }
-      if (node == cluster.storages().get(0)) {
+      if (node == members.get(0)) {
         first.putAll(found);
       } else if (!first.equals(found)) {
         problems.add(
-            "replicas differ: storage1 has " + first + ", " + node.host().name() + " " + found);
+            "replicas differ: "
+                + members.get(0).host().name()
+                + " has "
+                + first
+                + ", "
+                + node.host().name()
+                + " "
+                + found);
       }
     }
   }

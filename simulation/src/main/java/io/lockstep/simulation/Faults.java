@@ -1,7 +1,5 @@
 package io.lockstep.simulation;
 
-import io.lockstep.core.Member;
-import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.simulation.check.History;
 import io.lockstep.simulation.cluster.Cluster;
@@ -16,6 +14,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
+import java.util.stream.Collectors;
 
 /**
  * Injects random faults while the applications work, and ends all of them afterwards. Confined to
@@ -36,7 +35,7 @@ final class Faults {
   private final Set<Fault> kinds;
   private final List<Fault> sudden = new ArrayList<>();
   private boolean stopped;
-  private boolean anyStands;
+  private Set<Long> fallen = Set.of();
   private long calmUntilNs;
   private int happened;
 
@@ -93,11 +92,15 @@ final class Faults {
    */
   private void lookAtTheSet() {
     if (cluster.masters().isLeading() && cluster.masters().config() != null) {
-      boolean left = standing(null) > 0;
-      if (anyStands && !left) {
+      Set<Long> now =
+          cluster.masters().configs().stream()
+              .filter(set -> cluster.inStep(set).isEmpty())
+              .map(SetConfig::set)
+              .collect(Collectors.toSet());
+      if (!fallen.containsAll(now)) {
         onNobodyStands();
       }
-      anyStands = left;
+      fallen = now;
     }
     time.at(
         time.nowNs() + LOOK_NS,
@@ -213,21 +216,13 @@ final class Faults {
     }
   }
 
-  /** Counts the members in step whose daemon is still in the same run, except {@code without}. */
-  private int standing(StorageNode without) {
-    SetConfig config = cluster.masters().config();
-    int count = 0;
-    for (StorageNode node : cluster.storages()) {
-      Member member = config == null ? null : config.memberOn(node.id());
-      boolean stands =
-          node != without
-              && node.daemon() != null
-              && member != null
-              && member.mode() == MemberMode.RW
-              && member.incarnation() == node.daemon().incarnation();
-      count += stands ? 1 : 0;
-    }
-    return count;
+  /** The fewest running members in step that a set of this daemon has without it. */
+  private long standing(StorageNode without) {
+    return cluster.masters().configs().stream()
+        .filter(set -> set.memberOn(without.id()) != null)
+        .mapToLong(set -> cluster.inStep(set).stream().filter(node -> node != without).count())
+        .min()
+        .orElse(Long.MAX_VALUE);
   }
 
   private void killStorage(boolean power) {

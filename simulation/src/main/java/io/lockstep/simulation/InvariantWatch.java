@@ -71,7 +71,7 @@ final class InvariantWatch {
 
   private final LockHistory locks;
   private final LeaseWatch leases = new LeaseWatch(this::violated);
-  private final Map<Long, SetConfig> configs = new HashMap<>();
+  private final Map<List<Long>, SetConfig> configs = new HashMap<>();
   private final Map<String, Violation> violations = new LinkedHashMap<>();
   private Cluster cluster;
   private VirtualTime time;
@@ -202,18 +202,18 @@ final class InvariantWatch {
   }
 
   /** The configuration at this epoch, or null if it was never seen. */
-  private SetConfig configAt(long epoch) {
-    SetConfig now = cluster.masters().config();
+  private SetConfig configAt(ObjectContext context) {
+    SetConfig now = cluster.masters().config(context.getSet());
     if (now != null) {
-      configs.put(now.epoch(), now);
+      configs.put(List.of(now.set(), now.epoch()), now);
     }
-    return configs.get(epoch);
+    return configs.get(List.of(context.getSet(), context.getEpoch()));
   }
 
   /** I4. */
   private void onRead(String host, ObjectContext context) {
     reads++;
-    SetConfig then = configAt(context.getEpoch());
+    SetConfig then = configAt(context);
     Member member = then == null ? null : then.memberOn(node(host).id());
     if (then != null && (member == null || member.mode() != MemberMode.RW)) {
       violated(
@@ -238,7 +238,7 @@ final class InvariantWatch {
       violated(object, "I5 " + host + " answered a write without a durable dirty mark");
     }
     Set<Integer> missing = new TreeSet<>(context.getAbsentList());
-    SetConfig then = configAt(context.getEpoch());
+    SetConfig then = configAt(context);
     if (then != null) {
       missing.addAll(then.absent());
     }

@@ -78,8 +78,8 @@ final class ReportWatch {
   }
 
   private void onProposed(LogEntry entry) {
-    SetConfig now = cluster.masters().config();
     for (LogOperation operation : entry.getOperationsList()) {
+      SetConfig now = cluster.masters().config(operation.getChangeSet().getConfig().getSet());
       if (now != null && operation.hasChangeSet()) {
         long expected = operation.getChangeSet().getExpectedEpoch();
         SetConfig next = config(operation);

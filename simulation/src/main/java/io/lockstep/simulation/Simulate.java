@@ -41,6 +41,7 @@ public final class Simulate {
           "  --snapshots     some applications make snapshots",
           "  --trees         the applications build trees, and the mounts write names behind",
           "  --images        the applications scatter small writes over large files",
+          "  --sets          tiny replica sets on three to six daemons: the volume keeps growing",
           "  --keep-going    do not stop at the first violation",
           "  --trace         tell everything that happens",
           "",
@@ -65,6 +66,7 @@ public final class Simulate {
   private boolean snapshots;
   private boolean trees;
   private boolean images;
+  private boolean sets;
   private long minutes;
   private final List<Long> violated = new ArrayList<>();
   private Set<Fault> possible = Fault.usual();
@@ -125,11 +127,15 @@ public final class Simulate {
     return (System.nanoTime() - sinceNs) / 1e9;
   }
 
+  private Variants variants() {
+    return sets ? Variants.production().withTinySets() : Variants.production();
+  }
+
   private Simulation simulation(long seed) {
     Simulation simulation =
         all
-            ? new Simulation(seed, operations, Variants.production(), Set.of(), possible)
-            : new Simulation(seed, operations, Variants.production(), possible);
+            ? new Simulation(seed, operations, variants(), Set.of(), possible)
+            : new Simulation(seed, operations, variants(), possible);
     if (trees) {
       simulation.withTrees();
     }
@@ -167,8 +173,7 @@ public final class Simulate {
   private void tell(Simulation.Result result) {
     tellProblems(result);
     out.println("looking for less that still fails ...");
-    Shrink shrink =
-        new Shrink(Variants::production, result, operations, System.nanoTime() + SHRINK_NS);
+    Shrink shrink = new Shrink(this::variants, result, operations, System.nanoTime() + SHRINK_NS);
     Simulation.Result smallest = shrink.run();
     out.println();
     smallest.story().forEach(out::println);
@@ -182,12 +187,13 @@ public final class Simulate {
         shrink.tries(), result.seed(), shrink.operations(), faultOptions(smallest.faults(), true));
   }
 
-  private static String faultOptions(Set<Fault> faults, boolean all) {
+  private String faultOptions(Set<Fault> faults, boolean all) {
+    String cluster = sets ? " --sets" : "";
     if (!all && faults.equals(Fault.usual())) {
-      return "";
+      return cluster;
     }
     String names = faults.stream().map(Fault::name).collect(Collectors.joining(","));
-    return " --faults " + (names.isEmpty() ? "\"\"" : names) + (all ? " --all" : "");
+    return cluster + " --faults " + (names.isEmpty() ? "\"\"" : names) + (all ? " --all" : "");
   }
 
   private static String kinds(Set<Fault> faults) {
@@ -218,6 +224,7 @@ public final class Simulate {
         case "--snapshots" -> snapshots = true;
         case "--trees" -> trees = true;
         case "--images" -> images = true;
+        case "--sets" -> sets = true;
         case "--minutes" -> minutes = number(args, ++i);
         case "--keep-going" -> keepGoing = true;
         case "--seeds" -> seeds = (int) number(args, ++i);

@@ -1,12 +1,8 @@
 package io.lockstep.simulation;
 
-import io.lockstep.core.Member;
-import io.lockstep.core.MemberMode;
-import io.lockstep.core.SetConfig;
 import io.lockstep.simulation.check.History;
 import io.lockstep.simulation.check.Violation;
 import io.lockstep.simulation.cluster.Cluster;
-import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.simulation.cluster.Variants;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,6 +20,7 @@ public final class Simulation {
   private static final long SAFETY_NS = 600 * SECOND_NS;
   private static final long REST_SECONDS = 240;
   private static final int STORY_MAX = 60;
+  private static final int REPLICAS = 3;
   private static final int NOTE_WHO_INDEX = 11;
 
   /**
@@ -86,7 +83,7 @@ public final class Simulation {
         new Cluster(
             random.nextLong(),
             kinds.contains(Fault.ELECTIONS) ? 3 : 1,
-            3,
+            variants.hasTinySets() ? REPLICAS + random.nextInt(4) : REPLICAS,
             2 + random.nextInt(2),
             variants);
     watch.begin(cluster);
@@ -119,6 +116,11 @@ public final class Simulation {
   /** How many changes the mounts have answered themselves. */
   public int changesBehind() {
     return delegations.changes();
+  }
+
+  /** The number of replica sets at the end. */
+  public int sets() {
+    return cluster.masters().configs().size();
   }
 
   /** The number of snapshots at the end. */
@@ -165,7 +167,7 @@ public final class Simulation {
 
   private void safety() {
     cluster.time().note("world", "seed " + seed + " with " + kinds);
-    cluster.start();
+    cluster.start(REPLICAS);
     workload = new Workload(new Random(random.nextLong()), history, operations);
     if (snapshots) {
       workload.makeSnapshots(cluster);
@@ -175,6 +177,9 @@ public final class Simulation {
     }
     if (images) {
       workload.writeImages();
+    }
+    if (variants.hasTinySets()) {
+      workload.spreadFiles();
     }
     workload.prepare(cluster);
     faults = new Faults(cluster, new Random(random.nextLong()), history, workload, kinds);
@@ -195,21 +200,10 @@ public final class Simulation {
   }
 
   private boolean isWhole() {
-    SetConfig config = cluster.masters().config();
     return cluster.masters().isLeading()
-        && config != null
-        && config.open()
-        && cluster.storages().stream().allMatch(node -> isInStep(config, node))
+        && cluster.masters().configs().stream()
+            .allMatch(set -> set.open() && cluster.inStep(set).size() == set.members().size())
         && cluster.mounts().stream().allMatch(mount -> mount.isMounted());
-  }
-
-  /** Whether the member is in step in its present run: a new run is not in step at first (P3). */
-  private static boolean isInStep(SetConfig config, StorageNode node) {
-    Member member = config.memberOn(node.id());
-    return member != null
-        && member.mode() == MemberMode.RW
-        && node.daemon() != null
-        && member.incarnation() == node.daemon().incarnation();
   }
 
   private static String describe(Throwable e) {

@@ -27,6 +27,10 @@ final class Workload {
   private TreeWork.@Nullable Board trees;
 
   private boolean images;
+
+  /** Null = no application keeps making new files. */
+  private NewFileWork.@Nullable Board newFiles;
+
   private int running;
   private int applications;
 
@@ -39,6 +43,11 @@ final class Workload {
   /** Lets one more application on each mount make snapshots. */
   void makeSnapshots(Cluster cluster) {
     snapshots = new SnapshotWork.Board(cluster);
+  }
+
+  /** Puts the shared files into different replica sets, and lets each mount keep making files. */
+  void spreadFiles() {
+    newFiles = new NewFileWork.Board();
   }
 
   void writeImages() {
@@ -74,6 +83,9 @@ final class Workload {
     start(
         cluster.mounts().get(0),
         app -> {
+          if (newFiles != null) {
+            new NewFileWork(app, newFiles).prepare();
+          }
           new NameWork(app, names).prepare();
           new LockWork(app, locks, nextOwner()).prepare();
           if (snapshots != null) {
@@ -96,6 +108,9 @@ final class Workload {
           new CellWork(app).readAll();
           new LogWork(app).readAll();
           new NameWork(app, names).readAll();
+          if (newFiles != null) {
+            new NewFileWork(app, newFiles).readAll();
+          }
           if (snapshots != null) {
             new SnapshotWork(app, snapshots).readAll();
           }
@@ -112,6 +127,9 @@ final class Workload {
     int count = 2 + random.nextInt(2);
     for (int i = 0; i < count; i++) {
       start(mount, app -> app.run(works(app)));
+    }
+    if (newFiles != null) {
+      start(mount, app -> app.run(new Application.Work[] {new NewFileWork(app, newFiles)}));
     }
     if (snapshots != null) {
       start(mount, app -> app.run(new Application.Work[] {new SnapshotWork(app, snapshots)}));

@@ -50,6 +50,7 @@ class ArchitectureTest {
           "io.lockstep.metadata.kv",
           "io.lockstep.metadata.namespace",
           "io.lockstep.metadata.placement",
+          "io.lockstep.metadata.growth",
           "io.lockstep.metadata.catalogue");
 
   /** The packages of replication. Each may use those before it. */

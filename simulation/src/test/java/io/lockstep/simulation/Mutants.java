@@ -17,6 +17,7 @@ import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.store.RowStore;
 import io.lockstep.wire.message.LogEntry;
+import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
@@ -28,6 +29,7 @@ import java.nio.file.Path;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
@@ -187,6 +189,21 @@ public final class Mutants {
 
   static final List<ByTest> BY_TEST =
       List.of(
+          new ByTest(
+              "P22",
+              "the log puts a file into another set than its mount does",
+              "simulation/src/test/java/io/lockstep/simulation/cluster/GrowthTest.java",
+              "fileInAnotherSetThanItsBytesIsCaught"),
+          new ByTest(
+              "P22",
+              "a snapshot is cut beside a set that was not frozen",
+              "simulation/src/test/java/io/lockstep/simulation/cluster/GrowthTest.java",
+              "cutBesideANewSetIsCaught"),
+          new ByTest(
+              "P22",
+              "a restored master does not adopt newer sets",
+              "simulation/src/test/java/io/lockstep/simulation/cluster/GrowthTest.java",
+              "forgettingNewerSetsIsCaught"),
           new ByTest(
               "I13",
               "a write does not wait until its region is durable",
@@ -547,6 +564,18 @@ public final class Mutants {
 
     @Override
     public void close() {}
+  }
+
+  /** A log that gets other operations than the master proposes. */
+  public static ReplicatedLog changing(ReplicatedLog log, Consumer<LogOperation.Builder> change) {
+    return new OtherLog(log, state -> state, reply -> reply) {
+      @Override
+      public void propose(LogEntry entry, Handler handler) {
+        LogEntry.Builder changed = entry.toBuilder();
+        changed.getOperationsBuilderList().forEach(change);
+        super.propose(changed.build(), handler);
+      }
+    };
   }
 
   /** A log whose readers see no delegation. */

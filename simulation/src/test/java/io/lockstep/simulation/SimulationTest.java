@@ -67,6 +67,22 @@ class SimulationTest {
   }
 
   @Test
+  void tinySetsSurviveFaults() {
+    int faults = 0;
+    for (long seed = 1; seed <= Math.max(2, SEEDS / 6); seed++) {
+      Simulation simulation =
+          new Simulation(seed, OPERATIONS, Variants.production().withTinySets(), Fault.usual())
+              .withSnapshots();
+      Simulation.Result result =
+          (seed % 2 == 0 ? simulation.withTrees() : simulation).run(note -> {});
+      assertThat(result.problems()).as("seed %d with %s", seed, result.faults()).isEmpty();
+      assertThat(simulation.sets()).isGreaterThan(3);
+      faults += result.faultsHappened();
+    }
+    assertThat(faults).isPositive();
+  }
+
+  @Test
   void scatteredWritesEndEqualOnSlowDisks() {
     Set<Fault> faults =
         EnumSet.of(

@@ -116,12 +116,13 @@ class BehavioursTest {
       }
     }
     List<String> expected = new ArrayList<>();
-    for (int i = 1; i <= 13; i++) {
+    for (int i = 1; i <= 14; i++) {
       expected.add("I" + i);
     }
     for (int i = 1; i <= 19; i++) {
       expected.add("P" + i);
     }
+    expected.add("P22");
     assertThat(rules).containsExactlyElementsOf(expected);
   }
 

@@ -354,6 +354,7 @@ public final class ChangeQueue {
       change.setInode(delegations.takeInode());
     }
     if (change.getCreateInode().getType() == FileType.REGULAR) {
+      change.setSet(delegations.currentSet());
       batch.leases.add(leased);
     } else if (change.getCreateInode().getType() == FileType.DIRECTORY) {
       change.setDelegation(delegations.onMade(change.getInode(), nowNs()));
@@ -482,10 +483,10 @@ public final class ChangeQueue {
     batch.answer.complete(applied);
     CompletableFuture<?> unused =
         CompletableFuture.allOf(batch.leases.toArray(CompletableFuture<?>[]::new))
-            .thenRun(() -> agent.deliver(() -> onDone(batch, applied.getGiveAllBack())));
+            .thenRun(() -> agent.deliver(() -> onDone(batch, applied)));
   }
 
-  private void onDone(Batch batch, boolean giveAllBack) {
+  private void onDone(Batch batch, ApplyChangesReply applied) {
     if (batch.done.isDone()) {
       return;
     }
@@ -495,7 +496,8 @@ public final class ChangeQueue {
       for (ApplyChanges.Change change : batch.changes) {
         givingBack.remove(change.getGiveBack());
       }
-      if (giveAllBack && delegations.count() > 0) {
+      delegations.onCurrentSet(applied.getCurrentSet());
+      if (applied.getGiveAllBack() && delegations.count() > 0) {
         addGiveBack(Delegation.getDefaultInstance());
         urgent = true;
       }

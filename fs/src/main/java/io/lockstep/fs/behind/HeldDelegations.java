@@ -38,7 +38,11 @@ final class HeldDelegations {
 
   private long nextInode;
   private long endInode;
-  private long set;
+  private long firstSet;
+
+  /** The replica set that the master last named for new files; 0 = the first of the volume. */
+  private long currentSet;
+
   private int burst;
   private long changedNs;
 
@@ -69,8 +73,17 @@ final class HeldDelegations {
     return nextInode++;
   }
 
+  /** The replica set of the next new file. */
   long set() {
-    return set;
+    return currentSet == 0 ? firstSet : currentSet;
+  }
+
+  long currentSet() {
+    return currentSet;
+  }
+
+  void onCurrentSet(long set) {
+    currentSet = set;
   }
 
   /** The id with which to ask for a directory; 0 = do not ask now. */
@@ -95,8 +108,9 @@ final class HeldDelegations {
     if (reply.getEndInode() > endInode) {
       nextInode = reply.getFirstInode();
       endInode = reply.getEndInode();
-      set = reply.getSet();
     }
+    firstSet = reply.getSet();
+    currentSet = reply.getCurrentSet();
     return true;
   }
 

@@ -119,6 +119,11 @@ public final class Catalogue {
     return some(DeadRecord.parser(), Keys.of(Tables.DEAD, fromSet), Keys.endOf(Tables.DEAD), max);
   }
 
+  /** The same of one set. */
+  public List<DeadRecord> deadOf(long set, int max) {
+    return some(DeadRecord.parser(), Keys.of(Tables.DEAD, set), Keys.of(Tables.DEAD, set + 1), max);
+  }
+
   /** Whether the file was deleted, and its object is being deleted. */
   public boolean isDead(long set, long inode) {
     return state.get(Keys.of(Tables.DEAD, set, inode)) != null
@@ -137,10 +142,14 @@ public final class Catalogue {
 
   /** The configuration of a set, as it is in the log. */
   public static SetConfig config(SetRecord set) {
+    return config(set.getConfig());
+  }
+
+  public static SetConfig config(SetConfigMessage logged) {
     try {
-      return Convert.config(set.getConfig());
+      return Convert.config(logged);
     } catch (Outcome e) {
-      throw Check.unreachable("the record of set %x: %s", set.getConfig().getSet(), e.getMessage());
+      throw Check.unreachable("the record of set %x: %s", logged.getSet(), e.getMessage());
     }
   }
 

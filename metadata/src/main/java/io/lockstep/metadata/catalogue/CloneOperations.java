@@ -1,6 +1,7 @@
 package io.lockstep.metadata.catalogue;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
@@ -15,12 +16,14 @@ import io.lockstep.wire.message.CloneRecord.Phase;
 import io.lockstep.wire.message.CloneReply;
 import io.lockstep.wire.message.CloneSnapshot;
 import io.lockstep.wire.message.DaemonRecord;
+import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeSnapshotsRecord;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -55,30 +58,28 @@ final class CloneOperations {
         return reply(known);
       }
     }
-    SetRecord set = catalogue.set(origin.getSets(0));
-    Reply refusal = refusal(catalogue, all, set, request);
+    Reply refusal = refusal(catalogue, all, origin, request);
     if (refusal != null) {
       return refusal;
     }
+    List<SetRecord> sets = setsAtCut(catalogue, all, request);
     // Only on the same daemons can the replicas share blocks.
     AddVolume add =
         AddVolume.newBuilder()
             .setName(request.getNewVolume())
             .setReplicas(origin.getReplicas())
             .setMinReplicas(origin.getMinReplicas())
-            .addAllMembers(set.getConfig().getMembersList())
+            .addAllMembers(inStep(sets.get(0)))
             .build();
     Reply added = volumes.add(state, add, nowNs);
     if (!Replies.isOk(added)) {
       return added;
     }
-    VolumeRecord made = catalogue.volume(added.getVolume().getVolume().getVolume());
+    VolumeRecord.Builder made =
+        catalogue.volume(added.getVolume().getVolume().getVolume()).toBuilder();
+    sets.stream().skip(1).forEach(set -> VolumeOperations.addSet(state, made, inStep(set)));
     Catalogue.put(
-        state,
-        made.toBuilder()
-            .setState(VolumeRecord.State.CLONING)
-            .setOrigin(origin.getVolume())
-            .build());
+        state, made.setState(VolumeRecord.State.CLONING).setOrigin(origin.getVolume()).build());
     CloneRecord begun =
         CloneRecord.newBuilder()
             .setPhase(Phase.PREPARING)
@@ -93,8 +94,22 @@ final class CloneOperations {
     return reply(begun);
   }
 
+  /** The first sets of the volume, in order. Each gets a twin at the same index of the clone. */
+  private static List<SetRecord> setsAtCut(
+      Catalogue catalogue, VolumeSnapshotsRecord all, CloneSnapshot request) {
+    return SnapshotOperations.named(all, request.getName()).getReopenedList().stream()
+        .map(cut -> catalogue.set(cut.getSet()))
+        .toList();
+  }
+
+  private static List<MemberMessage> inStep(SetRecord set) {
+    return set.getConfig().getMembersList().stream()
+        .filter(member -> member.getMode() == MemberMode.RW.number())
+        .toList();
+  }
+
   private static @Nullable Reply refusal(
-      Catalogue catalogue, VolumeSnapshotsRecord all, SetRecord set, CloneSnapshot request) {
+      Catalogue catalogue, VolumeSnapshotsRecord all, VolumeRecord origin, CloneSnapshot request) {
     Reply unreadable = SnapshotOperations.unreadable(all, request.getName());
     if (unreadable != null) {
       return unreadable;
@@ -112,16 +127,27 @@ final class CloneOperations {
           ErrorCode.RESOURCE_BUSY,
           UNDER_WAY_MAX + " clones of this volume are being made: try again when one has ended");
     }
-    SetConfig config = Catalogue.config(set);
+    return setsAtCut(catalogue, all, request).stream()
+        .map(set -> refusal(catalogue, origin, Catalogue.config(set)))
+        .filter(Objects::nonNull)
+        .findFirst()
+        .orElse(null);
+  }
+
+  private static @Nullable Reply refusal(
+      Catalogue catalogue, VolumeRecord origin, SetConfig config) {
+    // A set that is being moved has one more member, which the clone does without.
+    boolean enough =
+        catalogue.level() >= FeatureLevel.SECOND && config.readers().size() >= origin.getReplicas();
     for (Member member : config.members()) {
-      if (!config.open() || member.mode() != MemberMode.RW) {
+      if (!config.open() || (member.mode() != MemberMode.RW && !enough)) {
         DaemonRecord daemon = catalogue.daemon(member.daemon());
         return Replies.failure(
             ErrorCode.RESOURCE_BUSY,
             String.format(
                 "a clone needs all replicas of volume '%s', and that on %s is not in step:"
                     + " see lockstep heal status",
-                request.getVolume(), daemon == null ? member.daemon() : daemon.getName()));
+                origin.getName(), daemon == null ? member.daemon() : daemon.getName()));
       }
     }
     return null;
@@ -136,8 +162,11 @@ final class CloneOperations {
     }
     long origin = volume.getOrigin();
     List<SnapshotRecord> snapshots = catalogue.snapshots(origin).getSnapshotsList();
-    long root = catalogue.volume(origin).getRoot();
-    CloneReply reply = namespace.cloning(state, clone, snapshots, root, nowNs).step(step);
+    VolumeRecord source = catalogue.volume(origin);
+    CloneReply reply =
+        namespace
+            .cloning(state, clone, snapshots, source.getRoot(), nowNs)
+            .step(step, CloneRecords.twinSets(source, volume));
     CloneRecord next = reply.getClone();
     CloneRecords.put(state, origin, next);
     if (!Cloning.isUnderWay(next)) {

@@ -10,7 +10,9 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeSnapshotsRecord;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,6 +28,15 @@ public final class CloneRecords {
   /** The clones of these snapshots that have begun and not ended. */
   public static List<CloneRecord> underWay(VolumeSnapshotsRecord all) {
     return all.getClonesList().stream().filter(Cloning::isUnderWay).toList();
+  }
+
+  /** For each set of the origin that has files of the snapshot, the set that gets their copies. */
+  public static Map<Long, Long> twinSets(VolumeRecord origin, VolumeRecord clone) {
+    Map<Long, Long> twins = new LinkedHashMap<>();
+    for (int i = 0; i < clone.getSetsCount(); i++) {
+      twins.put(origin.getSets(i), clone.getSets(i));
+    }
+    return twins;
   }
 
   /** The answer to a request that would delete what a clone still reads. */

@@ -19,6 +19,7 @@ import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetRecord;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -157,7 +158,7 @@ final class DelegationOperations {
     Stamp stamp =
         new Stamp(
             change.getWallTimeNs(),
-            operation.getSet(),
+            Delegations.setOf(change, operation.getSet()),
             change.getInode(),
             operation.getWallTimeNs());
     ErrorCode code = Replies.code(namespace.apply(state, mutation, stamp));
@@ -186,7 +187,13 @@ final class DelegationOperations {
     Account account = Delegations.account(state, session);
     return account.hasReserved(change.getInode())
         && account.count() < DELEGATIONS_MAX
-        && !change.getCreateInode().getExistingOk();
+        && !change.getCreateInode().getExistingOk()
+        && (change.getSet() == 0 || isOwnSet(new Catalogue(state), session, change.getSet()));
+  }
+
+  private static boolean isOwnSet(Catalogue catalogue, long session, long id) {
+    SetRecord set = catalogue.set(id);
+    return set != null && set.getVolume() == catalogue.session(session).getVolume();
   }
 
   /** Numbers rise, so none is used twice (P15). A new directory is delegated to its maker. */

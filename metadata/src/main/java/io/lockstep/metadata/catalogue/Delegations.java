@@ -119,6 +119,11 @@ public final class Delegations {
         .toList();
   }
 
+  /** The replica set of the file that a change makes: the mount has chosen it already (P22). */
+  public static long setOf(ApplyChanges.Change change, long firstOfVolume) {
+    return change.getSet() == 0 ? firstOfVolume : change.getSet();
+  }
+
   static Account account(KvReader state, long session) {
     byte[] value = state.get(Keys.of(Tables.DELEGATE, session));
     if (value == null) {

@@ -15,6 +15,11 @@ public class KeeperRules {
     return PlacementRules.PRODUCTION;
   }
 
+  /** With so many objects, a set leaves new files to others. */
+  public long targetObjects() {
+    return 1_000_000;
+  }
+
   /** P3: whether a member that the log calls RW is out of step after a restart. */
   protected boolean isOutOfStep(boolean restarted) {
     return restarted;

@@ -139,6 +139,10 @@ public final class MasterState {
         yield Replies.OK;
       }
       case RAISE_LEVEL -> levels.raise(state, operation.getRaiseLevel().getLevel());
+      case ADD_SET -> SetOperations.add(state, operation.getAddSet());
+      case PUBLISH_SET -> SetOperations.publish(state, operation.getPublishSet());
+      case DROP_SET -> SetOperations.drop(state, operation.getDropSet());
+      case ADOPT_SET -> SetOperations.adopt(state, operation.getAdoptSet());
       case RETIRE_VOLUME -> volumes.retire(state, operation.getRetireVolume());
       case REMOVE_VOLUME -> volumes.remove(state, operation.getRemoveVolume());
       case COLLECT_INODES -> collect(state, operation.getCollectInodes(), nowNs);

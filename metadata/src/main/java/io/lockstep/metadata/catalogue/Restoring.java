@@ -69,6 +69,9 @@ public final class Restoring {
       CloneRecords.maybeFail(
           state, volume, "the master was restored from a backup, so delete the new volume");
       markSnapshots(state, catalogue, volume.getVolume());
+      // These may have been published and written since. They are adopted, and must not be deleted.
+      Catalogue.put(
+          state, catalogue.volume(volume.getVolume()).toBuilder().clearUnpublished().build());
     }
     for (SetRecord set : catalogue.sets()) {
       VolumeRecord volume = catalogue.volume(set.getVolume());

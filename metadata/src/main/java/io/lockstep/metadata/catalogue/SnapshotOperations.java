@@ -146,6 +146,10 @@ public final class SnapshotOperations {
       return Replies.failure(
           ErrorCode.CONFLICT, "lockd of term " + catalogue.lockdTerm() + " has begun");
     }
+    if (volume.getSetsCount() > 1 + cut.getAddedSets()) {
+      return Replies.failure(
+          ErrorCode.CONFLICT, "the volume has a new replica set, which is not frozen");
+    }
     VolumeSnapshotsRecord all = catalogue.snapshots(cut.getVolume());
     Reply refusal = refusal(all, cut.getName());
     if (refusal != null) {
@@ -204,7 +208,10 @@ public final class SnapshotOperations {
     }
     SnapshotRecord snapshot = all.getSnapshots(index);
     VolumeRecord volume = catalogue.volume(ready.getVolume());
-    if (!snapshot.getReopenedList().equals(reopened(catalogue, volume))) {
+    // Sets that were published after the cut have no file of the snapshot.
+    if (!snapshot
+        .getReopenedList()
+        .equals(reopened(catalogue, volume).subList(0, snapshot.getReopenedCount()))) {
       return Replies.failure(
           ErrorCode.CONFLICT, "all replicas lost power before the snapshot was durable");
     }

@@ -11,6 +11,7 @@ import io.lockstep.wire.message.AddVolume;
 import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.ConfigureVolume;
+import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.RemoveVolume;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.RetireVolume;
@@ -80,35 +81,36 @@ public final class VolumeOperations {
           ErrorCode.EXISTS, "there is a volume named '" + add.getName() + "' already");
     }
     long volumeId = Catalogue.nextId(state);
-    long setId = Catalogue.nextId(state);
+
     VolumeRecord.Builder volume =
         VolumeRecord.newBuilder()
             .setVolume(volumeId)
             .setName(add.getName())
             .setReplicas(add.getReplicas())
             .setMinReplicas(add.getMinReplicas())
-            .addSets(setId)
             .setState(VolumeRecord.State.CREATING)
             .setRequestId(add.getRequestId())
             .setCreatedNs(nowNs);
     if (add.hasRoot()) {
       volume.setRootDirectory(add.getRoot());
     }
+    addSet(state, volume, add.getMembersList());
     Catalogue.put(state, volume.build());
+    return reply(catalogue, volume.build());
+  }
+
+  /** Gives a volume that is not yet LIVE one more set. The caller stores the volume. */
+  static void addSet(
+      KvTransaction state, VolumeRecord.Builder volume, List<MemberMessage> members) {
+    SetConfigMessage config = SetOperations.firstConfig(state, volume.getMinReplicas(), members);
     Catalogue.put(
         state,
         SetRecord.newBuilder()
-            .setVolume(volumeId)
+            .setVolume(volume.getVolume())
             .setReason("volume created")
-            .setConfig(
-                SetConfigMessage.newBuilder()
-                    .setSet(setId)
-                    .setEpoch(1)
-                    .setMinReplicas(add.getMinReplicas())
-                    .setOpen(true)
-                    .addAllMembers(add.getMembersList()))
+            .setConfig(config)
             .build());
-    return reply(catalogue, volume.build());
+    volume.addSets(config.getSet());
   }
 
   Reply publish(KvTransaction state, long id, long nowNs) {

@@ -12,6 +12,7 @@ import io.lockstep.wire.message.KeptObjectRecord;
 import io.lockstep.wire.message.Timestamp;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 
 /**
  * Fills a new volume with the files of a snapshot, in steps of the log (P16). The new volume has no
@@ -44,6 +45,7 @@ public final class Cloning {
   /** The copies that this step has begun. */
   private final List<FileCopy> copies = new ArrayList<>();
 
+  private Map<Long, Long> twinSets = Map.of();
   private int rowsLeft;
 
   /**
@@ -68,6 +70,16 @@ public final class Cloning {
   public static boolean isUnderWay(CloneRecord clone) {
     Phase phase = clone.getPhase();
     return phase != Phase.NONE && phase != Phase.DONE && phase != Phase.FAILED;
+  }
+
+  /**
+   * Does one step for a volume with several replica sets.
+   *
+   * @param sets by the set of a file, that of its twin
+   */
+  public CloneReply step(AdvanceClone step, Map<Long, Long> sets) {
+    twinSets = sets;
+    return step(step);
   }
 
   /** Does one step. The caller stores the new record in the same transaction. */
@@ -179,6 +191,10 @@ public final class Cloning {
     return inodes;
   }
 
+  private long setOfTwin(Inode former) {
+    return twinSets.getOrDefault(former.set(), clone.getNewSet());
+  }
+
   private boolean lacksTwin(Inode former) {
     if (former.volume() != formerRoot.volume() || former.isDead()) {
       return false;
@@ -193,7 +209,7 @@ public final class Cloning {
     if (before != null) {
       KeptObjects.release(state, before, now);
     }
-    long twin = KeptObjects.make(state, former, clone.getNewVolume(), clone.getNewSet(), now);
+    long twin = KeptObjects.make(state, former, clone.getNewVolume(), setOfTwin(former), now);
     long source = view.objectOf(former.attributes());
     if (source == 0) {
       complete(former, twin);
@@ -230,8 +246,8 @@ public final class Cloning {
     twin.becomeLike(former);
     twin.change().setVolume(clone.getNewVolume());
     if (former.isRegular()) {
-      twin.change().setSet(clone.getNewSet());
-      state.put(KeyLayout.setIndex(clone.getNewSet(), id), KeyLayout.NOTHING);
+      twin.change().setSet(setOfTwin(former));
+      state.put(KeyLayout.setIndex(setOfTwin(former), id), KeyLayout.NOTHING);
     }
     change.save();
     view.scan(

@@ -17,10 +17,12 @@ import io.lockstep.metadata.server.sessions.Quotas;
 import io.lockstep.metadata.server.sessions.Sessions;
 import io.lockstep.metadata.server.sets.CallBacks;
 import io.lockstep.metadata.server.sets.Daemons;
+import io.lockstep.metadata.server.sets.Growth;
 import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.metadata.server.sets.MountReports;
 import io.lockstep.metadata.server.sets.Placement;
 import io.lockstep.metadata.server.sets.ReplicaSets;
+import io.lockstep.metadata.server.sets.RestoredSets;
 import io.lockstep.metadata.server.sets.Volumes;
 import io.lockstep.metadata.server.snapshots.Clones;
 import io.lockstep.metadata.server.snapshots.Reverts;
@@ -34,6 +36,7 @@ import io.lockstep.wire.message.DaemonHeartbeat;
 import io.lockstep.wire.message.DaemonHeartbeatReply;
 import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.RegisterDaemon;
 import io.lockstep.wire.message.RegisterDaemonReply;
 import io.lockstep.wire.message.RenewSession;
@@ -41,6 +44,7 @@ import io.lockstep.wire.message.RenewSessionReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.ReportHealed;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeSnapshotsRecord;
@@ -70,6 +74,8 @@ final class Control {
   private final ReplicaSets board;
   private final MasterSettler settler;
   private final Volumes volumes;
+  private final Growth growth;
+  private final RestoredSets restored;
   private final Reaper reaper;
   private final Placement placement;
   private final Status status;
@@ -111,6 +117,8 @@ final class Control {
     this.board = parts.board();
     this.settler = parts.settler();
     this.volumes = parts.volumes();
+    this.growth = parts.growth();
+    this.restored = parts.restored();
     this.reaper = parts.reaper();
     this.placement = parts.placement();
     this.status = parts.status();
@@ -143,6 +151,7 @@ final class Control {
     settler.begin();
     board.begin(liveSets(all));
     volumes.begin(all);
+    growth.begin();
     reaper.begin();
     placement.begin();
     snapshots.begin(all);
@@ -191,6 +200,7 @@ final class Control {
                         lockd.endSession(
                             session, false, "a delegation was recalled in vain", reply -> {}));
             board.tick();
+            growth.tick();
             reaper.tick();
             placement.tick();
             tickSnapshots();
@@ -258,6 +268,15 @@ final class Control {
     VolumeRecord volume = ports.catalogue(catalogue -> catalogue.volume(volumeId));
     if (volume != null && volume.getState() == VolumeRecord.State.LIVE) {
       setsOf(volume).forEach(board::add);
+    }
+  }
+
+  void onSetAdded(long id) {
+    SetRecord set = ports.catalogue(catalogue -> catalogue.set(id));
+    if (set != null) {
+      board.add(set);
+      SetConfigMessage config = Convert.message(Catalogue.config(set), daemons.addresses());
+      sessions.push(set.getVolume(), Push.newBuilder().setSetConfig(config).build());
     }
   }
 
@@ -486,7 +505,9 @@ final class Control {
     } else if (Replies.isOk(outcome)) {
       daemons.onHeartbeat(said, ports.nowNs());
       settler.maybeFetchMissing(said.getReplicasList());
-      sessions.onSetsWithoutInodes(status.setsWithoutInodes());
+      said.getReplicasList().stream()
+          .filter(replica -> board.epoch(replica.getSet()) == 0)
+          .forEach(replica -> restored.onFound(id, replica));
       board.onHeard(id, said.getIncarnation(), said.getReplicasList());
     }
     reply.addAllEpochs(board.epochsOf(id));

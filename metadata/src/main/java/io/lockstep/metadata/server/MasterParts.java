@@ -5,9 +5,11 @@ import io.lockstep.metadata.server.sessions.DelegationRecalls;
 import io.lockstep.metadata.server.sessions.OpenTable;
 import io.lockstep.metadata.server.sessions.Sessions;
 import io.lockstep.metadata.server.sets.Daemons;
+import io.lockstep.metadata.server.sets.Growth;
 import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.metadata.server.sets.Placement;
 import io.lockstep.metadata.server.sets.ReplicaSets;
+import io.lockstep.metadata.server.sets.RestoredSets;
 import io.lockstep.metadata.server.sets.Volumes;
 import io.lockstep.metadata.server.snapshots.ObjectKeeper;
 
@@ -20,6 +22,8 @@ record MasterParts(
     MasterSettler settler,
     ObjectKeeper keeper,
     Volumes volumes,
+    Growth growth,
+    RestoredSets restored,
     Reaper reaper,
     Placement placement,
     Status status,

@@ -33,6 +33,7 @@ import io.lockstep.metadata.server.sessions.DelegationRecalls;
 import io.lockstep.metadata.server.sessions.OpenTable;
 import io.lockstep.metadata.server.sessions.Sessions;
 import io.lockstep.metadata.server.sets.Daemons;
+import io.lockstep.metadata.server.sets.Growth;
 import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.metadata.server.sets.Placement;
 import io.lockstep.metadata.server.sets.ReplicaSets;
@@ -241,17 +242,17 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
         new MasterContext(agent, options.times(), raft, commit, peers, daemons::address);
     MasterSettler settler =
         new MasterSettler(ports, namespace, lockd, options.keeperTimes().heardNs());
-    ReplicaSets board =
-        new ReplicaSets(
-            ports,
-            new ReplicaSets.Keeping(options.keeperTimes(), keeperRules),
-            daemons,
-            sessions,
-            new RestoredSets(ports, namespace, settler::settleAll));
+    ReplicaSets.Keeping keeping = new ReplicaSets.Keeping(options.keeperTimes(), keeperRules);
+    RestoredSets restored =
+        new RestoredSets(ports, namespace, settler::settleAll, options.keeperTimes().gatherNs());
+    ReplicaSets board = new ReplicaSets(ports, keeping, daemons, sessions, restored);
     settler.wire(board);
-    Status status = new Status(ports, namespace, daemons, sessions, openTable, board);
+    Placement placement = new Placement(ports, daemons, board, keeperRules.placement());
+    Volumes volumes = new Volumes(ports, daemons, placement);
+    Growth growth = new Growth(ports, keeping, daemons, sessions, board, volumes);
+    Status status = new Status(ports, namespace, daemons, sessions, openTable, growth);
     upgrades = new Upgrades(ports, raft::otherMasters, peers, build);
-    DelegationRecalls delegations = new DelegationRecalls(ports, sessions, status::hasRoom);
+    DelegationRecalls delegations = new DelegationRecalls(ports, sessions, growth::hasRoom);
     MasterParts parts =
         new MasterParts(
             daemons,
@@ -260,9 +261,11 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
             board,
             settler,
             new ObjectKeeper(ports, namespace, board, settler),
-            new Volumes(ports, daemons),
+            volumes,
+            growth,
+            restored,
             new Reaper(ports, namespace, openTable, board, daemons, lockd),
-            new Placement(ports, daemons, board, keeperRules.placement()),
+            placement,
             status,
             delegations,
             upgrades);
@@ -484,6 +487,8 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
         case RETIRE_DAEMON, FORGET_DAEMON -> enter(control::onDaemonsChanged);
         case PUBLISH_VOLUME ->
             enter(() -> control.onPublished(reply.getVolume().getVolume().getVolume()));
+        case PUBLISH_SET -> enter(() -> control.onSetAdded(operation.getPublishSet().getSet()));
+        case ADOPT_SET -> enter(() -> control.onSetAdded(operation.getAdoptSet().getSet()));
         case ADVANCE_CLONE -> {
           CloneRecord clone = reply.getClone().getClone();
           if (clone.getPhase() == CloneRecord.Phase.DONE) {

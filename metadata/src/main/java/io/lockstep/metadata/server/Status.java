@@ -1,10 +1,8 @@
 package io.lockstep.metadata.server;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.Member;
-import io.lockstep.core.MemberMode;
-import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.growth.DiskPool;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Usage;
 import io.lockstep.metadata.server.context.MasterContext;
@@ -12,7 +10,7 @@ import io.lockstep.metadata.server.context.VolumeRows;
 import io.lockstep.metadata.server.sessions.OpenTable;
 import io.lockstep.metadata.server.sessions.Sessions;
 import io.lockstep.metadata.server.sets.Daemons;
-import io.lockstep.metadata.server.sets.ReplicaSets;
+import io.lockstep.metadata.server.sets.Growth;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.ListVolumesReply;
@@ -23,19 +21,9 @@ import io.lockstep.wire.message.StatFilesystemReply;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeReply;
 import java.util.List;
-import java.util.Set;
-import java.util.stream.Collectors;
-import java.util.stream.LongStream;
 
 /** Answers status commands and statfs(2). Confined to the master agent. */
 final class Status {
-  /** For disks that have no limit of inodes. */
-  private static final int BYTES_PER_FREE_INODE = 4096;
-
-  private static final long ROOM_BYTES_MIN = 1L << 30;
-
-  /** More files than mounts make between a heartbeat and the return of their delegations. */
-  private static final long ROOM_INODES_MIN = 32_768;
 
   private static final Reply CLOSED = Replies.failure(ErrorCode.CLOSING, "the master is closed");
 
@@ -45,7 +33,7 @@ final class Status {
   private final Daemons daemons;
   private final Sessions sessions;
   private final OpenTable openTable;
-  private final ReplicaSets board;
+  private final Growth growth;
 
   Status(
       MasterContext ports,
@@ -53,14 +41,14 @@ final class Status {
       Daemons daemons,
       Sessions sessions,
       OpenTable openTable,
-      ReplicaSets board) {
+      Growth growth) {
     this.ports = ports;
     this.namespace = namespace;
     this.volumes = new VolumeRows(namespace);
     this.daemons = daemons;
     this.sessions = sessions;
     this.openTable = openTable;
-    this.board = board;
+    this.growth = growth;
   }
 
   Reply cluster(long cluster, String version, String leader) {
@@ -142,90 +130,22 @@ final class Status {
     return reply == null ? CLOSED : reply;
   }
 
-  /**
-   * Answers statfs(2). A set has the free space of its fullest member, a volume that of all its
-   * sets. Space that a disk reserves for root is neither used nor available.
-   */
+  /** Answers statfs(2). */
   Reply statFilesystem(long volumeId) {
     VolumeRecord volume = ports.catalogue(catalogue -> catalogue.volume(volumeId));
     if (volume == null) {
       return Replies.failure(ErrorCode.NOT_FOUND, "there is no volume " + volumeId);
     }
-    long total = 0;
-    long used = 0;
-    long available = 0;
-    long inodes = 0;
-    for (long set : volume.getSetsList()) {
-      SetConfig config = board.config(set);
-      Room room = config == null ? Room.NONE : room(config);
-      total += room.totalBytes();
-      used += room.usedBytes();
-      available += room.availableBytes();
-      long free = config == null ? 0 : freeInodes(config);
-      inodes += free == Long.MAX_VALUE ? room.availableBytes() / BYTES_PER_FREE_INODE : free;
-    }
+    DiskPool.Space space = growth.space(volume);
     Usage usage = ports.read(state -> namespace.usage(state, volumeId));
     return Reply.newBuilder()
         .setStatFilesystem(
             StatFilesystemReply.newBuilder()
-                .setTotalBytes(total)
-                .setFreeBytes(total - used)
-                .setAvailableBytes(available)
+                .setTotalBytes(space.totalBytes())
+                .setFreeBytes(space.totalBytes() - space.usedBytes())
+                .setAvailableBytes(space.freeBytes())
                 .setInodes(usage == null ? 0 : usage.files())
-                .setInodesFree(inodes))
+                .setInodesFree(space.freeInodes()))
         .build();
-  }
-
-  /** Whether the set takes writes, and its fullest member has room for what mounts may buffer. */
-  boolean hasRoom(long set) {
-    SetConfig config = board.config(set);
-    return config != null
-        && config.isWritable()
-        && room(config).availableBytes() >= ROOM_BYTES_MIN
-        && freeInodes(config) >= ROOM_INODES_MIN;
-  }
-
-  /** The sets in which so many members have no inode left that a new file could not be written. */
-  Set<Long> setsWithoutInodes() {
-    return board.configs().stream()
-        .filter(this::lacksInodes)
-        .map(SetConfig::set)
-        .collect(Collectors.toSet());
-  }
-
-  private boolean lacksInodes(SetConfig config) {
-    int members = config.members().size();
-    long full = freeInodes(config.members()).filter(free -> free == 0).count();
-    return 2 * full > members || (full > 0 && members - full < config.minReplicas());
-  }
-
-  private long freeInodes(SetConfig config) {
-    return lacksInodes(config) ? 0 : freeInodes(config.readers()).min().orElse(0);
-  }
-
-  private LongStream freeInodes(List<Member> members) {
-    List<Daemons.Daemon> all =
-        members.stream()
-            .map(member -> daemons.get(member.daemon()))
-            .filter(daemon -> daemon != null)
-            .toList();
-    return all.stream().mapToLong(daemon -> daemon.freeInodesAmong(all));
-  }
-
-  private record Room(long totalBytes, long usedBytes, long availableBytes) {
-    static final Room NONE = new Room(0, 0, 0);
-  }
-
-  private Room room(SetConfig config) {
-    Room least = null;
-    for (Member member : config.members()) {
-      Daemons.Daemon daemon = daemons.get(member.daemon());
-      boolean counts =
-          member.mode() == MemberMode.RW && daemon != null && daemon.capacityBytes() > 0;
-      if (counts && (least == null || daemon.freeBytes() < least.availableBytes())) {
-        least = new Room(daemon.capacityBytes(), daemon.usedBytes(), daemon.freeBytes());
-      }
-    }
-    return least == null ? Room.NONE : least;
   }
 }

@@ -2,20 +2,31 @@ package io.lockstep.replication.buffer;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.replication.session.Waits;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * Limits the bytes that all write buffers of a mount hold together. Writers that need more wait in
- * line. Guarded by its own lock.
+ * line.
+ *
+ * <p>A replica set that is away may hold the whole budget. So a set that holds little may overdraw
+ * it, by a quarter for all sets together.
+ *
+ * <p>Guarded by its own lock.
  */
 public final class BufferBudget {
-  private record Waiter(long bytes, CompletableFuture<Void> granted) {}
+  private static final long LITTLE_BYTES = 2L * Limits.PAYLOAD_BYTES_MAX;
+
+  private record Waiter(long set, long bytes, CompletableFuture<Void> granted) {}
 
   private final ReentrantLock lock = new ReentrantLock();
   private final long bytesMax;
@@ -23,6 +34,9 @@ public final class BufferBudget {
 
   @GuardedBy("lock")
   private long used;
+
+  @GuardedBy("lock")
+  private final Map<Long, Long> usedBySet = new HashMap<>();
 
   @GuardedBy("lock")
   private final ArrayDeque<Waiter> waiters = new ArrayDeque<>();
@@ -37,14 +51,18 @@ public final class BufferBudget {
    * that time.
    */
   public void take(long bytes, long timeoutNs) throws Outcome {
+    take(0, bytes, timeoutNs);
+  }
+
+  /** The same for a file of this replica set. */
+  public void take(long set, long bytes, long timeoutNs) throws Outcome {
     Waiter waiter;
     lock.lock();
     try {
-      if (waiters.isEmpty() && used + bytes <= bytesMax) {
-        used += bytes;
+      if (tryTake(set, bytes, waiters.isEmpty())) {
         return;
       }
-      waiter = new Waiter(bytes, new CompletableFuture<>());
+      waiter = new Waiter(set, bytes, new CompletableFuture<>());
       waiters.add(waiter);
     } finally {
       lock.unlock();
@@ -64,17 +82,42 @@ public final class BufferBudget {
     }
   }
 
+  @GuardedBy("lock")
+  private boolean tryTake(long set, long bytes, boolean first) {
+    long own = usedBySet.getOrDefault(set, 0L);
+    boolean little = own < used && own + bytes <= LITTLE_BYTES;
+    boolean fits =
+        little ? used + bytes <= bytesMax + bytesMax / 4 : first && used + bytes <= bytesMax;
+    if (fits) {
+      count(set, bytes);
+    }
+    return fits;
+  }
+
+  @GuardedBy("lock")
+  private void count(long set, long bytes) {
+    used += bytes;
+    usedBySet.merge(set, bytes, Long::sum);
+  }
+
   public void give(long bytes) {
+    give(0, bytes);
+  }
+
+  public void give(long set, long bytes) {
     if (bytes == 0) {
       return;
     }
     List<Waiter> granted = new ArrayList<>();
     lock.lock();
     try {
-      used -= bytes;
-      while (!waiters.isEmpty() && used + waiters.peek().bytes <= bytesMax) {
-        used += waiters.peek().bytes;
-        granted.add(waiters.poll());
+      count(set, -bytes);
+      for (Iterator<Waiter> line = waiters.iterator(); line.hasNext(); ) {
+        Waiter next = line.next();
+        if (tryTake(next.set, next.bytes, next.equals(waiters.peek()))) {
+          line.remove();
+          granted.add(next);
+        }
       }
     } finally {
       lock.unlock();

@@ -201,7 +201,7 @@ final class InodeContent implements FileContent {
   private long writeBuffered(long offset, ByteBuffer piece, Descriptor.Begun begun) throws Outcome {
     int length = piece.remaining();
     long deadlineNs = session.operationDeadlineNs();
-    budget.take(length, deadlineNs - session.nowNs());
+    budget.take(file.lease().file().set(), length, deadlineNs - session.nowNs());
     // Waiting for the budget may have taken a while.
     if (session.isLeaseValid() && begun.hasItsLocks()) {
       Written written =
@@ -210,7 +210,7 @@ final class InodeContent implements FileContent {
               : file.buffer().tryWrite(offset, piece, session.wallTimeNs());
       if (written != null) {
         session.counters().add(Counters.Phase.BUFFERED_WRITES);
-        budget.give(length - written.grownBytes());
+        budget.give(file.lease().file().set(), length - written.grownBytes());
         if (written.requestReady()) {
           file.onRequestReady();
         }
@@ -220,7 +220,7 @@ final class InodeContent implements FileContent {
     try {
       file.awaitFirstLease();
     } catch (Outcome e) {
-      budget.give(length);
+      budget.give(file.lease().file().set(), length);
       throw e;
     }
     byte[] bytes = new byte[length];

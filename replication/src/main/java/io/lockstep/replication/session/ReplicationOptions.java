@@ -13,8 +13,7 @@ import java.util.concurrent.TimeUnit;
  * @param postOpQuietNs dirty marks of a file are cleared when it was not written for this long
  * @param postOpAgeMaxNs dirty marks are cleared after this, even if the file is still written
  * @param bufferBytesMax bytes buffered or in flight, of all files together
- * @param flushesInFlightMax write requests in flight, of all files together; 8 small ones count as
- *     one
+ * @param flushesInFlightMax write requests in flight to one replica set; 8 small ones count as one
  * @param drainNs after a recall, waiting operations of this mount may start for at most this long
  */
 public record ReplicationOptions(

@@ -227,7 +227,7 @@ public final class FileWrites implements LeaseUser {
     if (firstEpoch == null) {
       cycles.onPostOpDone(cycle);
     } else {
-      shared.postOps().ready(new PostOpBatcher.Item(cycles, token, cycle, firstEpoch, false));
+      shared.postOps().ready(new SetPostOps.Item(cycles, token, cycle, firstEpoch, false));
     }
   }
 

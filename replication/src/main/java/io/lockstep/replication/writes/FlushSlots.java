@@ -5,7 +5,7 @@ import java.util.LinkedHashSet;
 import java.util.Set;
 
 /**
- * Limits the flushes of all files together that are in flight. Several small ones count as one, so
+ * Limits the flushes that are in flight to one replica set. Several small ones count as one, so
  * that a member can commit the marks of many new files at once. Confined to the replication agent.
  */
 final class FlushSlots {

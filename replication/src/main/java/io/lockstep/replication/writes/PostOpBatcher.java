@@ -1,36 +1,19 @@
 package io.lockstep.replication.writes;
 
-import io.lockstep.core.ErrorCode;
-import io.lockstep.core.MemberMode;
-import io.lockstep.core.RetryPause;
-import io.lockstep.core.SetConfig;
-import io.lockstep.core.Token;
 import io.lockstep.replication.members.ConfigCache;
-import io.lockstep.replication.members.TransactionRunner;
 import io.lockstep.replication.members.Transactions;
-import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
-import io.lockstep.wire.Convert;
-import io.lockstep.wire.message.ClearDirty;
-import io.lockstep.wire.message.PreOp;
-import io.lockstep.wire.message.Reply;
-import io.lockstep.wire.message.Request;
-import io.lockstep.wire.message.SyncObjects;
-import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 
 /**
  * Clears dirty marks in the background, for many files at once (I5, P7). First the data becomes
  * durable on every RW and WO member. Then the master gets size, times and blocks. Then the marks of
- * the ended cycles are cleared, and no others. One batch runs at a time. What fails is tried again
- * later.
+ * the ended cycles are cleared, and no others. Each replica set has its own batches, so one that is
+ * away holds up no other. What fails is tried again later.
  *
  * <p>A batch belongs to one configuration. A member that returns in the next one (WO) may have lost
  * what it had received, and the dirty mark makes it heal. So a mark stays while a member is WO,
@@ -39,46 +22,16 @@ import java.util.function.Consumer;
  * <p>Confined to the replication agent.
  */
 public final class PostOpBatcher {
-  private static final int BATCH_MAX = 256;
-  private static final long PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(100);
-  private static final long PAUSE_MAX_NS = TimeUnit.SECONDS.toNanos(2);
-
-  /**
-   * An ended cycle. Its mark is named by token and cycle.
-   *
-   * @param firstEpoch the oldest epoch at which one of its transactions was done
-   * @param unmarked a member refused to clear the mark: pending marks have to be set first
-   */
-  record Item(WriteCycles cycles, Token token, long cycle, long firstEpoch, boolean unmarked) {
-    Item asUnmarked() {
-      return new Item(cycles, token, cycle, firstEpoch, true);
-    }
-
-    boolean mayGo(SetConfig config) {
-      boolean healing = config.members().stream().anyMatch(m -> m.mode() == MemberMode.WO);
-      return config.isWritable() && (!healing || firstEpoch == config.epoch());
-    }
-
-    /**
-     * Whether pending marks may be missing, because a member left after a write of the cycle (P2).
-     */
-    boolean needsMarks(SetConfig config) {
-      return !config.absent().isEmpty() && (unmarked || firstEpoch < config.epoch());
-    }
-  }
+  private static final int SETS_AT_ONCE = 32;
 
   private final MountSession session;
   private final ConfigCache configs;
   private final Transactions transactions;
   private final Refresher refresher;
   private final Set<WriteCycles> written = new LinkedHashSet<>();
-  private final Map<WriteCycles, Item> ready = new LinkedHashMap<>();
-  private final RetryPause pause = new RetryPause(PAUSE_NS, PAUSE_MAX_NS);
 
-  /** The batch that is under way; null = none. */
-  private List<Item> batch;
-
-  private SetConfig config;
+  /** The sets that have work, in the order of their turns. */
+  private final Map<Long, SetPostOps> sets = new LinkedHashMap<>();
 
   PostOpBatcher(
       MountSession session, ConfigCache configs, Transactions transactions, Refresher refresher) {
@@ -93,20 +46,18 @@ public final class PostOpBatcher {
     written.add(file);
   }
 
-  /** A cycle has ended. It replaces an older one of the same file, whose mark no longer exists. */
-  void ready(Item item) {
-    Item before = ready.remove(item.cycles);
-    ready.put(item.cycles, item);
-    if (before != null) {
-      item.cycles.onPostOpDone(before.cycle);
-    }
+  /** A cycle has ended. */
+  void ready(SetPostOps.Item item) {
+    sets.computeIfAbsent(
+            item.cycles().file().set(), set -> new SetPostOps(session, transactions, refresher))
+        .add(item);
   }
 
   public boolean isIdle() {
-    return written.isEmpty() && ready.isEmpty() && batch == null;
+    return written.isEmpty() && sets.values().stream().allMatch(SetPostOps::isIdle);
   }
 
-  /** Ends the cycles that are old or quiet enough, or all; then starts a batch. */
+  /** Ends the cycles that are old or quiet enough, or all; then starts batches. */
   public void onTick(boolean all) {
     long nowNs = session.nowNs();
     for (WriteCycles file : List.copyOf(written)) {
@@ -117,202 +68,15 @@ public final class PostOpBatcher {
     }
     if (session.hasEnded()) {
       // Settling clears the marks of an ended session.
-      List<Item> gone = List.copyOf(ready.values());
-      ready.clear();
-      gone.forEach(item -> item.cycles.onPostOpDone(item.cycle));
+      List.copyOf(sets.values()).forEach(SetPostOps::drop);
     }
-    if (batch == null && (all || pause.isOver(nowNs))) {
-      maybeStart();
-    }
-  }
-
-  private void maybeStart() {
-    List<Item> next = new ArrayList<>();
-    for (Item item : ready.values()) {
-      SetConfig current = configs.view(item.cycles.file().set()).config();
-      boolean sameSet = next.isEmpty() || next.get(0).cycles.file().set() == current.set();
-      if (sameSet && item.mayGo(current) && next.size() < BATCH_MAX) {
-        next.add(item);
-        config = current;
+    sets.values().removeIf(SetPostOps::isIdle);
+    long running = sets.values().stream().filter(SetPostOps::isRunning).count();
+    for (long set : List.copyOf(sets.keySet())) {
+      if (running < SETS_AT_ONCE && sets.get(set).tryStart(configs.view(set).config(), all)) {
+        running++;
+        sets.put(set, sets.remove(set));
       }
     }
-    if (next.isEmpty()) {
-      return;
-    }
-    next.forEach(item -> ready.remove(item.cycles));
-    batch = next;
-    session.counters().add(Counters.Phase.POST_OPS);
-    sync();
-  }
-
-  private void refresh() {
-    refresher.refresh(batch.stream().map(item -> item.cycles.buffer()).toList(), this::onRefreshed);
-  }
-
-  /**
-   * Files whose lease is lost keep their marks, because this mount no longer sends their size. The
-   * mark says that the size at the master may be too small.
-   */
-  private void onRefreshed(boolean told) {
-    List<Item> lost =
-        batch.stream().filter(item -> item.cycles.buffer().isSizeLeftToMembers()).toList();
-    batch = batch.stream().filter(item -> !lost.contains(item)).toList();
-    lost.forEach(item -> item.cycles.onPostOpDone(item.cycle));
-    if (batch.isEmpty()) {
-      batch = null;
-    } else if (told) {
-      mark();
-    } else {
-      again(batch);
-    }
-  }
-
-  private void sync() {
-    List<Long> inodes = batch.stream().map(item -> item.cycles.file().inode()).toList();
-    List<Long> versions = batch.stream().map(item -> item.cycles.durable().done()).toList();
-    List<Long> states = batch.stream().map(item -> item.cycles.buffer().blocksState()).toList();
-    Sync sync = new Sync(config.set(), inodes);
-    session.counters().add(Counters.Phase.SYNCS);
-    step(
-        sync,
-        code -> {
-          if (!code.isOk()) {
-            again(batch);
-            return;
-          }
-          for (int i = 0; i < batch.size(); i++) {
-            WriteCycles cycles = batch.get(i).cycles;
-            cycles.durable().onOwnSynced(versions.get(i));
-            Long allocated = sync.allocated.get(cycles.file().inode());
-            if (allocated != null) {
-              cycles.learnAllocated(states.get(i), allocated);
-            }
-          }
-          refresh();
-        });
-  }
-
-  /**
-   * Syncs objects, and learns how much data they have: the highest number that a member reports.
-   */
-  private static final class Sync implements TransactionRunner.Message {
-    private final long set;
-    private final List<Long> inodes;
-    private final Map<Long, Long> allocated = new HashMap<>();
-
-    Sync(long set, List<Long> inodes) {
-      this.set = set;
-      this.inodes = inodes;
-    }
-
-    @Override
-    public Request request(long epoch, List<Integer> absent) {
-      return Request.newBuilder()
-          .setSyncObjects(
-              SyncObjects.newBuilder()
-                  .setSet(set)
-                  .setEpoch(epoch)
-                  .addAllInodes(inodes)
-                  .setAllocated(true))
-          .build();
-    }
-
-    @Override
-    public void onReply(Reply reply) {
-      reply
-          .getSyncObjects()
-          .getAllocatedList()
-          .forEach(object -> allocated.merge(object.getInode(), object.getBytes(), Math::max));
-    }
-  }
-
-  private void mark() {
-    List<Item> unmarked = batch.stream().filter(item -> item.needsMarks(config)).toList();
-    List<Item> marked = new ArrayList<>(batch);
-    if (unmarked.isEmpty()) {
-      clear(marked);
-      return;
-    }
-    int[] left = {unmarked.size()};
-    for (Item item : unmarked) {
-      step(
-          (epoch, absent) ->
-              Request.newBuilder()
-                  .setPreOp(
-                      PreOp.newBuilder()
-                          .setContext(item.cycles.context(item.token, item.cycle, epoch, absent)))
-                  .build(),
-          code -> {
-            if (!code.isOk()) {
-              marked.remove(item);
-              notMarked(item, code);
-            }
-            left[0]--;
-            if (left[0] == 0) {
-              clear(marked);
-            }
-          });
-    }
-  }
-
-  /**
-   * The pre-op failed. If the token is old, another session has written since, and has its own
-   * mark. Otherwise the cycle is tried again.
-   */
-  private void notMarked(Item item, ErrorCode code) {
-    if (code == ErrorCode.STALE_TOKEN || code == ErrorCode.OBJECT_DELETED) {
-      item.cycles.onPostOpDone(item.cycle);
-    } else {
-      pause.onRefused(session.nowNs());
-      ready.putIfAbsent(item.cycles, item);
-    }
-  }
-
-  private void clear(List<Item> marked) {
-    if (marked.isEmpty()) {
-      batch = null;
-      return;
-    }
-    List<ClearDirty.Item> items = new ArrayList<>();
-    for (Item item : marked) {
-      items.add(
-          ClearDirty.Item.newBuilder()
-              .setInode(item.cycles.file().inode())
-              .setToken(Convert.message(item.token))
-              .setCycle(item.cycle)
-              .build());
-    }
-    step(
-        (epoch, absent) ->
-            Request.newBuilder()
-                .setClearDirty(
-                    ClearDirty.newBuilder()
-                        .setSet(config.set())
-                        .setEpoch(epoch)
-                        .addAllAbsent(absent)
-                        .addAllItems(items))
-                .build(),
-        code -> {
-          if (code == ErrorCode.CONFLICT) {
-            again(marked.stream().map(Item::asUnmarked).toList());
-          } else if (!code.isOk()) {
-            again(marked);
-          } else {
-            batch = null;
-            pause.onDone();
-            marked.forEach(item -> item.cycles.onPostOpDone(item.cycle));
-          }
-        });
-  }
-
-  private void step(TransactionRunner.Message message, Consumer<ErrorCode> then) {
-    transactions.runAt(config.set(), config.epoch(), message, done -> then.accept(done.code()));
-  }
-
-  /** Tries the cycles again later, but for files with a newer cycle that has ended. */
-  private void again(List<Item> items) {
-    batch = null;
-    pause.onRefused(session.nowNs());
-    items.forEach(item -> ready.putIfAbsent(item.cycles, item));
   }
 }

@@ -86,7 +86,7 @@ public final class WriteBack {
       SharedWrites shared, FileLease lease, KernelPages pages, WriteCycles cycles, Losses losses) {
     this.session = shared.session();
     this.budget = shared.budget();
-    this.slots = shared.flushSlots();
+    this.slots = shared.flushSlots().apply(lease.file().set());
     this.lease = lease;
     this.pages = pages;
     this.cycles = cycles;
@@ -206,12 +206,12 @@ public final class WriteBack {
     if (write.offset() < 0) {
       write.begun().descriptor().appendsAt(written.offset());
     }
-    budget.give(write.length() - written.grownBytes());
+    budget.give(lease.file().set(), write.length() - written.grownBytes());
     write.writtenAt().complete(written.offset());
   }
 
   private void refuse(BufferedWrite write, ErrorCode code) {
-    budget.give(write.length());
+    budget.give(lease.file().set(), write.length());
     pages.waiters().remove(write);
     write.fail(code);
   }
@@ -268,7 +268,7 @@ public final class WriteBack {
     if (buffer.hasRipe(Long.MAX_VALUE)) {
       losses.add(ErrorCode.IO_ERROR);
     }
-    budget.give(buffer.drop());
+    budget.give(lease.file().set(), buffer.drop());
     if (hold != null) {
       ending = true;
     }
@@ -390,7 +390,7 @@ public final class WriteBack {
       } else {
         maybeTellWhole();
       }
-      budget.give(batch.capacity());
+      budget.give(lease.file().set(), batch.capacity());
       buffer.flushed(batch);
       slots.give(batch);
       if (done.code().isOk()) {

@@ -1,5 +1,8 @@
 package io.lockstep.simulation.cluster;
 
+import io.lockstep.core.Member;
+import io.lockstep.core.MemberMode;
+import io.lockstep.core.SetConfig;
 import io.lockstep.simulation.disk.SimDisk;
 import io.lockstep.simulation.world.Fibers;
 import io.lockstep.simulation.world.SimHost;
@@ -90,6 +93,23 @@ public final class Cluster implements AutoCloseable {
     return storages;
   }
 
+  /** The daemons that are members of a set. */
+  public List<StorageNode> members(SetConfig set) {
+    return storages.stream().filter(node -> set.memberOn(node.id()) != null).toList();
+  }
+
+  /** Those that are in step in their present run: a new run is not in step at first (P3). */
+  public List<StorageNode> inStep(SetConfig set) {
+    return storages.stream().filter(node -> isInStep(set.memberOn(node.id()), node)).toList();
+  }
+
+  private static boolean isInStep(Member member, StorageNode node) {
+    return member != null
+        && member.mode() == MemberMode.RW
+        && node.daemon() != null
+        && member.incarnation() == node.daemon().incarnation();
+  }
+
   public List<MountNode> mounts() {
     return mounts;
   }
@@ -105,7 +125,7 @@ public final class Cluster implements AutoCloseable {
   }
 
   /** The same with so many replicas. */
-  void start(int replicas) {
+  public void start(int replicas) {
     masters.nodes().forEach(MasterNode::start);
     storages.forEach(StorageNode::start);
     await("the master to lead", 10, masters::isLeading);

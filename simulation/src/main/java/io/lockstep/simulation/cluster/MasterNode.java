@@ -4,6 +4,7 @@ import io.lockstep.core.Agent;
 import io.lockstep.core.Times;
 import io.lockstep.lockd.server.LockdServer;
 import io.lockstep.metadata.catalogue.KeeperTimes;
+import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.raft.RaftOptions;
 import io.lockstep.metadata.server.LeaderGate;
 import io.lockstep.metadata.server.MasterAgents;
@@ -67,6 +68,12 @@ public final class MasterNode {
   /** Whether this master leads for sure, and serves. */
   boolean isLeading() {
     return host.isUp() && metadata != null && metadata.isLeading() && running.hasLease();
+  }
+
+  void restore(long index, Restoring restoring) {
+    host.crash();
+    log.restore(index, restoring);
+    start();
   }
 
   /** Begins a run. */

@@ -2,10 +2,10 @@ package io.lockstep.simulation.cluster;
 
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.SimNetwork;
-import io.lockstep.wire.message.SetRecord;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -23,6 +23,9 @@ public final class MasterNodes {
 
   /** The log that has executed most. */
   private ModelLog newest;
+
+  private List<SetConfig> configs = List.of();
+  private long configsIndex;
 
   MasterNodes(
       int count,
@@ -79,21 +82,37 @@ public final class MasterNodes {
     return leader == null ? 0 : 1 + leader.log().raft().term() + leader.host().life();
   }
 
-  /** The configuration of the volume's set as the log has it, or null. */
+  /** The configuration of the volume's first set as the log has it, or null. */
   public SetConfig config() {
+    return configs().stream().findFirst().orElse(null);
+  }
+
+  /** The same of this set. */
+  public SetConfig config(long set) {
+    return configs().stream().filter(config -> config.set() == set).findFirst().orElse(null);
+  }
+
+  /** The same of all sets, oldest first. */
+  public List<SetConfig> configs() {
     for (MasterNode node : nodes) {
       ModelLog log = node.log();
       if (log != null && (newest == null || log.appliedIndex() >= newest.appliedIndex())) {
         newest = log;
       }
     }
-    if (newest == null) {
-      return null;
+    if (newest != null && newest.appliedIndex() != configsIndex) {
+      configsIndex = newest.appliedIndex();
+      try (KvStore.Snapshot state = newest.store().snapshot()) {
+        configs = new Catalogue(state).sets().stream().map(Catalogue::config).toList();
+      }
     }
-    try (KvStore.Snapshot state = newest.store().snapshot()) {
-      List<SetRecord> sets = new Catalogue(state).sets();
-      return sets.isEmpty() ? null : Catalogue.config(sets.get(0));
-    }
+    return configs;
+  }
+
+  /** Restores the only master from a backup that was taken at this entry of its log. */
+  void restore(long index, Restoring restoring) {
+    nodes.get(0).restore(index, restoring);
+    newest = null;
   }
 
   /** The number of states that somebody still reads (I9). */

@@ -5,6 +5,7 @@ import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.kv.MemoryKvStore;
+import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.raft.RaftEvents;
 import io.lockstep.metadata.raft.ReplicatedLog;
 import io.lockstep.simulation.world.SimHost;
@@ -151,7 +152,12 @@ final class ModelLog implements ReplicatedLog {
       while (applied < index) {
         applied++;
         byte[] bytes = disk.entry(applied).bytes();
-        if (bytes.length > 0) {
+        if (disk.restores.containsKey(applied)) {
+          try (KvStore.Batch batch = store.begin()) {
+            disk.restores.get(applied).apply(batch, new Namespace());
+            batch.commit();
+          }
+        } else if (bytes.length > 0) {
           List<Reply> replies = execute(parse(bytes));
           Handler handler = handlers.remove(applied);
           if (handler != null) {

@@ -1,6 +1,7 @@
 package io.lockstep.simulation.cluster;
 
 import io.lockstep.core.Check;
+import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.raft.LeaderLease;
 import io.lockstep.metadata.raft.Votes;
 import io.lockstep.simulation.world.SimHost;
@@ -55,6 +56,16 @@ final class ModelRaft {
     private final List<Entry> entries = new ArrayList<>();
     private long term;
     private String votedFor = "";
+
+    /** By the index of the empty entry at which the state was restored from a backup. */
+    final Map<Long, Restoring> restores = new HashMap<>();
+
+    /** Forgets the entries after this one. */
+    void restore(long index, Restoring restoring) {
+      entries.subList((int) index, entries.size()).clear();
+      add(new Entry(termAt(index), new byte[0]));
+      restores.put(last(), restoring);
+    }
 
     private long termAt(long index) {
       return index == 0 ? 0 : entry(index).term();

@@ -40,6 +40,7 @@ public final class Variants {
   Supplier<SessionConnectionTable> lines = SessionConnectionTable::new;
   Times mountTimes = Times.DEFAULT;
   NamesMaker names = Names::new;
+  private boolean tinySets;
 
   /** Null = the mounts answer no change themselves. */
   @Nullable BehindRules behind;
@@ -111,6 +112,22 @@ public final class Variants {
   public Variants with(KeeperRules rules) {
     keeperRules = rules;
     return this;
+  }
+
+  /** A replica set is full with a few objects, so the volume gains sets all the time (P22). */
+  public Variants withTinySets() {
+    tinySets = true;
+    return with(
+        new KeeperRules() {
+          @Override
+          public long targetObjects() {
+            return 2;
+          }
+        });
+  }
+
+  public boolean hasTinySets() {
+    return tinySets;
   }
 
   public Variants withLockd(LockdMaker maker) {

@@ -26,7 +26,10 @@ final class ReplicaRows {
     List<ReplicaRow> rows = new ArrayList<>();
     for (ReplicaRecord record : replicas.records()) {
       ReplicaRow.Builder row =
-          ReplicaRow.newBuilder().setSet(record.set()).setState(record.state().name());
+          ReplicaRow.newBuilder()
+              .setSet(record.set())
+              .setVolume(record.volume())
+              .setState(record.state().name());
       Replica replica = context.replicas().get(record.set());
       if (replica != null) {
         fill(row.setCounting(census.isCounting()), replica);

@@ -11,6 +11,7 @@ import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRow;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
@@ -52,7 +53,7 @@ public final class ScrubRun {
   public List<Result> volume(VolumeRow volume) throws Outcome {
     List<Target> targets = new ArrayList<>();
     for (SetConfigMessage set : volume.getSetsList()) {
-      for (MemberMessage member : set.getMembersList()) {
+      for (MemberMessage member : VolumeCheck.needed(set, volume.getReplicas())) {
         if (!member.getAddress().isEmpty()) {
           targets.addAll(targets(MemberView.name(member), member.getAddress(), set.getSet()));
         }
@@ -96,28 +97,33 @@ public final class ScrubRun {
     }
     List<Result> results = new ArrayList<>();
     for (Target target : targets) {
-      results.add(await(target));
+      await(target).ifPresent(results::add);
     }
     return results;
   }
 
-  private Result await(Target target) throws Outcome {
+  /** Empty if the replica has moved to another daemon, which reads it back by itself. */
+  private Optional<Result> await(Target target) throws Outcome {
     ScrubRow before = target.before();
     for (int polls = 0; ; polls++) {
       List<ScrubRow> rows = ask(target.address(), before.getSet(), false);
-      ScrubRow row = rows.isEmpty() ? before : rows.get(0);
+      if (rows.isEmpty()) {
+        return Optional.empty();
+      }
+      ScrubRow row = rows.get(0);
       boolean ended = row.getFinished() > before.getFinished() || !row.getRunning();
       if (ended) {
         boolean read = row.getFinished() > before.getFinished();
-        return new Result(
-            target.name(),
-            before.getSet(),
-            row.getObjectsDone(),
-            row.getBytesDone(),
-            row.getWrongBlocks() - before.getWrongBlocks(),
-            row.getRepairedBlocks() - before.getRepairedBlocks(),
-            row.getLostBlocks(),
-            read ? row.getProblem() : "not in step, so it was not read");
+        return Optional.of(
+            new Result(
+                target.name(),
+                before.getSet(),
+                row.getObjectsDone(),
+                row.getBytesDone(),
+                row.getWrongBlocks() - before.getWrongBlocks(),
+                row.getRepairedBlocks() - before.getRepairedBlocks(),
+                row.getLostBlocks(),
+                read ? row.getProblem() : "not in step, so it was not read"));
       }
       if (polls % POLLS_PER_MESSAGE == 0) {
         progress.accept(target.name() + ": " + progress(row));

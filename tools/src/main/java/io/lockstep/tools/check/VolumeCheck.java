@@ -82,10 +82,32 @@ public final class VolumeCheck {
     List<SetVerdict> verdicts = new ArrayList<>();
     for (SetConfigMessage config : volume.getSetsList()) {
       progress.onSet(config.getSet(), volume.getInodes());
-      verdicts.add(new OneSet(config).run());
+      verdicts.add(check(config, volume.getReplicas()));
       progress.onSetEnd();
     }
     return verdicts;
+  }
+
+  /** A set that has moved to other daemons meanwhile is checked once more, there. */
+  private SetVerdict check(SetConfigMessage listed, int replicas) throws Outcome {
+    OneSet first = new OneSet(listed, replicas);
+    SetVerdict verdict = first.run();
+    SetConfigMessage now = verdict.verdict() == SetVerdict.Verdict.EQUAL ? listed : first.config();
+    boolean moved = now.getMembersCount() > 0 && !ids(now).equals(ids(listed));
+    return moved ? new OneSet(now, replicas).run() : verdict;
+  }
+
+  private static List<Integer> ids(SetConfigMessage config) {
+    return config.getMembersList().stream().map(MemberMessage::getId).toList();
+  }
+
+  /** The members of a set, without one that a move is adding to enough others in step. */
+  static List<MemberMessage> needed(SetConfigMessage config, int replicas) {
+    List<MemberMessage> inStep =
+        config.getMembersList().stream()
+            .filter(member -> member.getMode() == MemberMode.RW.number())
+            .toList();
+    return inStep.size() == replicas ? inStep : config.getMembersList();
   }
 
   /** The state of checking one replica set. Confined to the caller of the check. */
@@ -98,10 +120,10 @@ public final class VolumeCheck {
     private long files;
     private long bytes;
 
-    OneSet(SetConfigMessage config) {
+    OneSet(SetConfigMessage config, int replicas) {
       this.set = config.getSet();
       this.epoch = config.getEpoch();
-      for (MemberMessage member : config.getMembersList()) {
+      for (MemberMessage member : needed(config, replicas)) {
         MemberMode mode = MemberMode.ofNumber(member.getMode());
         if (mode != MemberMode.RW) {
           skipped.add(
@@ -229,6 +251,9 @@ public final class VolumeCheck {
         SetConfigMessage config = config();
         epoch = config.getEpoch();
         missing = members.stream().filter(member -> !member.isBack(config)).toList();
+        if (missing.stream().noneMatch(member -> ids(config).contains(member.id()))) {
+          break;
+        }
       }
       missing.forEach(
           member ->

@@ -14,7 +14,9 @@ import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.VolumeRow;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -47,7 +49,14 @@ final class ScrubCommand implements Callable<Integer> {
       List<ScrubRun.Result> results = run(run, connection, status);
       Table table =
           new Table("VOLUME", "STORAGE", "FILES", "READ", "WRONG", "REPAIRED", "LOST", "NOTE");
-      for (ScrubRun.Result each : results) {
+      Map<List<String>, ScrubRun.Result> lines = new LinkedHashMap<>();
+      results.forEach(
+          each ->
+              lines.merge(
+                  List.of(volume(status, each.set()), each.storage(), each.problem()),
+                  each,
+                  ScrubCommand::sum));
+      for (ScrubRun.Result each : lines.values()) {
         table.row(
             volume(status, each.set()),
             each.storage(),
@@ -73,6 +82,19 @@ final class ScrubCommand implements Callable<Integer> {
     }
     DaemonRow daemon = StorageAdmin.find(status, name);
     return run.daemon(Words.name(daemon.getName(), daemon.getDaemon()), daemon.getAddress());
+  }
+
+  /** The table has one line for the replicas of a volume on a daemon. */
+  private static ScrubRun.Result sum(ScrubRun.Result a, ScrubRun.Result b) {
+    return new ScrubRun.Result(
+        a.storage(),
+        a.set(),
+        a.files() + b.files(),
+        a.bytes() + b.bytes(),
+        a.wrong() + b.wrong(),
+        a.repaired() + b.repaired(),
+        a.lost() + b.lost(),
+        a.problem());
   }
 
   private static String volume(ClusterStatusReply status, long set) {

@@ -45,6 +45,7 @@ final class VolumeCheckCommand extends VolumeReport {
     try (LeaseSession leases = new LeaseSession(connection, row.getName());
         Progress progress = new Progress()) {
       List<SetVerdict> verdicts = new VolumeCheck(connection, leases, progress).run(row);
+      progress.end();
       PrintWriter out = output.out();
       if (!output.isJson()) {
         verdicts.forEach(verdict -> details(out, verdict));
@@ -98,10 +99,10 @@ final class VolumeCheckCommand extends VolumeReport {
 
     @Override
     public void onSet(long set, long files) {
-      if (shown) {
+      if (shown && bar == null) {
         bar =
             new ProgressBarBuilder()
-                .setTaskName("set " + set)
+                .setTaskName("checking")
                 .setInitialMax(files)
                 .setUnit(" files", 1)
                 .setStyle(ProgressBarStyle.ASCII)
@@ -125,11 +126,16 @@ final class VolumeCheckCommand extends VolumeReport {
 
     @Override
     public void onSetEnd() {
-      close();
+      // One bar counts the files of all sets.
+
     }
 
     @Override
     public void close() {
+      end();
+    }
+
+    void end() {
       if (bar != null) {
         bar.close();
         bar = null;

@@ -2,6 +2,7 @@ package io.lockstep.tools.it;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.lockstep.tools.it.TestCluster.Said;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -82,7 +83,8 @@ abstract class ClusterCase {
     System.out.println("no mark is left after " + ms + " ms");
     Said check = cluster.ask("volume", "check", VOLUME, "--output=json");
     assertThat(check.exitCode()).as(check.out() + check.err()).isZero();
-    assertThat(check.json().get(0).path("members")).hasSize(cluster.members().size());
+    assertThat(check.json().findValues("members").stream().mapToInt(JsonNode::size).sum())
+        .isEqualTo(cluster.members().size());
   }
 
   /** Tells the cluster that a test failed. */

@@ -71,15 +71,10 @@ class RollingUpgradeIT extends ClusterCase {
   }
 
   private void startRelease() throws Exception {
-    Path tree = releaseTree();
+
     Path top = TestCluster.runDirectory("rolling");
     launcher = top.resolve("launcher");
-    older = top.resolve("older");
-    Files.writeString(
-        older,
-        "#!/bin/sh\nLOCKSTEP_DIST=%1$s/tools/target/dist exec %1$s/lockstep \"$@\"\n"
-            .formatted(Shell.quote(tree)));
-    TestCluster.shell("chmod +x \"$1\"", older);
+    older = releaseLauncher(top);
     choose(older);
     cluster = TestCluster.empty(top, launcher, Map.of());
     cluster.startMasters(3);
@@ -90,6 +85,18 @@ class RollingUpgradeIT extends ClusterCase {
     for (String role : List.of("mount", "mount-2")) {
       mounts.put(role, new KeptMount(cluster, role, "handover"));
     }
+  }
+
+  /** Makes a script in this directory that runs the release. */
+  static Path releaseLauncher(Path top) throws IOException {
+    Path tree = releaseTree();
+    Path older = top.resolve("older");
+    Files.writeString(
+        older,
+        "#!/bin/sh\nLOCKSTEP_DIST=%1$s/tools/target/dist exec %1$s/lockstep \"$@\"\n"
+            .formatted(Shell.quote(tree)));
+    TestCluster.shell("chmod +x \"$1\"", older);
+    return older;
   }
 
   private static Path releaseTree() throws IOException {

@@ -1,6 +1,7 @@
 package io.lockstep.metadata.server.names;
 
 import io.lockstep.lockd.server.Lockd;
+import io.lockstep.metadata.catalogue.Delegations;
 import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.ApplyChangesReply;
 import io.lockstep.wire.message.FileType;
@@ -26,7 +27,7 @@ final class ChangeLeases {
   static void ask(
       Lockd lockd,
       long session,
-      long set,
+      long firstSet,
       ApplyChanges changes,
       Consumer<ApplyChangesReply.Builder> then) {
     ApplyChangesReply.Builder reply = ApplyChangesReply.newBuilder();
@@ -54,6 +55,7 @@ final class ChangeLeases {
               then.accept(reply);
             }
           };
+      long set = Delegations.setOf(made, firstSet);
       lockd.tryGrant(session, made.getInode(), made.getLease(), LeaseMode.EXCLUSIVE, set, onAnswer);
     }
   }

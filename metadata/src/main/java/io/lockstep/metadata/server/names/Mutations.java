@@ -138,7 +138,7 @@ public final class Mutations {
     if (request.hasCreateInode()) {
       operation.setSet(sessions.setForCreate(id.session));
     } else if (request.hasDelegate() || request.hasApplyChanges()) {
-      operation.setSet(sessions.set(id.session));
+      operation.setSet(sessions.firstSet(id.session));
     }
     ports.submit(operation, reply -> onDone(id, request, reply));
   }
@@ -286,7 +286,7 @@ public final class Mutations {
         directories,
         NAMES_NS,
         code -> {
-          granted.setLockdTerm(lockdTerm.getAsLong());
+          granted.setLockdTerm(lockdTerm.getAsLong()).setCurrentSet(currentSet(id));
           answer(id, unlessLeased(code, Reply.newBuilder().setDelegate(granted).build()));
         });
   }
@@ -310,7 +310,7 @@ public final class Mutations {
     ChangeLeases.ask(
         lockd,
         id.session,
-        sessions.set(id.session),
+        sessions.firstSet(id.session),
         changes,
         leases ->
             delegations.mayHold(
@@ -318,7 +318,16 @@ public final class Mutations {
                 may ->
                     answer(
                         id,
-                        Reply.newBuilder().setApplyChanges(leases.setGiveAllBack(!may)).build())));
+                        Reply.newBuilder()
+                            .setApplyChanges(
+                                leases.setGiveAllBack(!may).setCurrentSet(currentSet(id)))
+                            .build())));
+  }
+
+  /** 0 for the first set of the volume, so mounts name no set below feature level 2. */
+  private long currentSet(Id id) {
+    long set = sessions.setForCreate(id.session);
+    return set == sessions.firstSet(id.session) ? 0 : set;
   }
 
   private void onChanged(Id id, Request request, Reply reply) {

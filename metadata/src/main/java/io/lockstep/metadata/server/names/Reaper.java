@@ -51,6 +51,7 @@ public final class Reaper {
   private static final int ORPHANS_AT_ONCE = 128;
   private static final int DEAD_AT_ONCE = 1024;
   private static final int WAKE_AT_ONCE = 1000;
+  private static final int SETS_AT_ONCE = 16;
   private static final long CONDEMN_NS = TimeUnit.SECONDS.toNanos(15);
 
   private final MasterContext ports;
@@ -60,12 +61,15 @@ public final class Reaper {
   private final Daemons daemons;
   private final Lockd lockd;
   private final Set<Long> wakes = new HashSet<>();
+
+  /** The sets whose members are deleting objects. */
+  private final Set<Long> deleting = new HashSet<>();
+
   private long run;
   private long beganNs;
   private long orphanCursor;
   private long deadFrom;
   private boolean collecting;
-  private boolean deleting;
 
   public Reaper(
       MasterContext ports,
@@ -89,7 +93,7 @@ public final class Reaper {
     orphanCursor = 0;
     deadFrom = 0;
     collecting = false;
-    deleting = false;
+    deleting.clear();
     wakes.clear();
     board.configs().forEach(this::onConfig);
   }
@@ -108,14 +112,11 @@ public final class Reaper {
     if (!collecting && settled && openTable.isComplete()) {
       collectOrphans();
     }
-    if (!wakes.isEmpty()) {
-      long set = wakes.iterator().next();
+    for (long set : wakes.stream().limit(SETS_AT_ONCE).toList()) {
       wakes.remove(set);
       wake(set);
     }
-    if (!deleting) {
-      deleteDead();
-    }
+    deleteDead();
   }
 
   // ---- orphans
@@ -167,6 +168,12 @@ public final class Reaper {
       then.accept(attributes == null ? null : Token.NONE);
       return;
     }
+    SetConfig config = board.config(attributes.getSet());
+    if (config != null && !config.open()) {
+      // lockd may wait for this set, and the orphans of all others would wait with it.
+      then.accept(null);
+      return;
+    }
     lockd.condemn(
         inode, attributes.getSet(), CONDEMN_NS, token -> ports.enter(() -> then.accept(token)));
   }
@@ -190,21 +197,32 @@ public final class Reaper {
 
   // ---- dead objects
 
+  /**
+   * Continues the pass over all sets that have dead objects, so that a stuck one delays no other.
+   */
   private void deleteDead() {
-    List<DeadRecord> dead = ports.catalogue(catalogue -> catalogue.dead(deadFrom, DEAD_AT_ONCE));
-    if (dead == null || dead.isEmpty()) {
-      deadFrom = 0;
+    while (deleting.size() < SETS_AT_ONCE) {
+      List<DeadRecord> next = ports.catalogue(catalogue -> catalogue.dead(deadFrom, 1));
+      if (next == null || next.isEmpty()) {
+        deadFrom = 0;
+        return;
+      }
+      long set = next.get(0).getSet();
+      deadFrom = set + 1;
+      SetConfig config = board.config(set);
+      if (config != null && config.open() && !deleting.contains(set)) {
+        deleteDead(config);
+      }
+    }
+  }
+
+  private void deleteDead(SetConfig config) {
+    long set = config.set();
+    List<DeadRecord> ofSet = ports.catalogue(catalogue -> catalogue.deadOf(set, DEAD_AT_ONCE));
+    if (ofSet == null) {
       return;
     }
-    long set = dead.get(0).getSet();
-    List<DeadRecord> ofSet = dead.stream().filter(record -> record.getSet() == set).toList();
-    SetConfig config = board.config(set);
-    // The next search begins behind this set, so that a stuck set does not delay the others.
-    deadFrom = set + 1;
-    if (config == null || !config.open()) {
-      return;
-    }
-    deleting = true;
+    deleting.add(set);
     long started = run;
     Token newest =
         ofSet.stream()
@@ -246,7 +264,7 @@ public final class Reaper {
                   reply.getMessage());
             }
           });
-      deleting = false;
+      deleting.remove(config.set());
       return;
     }
     List<Integer> confirmed = config.writers().stream().map(Member::id).toList();
@@ -286,9 +304,8 @@ public final class Reaper {
                 ConfirmDead.newBuilder().setSet(set).addAllMembers(members).addAllInodes(inodes)),
         reply -> {
           if (started == run) {
-            deleting = false;
-            if (Replies.isOk(reply) && inodes.size() == DEAD_AT_ONCE) {
-              deadFrom = set;
+            deleting.remove(set);
+            if (Replies.isOk(reply) && (deadFrom != 0 || inodes.size() == DEAD_AT_ONCE)) {
               deleteDead();
             }
           }

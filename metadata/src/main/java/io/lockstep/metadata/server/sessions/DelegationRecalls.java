@@ -89,7 +89,7 @@ public final class DelegationRecalls {
   private boolean mayHold(long session) {
     return sessions.volume(session) != cutting
         && quotas.allowsDelegations(sessions.volume(session))
-        && hasRoom.test(sessions.set(session));
+        && hasRoom.test(sessions.setForCreate(session));
   }
 
   private boolean isPaused(long directory) {

@@ -1,6 +1,8 @@
 package io.lockstep.metadata.server.sessions;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.lockstep.core.SetConfig;
+import io.lockstep.metadata.growth.CurrentSets;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.SessionRecord;
@@ -9,7 +11,6 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
@@ -53,7 +54,7 @@ public final class Sessions {
   private long lastCheckNs;
 
   @GuardedBy("lock")
-  private Set<Long> setsWithoutInodes = Set.of();
+  private final CurrentSets currentSets = new CurrentSets();
 
   public Sessions(long lifeNs, long stallNs) {
     this.lifeNs = lifeNs;
@@ -74,7 +75,7 @@ public final class Sessions {
   /**
    * Adds an open session.
    *
-   * @param set the replica set of its new files
+   * @param set the first replica set of its volume
    */
   public void add(SessionRecord record, long set, long nowNs) {
     lock.lock();
@@ -89,6 +90,7 @@ public final class Sessions {
     lock.lock();
     try {
       sessions.remove(id);
+      currentSets.remove(id);
     } finally {
       lock.unlock();
     }
@@ -179,8 +181,8 @@ public final class Sessions {
     }
   }
 
-  /** The replica set of a session's new files; 0 if the session is not open. */
-  public long set(long id) {
+  /** The first replica set of a session's volume; 0 if the session is not open. */
+  public long firstSet(long id) {
     lock.lock();
     try {
       Session session = sessions.get(id);
@@ -190,21 +192,25 @@ public final class Sessions {
     }
   }
 
-  /** The same, but 0 if the set has no inode left. The log then refuses a new file with ENOSPC. */
+  /**
+   * The replica set of a session's next file. 0 if no set has an inode left: the log then refuses
+   * the file with ENOSPC.
+   */
   public long setForCreate(long id) {
     lock.lock();
     try {
-      long set = set(id);
-      return setsWithoutInodes.contains(set) ? 0 : set;
+      Session session = sessions.get(id);
+      return session == null ? 0 : currentSets.choose(id, session.volume).orElse(session.set);
     } finally {
       lock.unlock();
     }
   }
 
-  public void onSetsWithoutInodes(Set<Long> sets) {
+  /** By volume, the sets that take new files from now on. */
+  public void onOffers(Map<Long, List<SetConfig>> offers, long nowNs) {
     lock.lock();
     try {
-      setsWithoutInodes = sets;
+      currentSets.onOffers(offers, nowNs);
     } finally {
       lock.unlock();
     }

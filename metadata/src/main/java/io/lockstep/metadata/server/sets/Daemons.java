@@ -11,14 +11,11 @@ import io.lockstep.wire.message.DiskInodes;
 import io.lockstep.wire.message.RegisterDaemon;
 import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.Retirement;
-import java.util.ArrayList;
-import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -97,6 +94,11 @@ public final class Daemons {
           all.stream().filter(each -> each.inodes.getDisk().equals(inodes.getDisk())).count();
       // Rounds up, so that files are refused only when the daemons report no inodes.
       return (freeInodes() + sharing - 1) / sharing;
+    }
+
+    /** Equal for daemons that share a filesystem; empty = not known. */
+    String disk() {
+      return inodes.getDisk();
     }
 
     private long bytesForNewFiles() {
@@ -397,26 +399,6 @@ public final class Daemons {
   public boolean isAlive(UUID id, long nowNs) {
     Daemon daemon = daemons.get(id);
     return daemon != null && daemon.heard && nowNs - daemon.heardNs <= heardNs;
-  }
-
-  /**
-   * Chooses daemons for the replicas of a new set: those with the most free space, each on another
-   * machine, and in another zone if there is one. Returns fewer than {@code count} if too few are
-   * alive.
-   */
-  List<Daemon> choose(int count, long nowNs) {
-    Collection<PlacementRules.Place> all = places(nowNs).values();
-    List<Daemon> chosen = new ArrayList<>();
-    List<PlacementRules.Place> taken = new ArrayList<>();
-    while (chosen.size() < count) {
-      Optional<PlacementRules.Place> next = PlacementRules.best(all.stream(), taken);
-      if (next.isEmpty()) {
-        break;
-      }
-      taken.add(next.get());
-      chosen.add(daemons.get(next.get().daemon()));
-    }
-    return chosen;
   }
 
   /** The rows of the cluster status, sorted by name. */

@@ -2,6 +2,7 @@ package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Member;
+import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.KeeperRules;
@@ -30,6 +31,8 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
@@ -43,6 +46,7 @@ import org.slf4j.LoggerFactory;
 public final class ReplicaSets {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaSets.class);
   private static final int MARKS_PER_PAGE = 512;
+  private static final int EPOCHS_PER_RENEWAL = 256;
 
   private record Kept(ReplicaSetController keeper, long volume) {}
 
@@ -61,10 +65,15 @@ public final class ReplicaSets {
   private final Sessions sessions;
   private final SettleAll settleAll;
   private final Map<Long, Kept> sets = new HashMap<>();
+  private final Map<UUID, Set<Long>> byDaemon = new HashMap<>();
+  private final Map<Long, List<Long>> byVolume = new HashMap<>();
   private final Map<Long, Consumer<Reply>> tickets = new HashMap<>();
   private final ConcurrentHashMap<Long, Long> epochs = new ConcurrentHashMap<>();
   private long lastTicket;
   private long lastTickNs;
+
+  /** Since when this master has led without standing still. */
+  private long listeningNs;
 
   public ReplicaSets(
       MasterContext ports,
@@ -82,7 +91,10 @@ public final class ReplicaSets {
   /** Called when this master begins or stops leading, with the sets to control from now on. */
   public void begin(List<SetRecord> records) {
     lastTickNs = ports.nowNs();
+    listeningNs = lastTickNs;
     sets.clear();
+    byDaemon.clear();
+    byVolume.clear();
     epochs.clear();
     tickets.values().forEach(ticket -> ticket.accept(notLeading()));
     tickets.clear();
@@ -102,6 +114,8 @@ public final class ReplicaSets {
           new ReplicaSetController(config, keeping.times(), keeping.rules(), nowNs);
       sets.put(config.set(), new Kept(keeper, record.getVolume()));
       epochs.put(config.set(), config.epoch());
+      byVolume.computeIfAbsent(record.getVolume(), volume -> new ArrayList<>()).add(config.set());
+      index(config);
       for (Member member : config.members()) {
         Daemons.Daemon daemon = daemons.get(member.daemon());
         if (daemon != null && daemons.isAlive(member.daemon(), nowNs)) {
@@ -114,8 +128,27 @@ public final class ReplicaSets {
   }
 
   public void remove(long set) {
-    sets.remove(set);
+    Kept kept = sets.remove(set);
     epochs.remove(set);
+    if (kept != null) {
+      unindex(kept.keeper().config());
+      byVolume.get(kept.volume()).remove(Long.valueOf(set));
+      byVolume.remove(kept.volume(), List.of());
+    }
+  }
+
+  private void index(SetConfig config) {
+    for (Member member : config.members()) {
+      byDaemon.computeIfAbsent(member.daemon(), daemon -> new TreeSet<>()).add(config.set());
+    }
+  }
+
+  private void unindex(SetConfig config) {
+    config.members().forEach(member -> byDaemon.get(member.daemon()).remove(config.set()));
+  }
+
+  private List<Long> setsOn(UUID daemon) {
+    return List.copyOf(byDaemon.getOrDefault(daemon, Set.of()));
   }
 
   /** The current configuration, or null if the set is not known. */
@@ -143,35 +176,33 @@ public final class ReplicaSets {
     return epochs.getOrDefault(set, 0L);
   }
 
-  /** Epochs of the sets of a volume; 0 = of all sets. */
+  /**
+   * Epochs of the sets of a volume, for a mount that has missed a push. Of many sets, each few
+   * renewals get another page.
+   */
   public List<SetEpoch> epochsOf(long volume) {
-    List<SetEpoch> found = new ArrayList<>();
-    sets.forEach(
-        (id, kept) -> {
-          if (volume == 0 || kept.volume() == volume) {
-            found.add(
-                SetEpoch.newBuilder().setSet(id).setEpoch(kept.keeper().config().epoch()).build());
-          }
-        });
-    return found;
+    List<Long> all = byVolume.getOrDefault(volume, List.of());
+    int pages = (all.size() - 1) / EPOCHS_PER_RENEWAL + 1;
+    int from =
+        Math.floorMod(ports.nowNs() / (2 * ports.times().renewalNs()), pages) * EPOCHS_PER_RENEWAL;
+    return epochs(all.subList(from, Math.min(all.size(), from + EPOCHS_PER_RENEWAL)));
   }
 
   /** Epochs of the sets that a daemon is a member of. */
   public List<SetEpoch> epochsOf(UUID daemon) {
-    return configsOf(daemon).stream()
-        .map(
-            config ->
-                SetEpoch.newBuilder().setSet(config.getSet()).setEpoch(config.getEpoch()).build())
+    return epochs(setsOn(daemon));
+  }
+
+  private List<SetEpoch> epochs(List<Long> ids) {
+    return ids.stream()
+        .map(set -> SetEpoch.newBuilder().setSet(set).setEpoch(epoch(set)).build())
         .toList();
   }
 
   /** Configurations of the sets that a daemon is a member of. */
   public List<SetConfigMessage> configsOf(UUID daemon) {
     Map<UUID, String> addresses = daemons.addresses();
-    return configs().stream()
-        .filter(config -> config.memberOn(daemon) != null)
-        .map(config -> Convert.message(config, addresses))
-        .toList();
+    return setsOn(daemon).stream().map(set -> Convert.message(config(set), addresses)).toList();
   }
 
   // ---- inputs of the keepers
@@ -180,12 +211,12 @@ public final class ReplicaSets {
     Map<Long, Long> adopted = new HashMap<>();
     replicas.forEach(row -> adopted.put(row.getSet(), row.getEpoch()));
     long nowNs = ports.nowNs();
-    for (Map.Entry<Long, Kept> each : List.copyOf(sets.entrySet())) {
-      ReplicaSetController keeper = each.getValue().keeper();
-      if (keeper.config().memberOn(daemon) != null) {
-        long epoch = adopted.getOrDefault(each.getKey(), 0L);
-        run(each.getKey(), keeper.onHeard(daemon, incarnation, epoch, nowNs));
-      }
+    for (long set : setsOn(daemon)) {
+      run(
+          set,
+          sets.get(set)
+              .keeper()
+              .onHeard(daemon, incarnation, adopted.getOrDefault(set, 0L), nowNs));
     }
   }
 
@@ -195,7 +226,10 @@ public final class ReplicaSets {
     if (kept != null) {
       LOG.info("set {} epoch {}: {}", config.set(), config.epoch(), describe(config));
       epochs.merge(config.set(), config.epoch(), Math::max);
-      run(config.set(), kept.keeper().onLogged(config, ports.nowNs()));
+      unindex(kept.keeper().config());
+      List<SetEffect> effects = kept.keeper().onLogged(config, ports.nowNs());
+      index(kept.keeper().config());
+      run(config.set(), effects);
     }
   }
 
@@ -212,8 +246,42 @@ public final class ReplicaSets {
       then.accept(Replies.failure(ErrorCode.NOT_FOUND, "there is no replica set " + set));
       return;
     }
-    long ticket = ticket(then);
-    run(set, kept.keeper().onReport(ticket, epoch, member, incarnation, code, ports.nowNs()));
+    Member failed = kept.keeper().config().member(member);
+    List<SetEffect> effects =
+        kept.keeper().onReport(ticket(then), epoch, member, incarnation, code, ports.nowNs());
+    run(set, effects);
+    boolean accepted = effects.stream().anyMatch(SetEffect.Propose.class::isInstance);
+    if (accepted && failed != null && isSilent(failed.daemon())) {
+      setsOn(failed.daemon()).stream()
+          .filter(other -> other != set)
+          .forEach(other -> maybeReport(other, failed.daemon()));
+    }
+  }
+
+  private boolean isSilent(UUID daemon) {
+    long nowNs = ports.nowNs();
+    return nowNs - listeningNs > keeping.times().heardNs() && !daemons.isAlive(daemon, nowNs);
+  }
+
+  /** Spares another set its own timeout, if it can be written without the silent daemon (P8). */
+  private void maybeReport(long set, UUID silent) {
+    SetConfig config = config(set);
+    Member member = config.memberOn(silent);
+    long nowNs = ports.nowNs();
+    long heard =
+        config.readers().stream().filter(each -> daemons.isAlive(each.daemon(), nowNs)).count();
+    if (member.mode() != MemberMode.ERR && heard >= config.minReplicas()) {
+      ReplicaSetController keeper = sets.get(set).keeper();
+      run(
+          set,
+          keeper.onReport(
+              ticket(reply -> {}),
+              config.epoch(),
+              member.id(),
+              member.incarnation(),
+              ErrorCode.TIMED_OUT,
+              nowNs));
+    }
   }
 
   public void onHealed(long set, long epoch, int member, long incarnation, Consumer<Reply> then) {
@@ -239,6 +307,7 @@ public final class ReplicaSets {
     long sinceNs = lastTickNs;
     boolean stalled = nowNs - sinceNs > keeping.times().heardNs() / 2;
     lastTickNs = nowNs;
+    listeningNs = stalled ? nowNs : listeningNs;
     for (Map.Entry<Long, Kept> each : List.copyOf(sets.entrySet())) {
       ReplicaSetController keeper = each.getValue().keeper();
       if (stalled) {

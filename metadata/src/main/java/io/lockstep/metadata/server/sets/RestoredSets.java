@@ -1,14 +1,19 @@
 package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
+import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
+import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.SetOperations;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AdoptObjects;
+import io.lockstep.wire.message.AdoptSet;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ChangeSet;
 import io.lockstep.wire.message.ListMarks;
@@ -18,9 +23,11 @@ import io.lockstep.wire.message.ListSetInodes;
 import io.lockstep.wire.message.ListSetInodesReply;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.ObjectState;
+import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetRecord;
+import io.lockstep.wire.message.VolumeRecord;
 import java.util.ArrayDeque;
 import java.util.Collection;
 import java.util.HashMap;
@@ -45,6 +52,8 @@ import org.slf4j.LoggerFactory;
  *   -> settle what is dirty, as after a restart of all members -> open
  * </pre>
  *
+ * <p>Sets may have been added or moved since the backup. Heartbeats show where they are (P22).
+ *
  * <p>Each step can be repeated. A set that was not restored is only settled. Nothing is deleted.
  *
  * <p>Confined to the master agent.
@@ -60,17 +69,26 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
   /** The comparison of one member, which speaks for all if it is the first. Immutable. */
   private record Pass(long set, int member, boolean first) {}
 
+  private record Found(long set, UUID daemon) {}
+
   /** Up to which inode each pass has logged its findings. A set stays closed between two tries. */
   private final Map<Pass, Long> compared = new HashMap<>();
 
   private final MasterContext ports;
   private final Namespace namespace;
   private final ReplicaSets.SettleAll settler;
+  private final long gatherNs;
+
+  /** The replicas that heartbeats have shown, and that are being looked into. */
+  private final Set<Found> examining = new HashSet<>();
 
   /**
    * @param settler settles the dirty objects of any closed set
+   * @param gatherNs how long the members that the backup names have to answer
    */
-  public RestoredSets(MasterContext ports, Namespace namespace, ReplicaSets.SettleAll settler) {
+  public RestoredSets(
+      MasterContext ports, Namespace namespace, ReplicaSets.SettleAll settler, long gatherNs) {
+    this.gatherNs = gatherNs;
     this.ports = ports;
     this.namespace = namespace;
     this.settler = settler;
@@ -86,6 +104,47 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
     } else {
       new Comparison(record, config, members, then).next();
     }
+  }
+
+  /** A daemon reports a replica of a set that is unknown, or at epoch 0. */
+  public void onFound(UUID daemon, ReplicaRow replica) {
+    Found found = new Found(replica.getSet(), daemon);
+    if (replica.getEpoch() >= SetOperations.PUBLISHED_EPOCH && examining.add(found)) {
+      maybeAdopt(daemon, replica);
+      ports.after(gatherNs, () -> maybeFollow(found));
+    }
+  }
+
+  private void maybeAdopt(UUID daemon, ReplicaRow replica) {
+    VolumeRecord volume = ports.catalogue(catalogue -> catalogue.volume(replica.getVolume()));
+    if (volume != null
+        && volume.getState() == VolumeRecord.State.LIVE
+        && !volume.getSetsList().contains(replica.getSet())
+        && ports.level() >= FeatureLevel.SECOND) {
+      LOG.info("volume {}: set {} is newer than the backup", volume.getName(), replica.getSet());
+      AdoptSet.Builder adopt =
+          AdoptSet.newBuilder()
+              .setVolume(volume.getVolume())
+              .setSet(replica.getSet())
+              .setDaemon(Convert.message(daemon))
+              .setEpoch(replica.getEpoch());
+      ports.log(LogOperation.newBuilder().setAdoptSet(adopt), reply -> {});
+    }
+  }
+
+  /**
+   * If the members that the log names have not led to the set, the search begins at this replica.
+   */
+  private void maybeFollow(Found found) {
+    SetRecord record = ports.catalogue(catalogue -> catalogue.set(found.set()));
+    if (record == null || record.getConfig().getEpoch() != 0) {
+      examining.remove(found);
+      return;
+    }
+    SetConfig seed =
+        new SetConfig(
+            found.set(), 0, 1, false, List.of(new Member(1, found.daemon(), MemberMode.RW, 0)));
+    findNewest(record, Catalogue.config(record), seed, Set.of(), opens -> examining.remove(found));
   }
 
   // ---- who was in step

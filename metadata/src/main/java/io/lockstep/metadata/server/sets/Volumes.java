@@ -6,7 +6,9 @@ import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.PlacementRules;
 import io.lockstep.metadata.catalogue.VolumeOperations;
+import io.lockstep.metadata.server.context.FanOut;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
@@ -27,12 +29,17 @@ import io.lockstep.wire.message.VolumeRecord;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -49,9 +56,11 @@ public final class Volumes {
 
   private static final long DELETE_RETRY_NS = TimeUnit.SECONDS.toNanos(5);
   private static final int ROWS_PER_ENTRY = 1000;
+  private static final int SETS_AT_ONCE = 8;
 
   private final MasterContext ports;
   private final Daemons daemons;
+  private final Placement placement;
   private final Set<Long> underWay = new HashSet<>();
 
   /** The callers that wait for a volume that is being created. */
@@ -59,9 +68,10 @@ public final class Volumes {
 
   private long run;
 
-  public Volumes(MasterContext ports, Daemons daemons) {
+  public Volumes(MasterContext ports, Daemons daemons, Placement placement) {
     this.ports = ports;
     this.daemons = daemons;
+    this.placement = placement;
   }
 
   /** Called when this master begins or stops leading. Continues with volumes that are half done. */
@@ -115,7 +125,7 @@ public final class Volumes {
       then.accept(Replies.failure(ErrorCode.WRONG_CLUSTER, objection));
       return;
     }
-    List<Daemons.Daemon> chosen = daemons.choose(replicas, ports.nowNs());
+    List<MemberMessage> chosen = choose(replicas, daemon -> true);
     if (chosen.size() < replicas) {
       then.accept(
           Replies.failure(
@@ -135,14 +145,7 @@ public final class Volumes {
     if (request.hasRoot()) {
       add.setRoot(request.getRoot());
     }
-    for (Daemons.Daemon daemon : chosen) {
-      add.addMembers(
-          MemberMessage.newBuilder()
-              .setId(add.getMembersCount() + 1)
-              .setDaemon(Convert.message(daemon.id()))
-              .setMode(MemberMode.RW.number())
-              .setIncarnation(daemon.incarnation()));
-    }
+    add.addAllMembers(chosen);
     ports.log(
         LogOperation.newBuilder().setAddVolume(add),
         reply -> {
@@ -153,6 +156,21 @@ public final class Volumes {
           long id = reply.getVolume().getVolume().getVolume();
           make(ports.catalogue(catalogue -> catalogue.volume(id)), deadlineNs, then);
         });
+  }
+
+  /** The members of a new set among the allowed daemons; fewer if too few machines are heard. */
+  List<MemberMessage> choose(int replicas, Predicate<UUID> allowed) {
+    List<MemberMessage> members = new ArrayList<>();
+    for (PlacementRules.Place place : placement.choose(replicas, allowed)) {
+      members.add(
+          MemberMessage.newBuilder()
+              .setId(members.size() + 1)
+              .setDaemon(Convert.message(place.daemon()))
+              .setMode(MemberMode.RW.number())
+              .setIncarnation(place.incarnation())
+              .build());
+    }
+    return members;
   }
 
   /**
@@ -179,52 +197,45 @@ public final class Volumes {
           }
           all.forEach(each -> each.accept(reply));
         };
-    ensureAll(volume, deadlineNs, ensured -> onEnsured(volume, ensured, answer));
+    ensureAll(volume, () -> deadlineNs, ensured -> onEnsured(volume, ensured, answer));
   }
 
   /** Has the daemons make the replicas of a clone. The answer is OK when all exist. */
   public void ensureReplicas(VolumeRecord volume, Consumer<Reply> then) {
-    ensureAll(volume, ports.nowNs() + CREATE_NS, then);
+    ensureAll(volume, () -> ports.nowNs() + CREATE_NS, then);
   }
 
   private Reply made(VolumeRecord volume) {
     return ports.catalogue(catalogue -> VolumeOperations.reply(catalogue, volume));
   }
 
-  private void ensureAll(VolumeRecord volume, long deadlineNs, Consumer<Reply> then) {
-    List<SetConfig> sets = configs(volume);
-    int[] left = {sets.stream().mapToInt(set -> set.members().size()).sum()};
-    Reply[] result = {Replies.OK};
-    for (SetConfig set : sets) {
-      for (Member member : set.members()) {
-        ensure(
-            volume,
-            set,
-            member,
-            deadlineNs,
-            reply -> {
-              if (!Replies.isOk(reply)) {
-                result[0] = reply;
-              }
-              left[0]--;
-              if (left[0] == 0) {
-                then.accept(result[0]);
-              }
-            });
-      }
-    }
+  /**
+   * @param deadlineNs asked for each replica
+   */
+  private void ensureAll(VolumeRecord volume, LongSupplier deadlineNs, Consumer<Reply> then) {
+    BiConsumer<SetConfig, Consumer<Reply>> ensureSet =
+        (set, ensured) ->
+            FanOut.run(
+                set.members(),
+                Limits.MEMBERS_MAX,
+                (member, done) -> ensureIfWanted(volume, set, member, deadlineNs.getAsLong(), done),
+                ensured);
+    FanOut.run(configs(volume), SETS_AT_ONCE, ensureSet, then);
+  }
+
+  Request ensureRequest(long volume, SetConfig set) {
+    return Request.newBuilder()
+        .setEnsureReplica(
+            EnsureReplica.newBuilder()
+                .setSet(set.set())
+                .setVolume(volume)
+                .setConfig(Convert.message(set, daemons.addresses())))
+        .build();
   }
 
   private void ensure(
       VolumeRecord volume, SetConfig set, Member member, long deadlineNs, Consumer<Reply> then) {
-    Request request =
-        Request.newBuilder()
-            .setEnsureReplica(
-                EnsureReplica.newBuilder()
-                    .setSet(set.set())
-                    .setVolume(volume.getVolume())
-                    .setConfig(Convert.message(set, daemons.addresses())))
-            .build();
+    Request request = ensureRequest(volume.getVolume(), set);
     long started = run;
     ports.ask(
         member.daemon(),
@@ -234,7 +245,7 @@ public final class Volumes {
           ErrorCode code = Replies.code(reply);
           boolean again = code.advice() == ErrorCode.Advice.RETRY && ports.nowNs() - deadlineNs < 0;
           if (again && started == run) {
-            ports.after(RETRY_NS, () -> ensureAgain(volume, set, member, deadlineNs, then));
+            ports.after(RETRY_NS, () -> ensureIfWanted(volume, set, member, deadlineNs, then));
           } else if (code.isOk()) {
             then.accept(reply);
           } else {
@@ -252,7 +263,7 @@ public final class Volumes {
   }
 
   /** A replica that is made after its volume was deleted would stay for ever. */
-  private void ensureAgain(
+  private void ensureIfWanted(
       VolumeRecord volume, SetConfig set, Member member, long deadlineNs, Consumer<Reply> then) {
     VolumeRecord now = ports.catalogue(catalogue -> catalogue.volume(volume.getVolume()));
     if (now == null || now.getState() == VolumeRecord.State.DELETING) {
@@ -310,8 +321,10 @@ public final class Volumes {
             .setRetireVolume(
                 RetireVolume.newBuilder().setVolume(volume.getVolume()).setForce(force)),
         reply -> {
-          if (Replies.isOk(reply)) {
-            remove(volume);
+          // It may have grown since it was read.
+          VolumeRecord retired = ports.catalogue(catalogue -> catalogue.volume(volume.getVolume()));
+          if (Replies.isOk(reply) && retired != null) {
+            remove(retired);
           }
           then.accept(reply);
         });
@@ -320,27 +333,40 @@ public final class Volumes {
   /** Deletes the replicas and rows of a volume that is DELETING, unless that is under way. */
   public void remove(VolumeRecord volume) {
     if (underWay.add(volume.getVolume())) {
-      List<Runnable> deletions = new ArrayList<>();
-      int[] left = {0};
-      for (SetConfig set : configs(volume)) {
-        for (Member member : set.members()) {
-          left[0]++;
-          deletions.add(
-              () ->
-                  deleteReplica(
-                      set.set(),
-                      member.daemon(),
-                      run,
-                      () -> {
-                        left[0]--;
-                        if (left[0] == 0) {
-                          removeInodes(volume, run);
-                        }
-                      }));
-        }
-      }
-      deletions.forEach(Runnable::run);
+      List<SetConfig> sets = configs(volume);
+      volume.getUnpublishedList().forEach(set -> sets.add(Catalogue.config(set)));
+      deleteReplicas(sets, () -> removeInodes(volume, run));
     }
+  }
+
+  /** Each daemon deletes one replica after another, so one that is away holds up no other. */
+  void deleteReplicas(List<SetConfig> sets, Runnable then) {
+    Map<UUID, List<Long>> byDaemon = new LinkedHashMap<>();
+    for (SetConfig set : sets) {
+      for (UUID holder : holders(set)) {
+        byDaemon.computeIfAbsent(holder, daemon -> new ArrayList<>()).add(set.set());
+      }
+    }
+    long started = run;
+    BiConsumer<UUID, Consumer<Reply>> empty =
+        (daemon, emptied) ->
+            FanOut.run(
+                byDaemon.get(daemon),
+                1,
+                (set, done) -> deleteReplica(set, daemon, started, () -> done.accept(Replies.OK)),
+                emptied);
+    FanOut.run(byDaemon.keySet(), byDaemon.size(), empty, deleted -> then.run());
+  }
+
+  /** The members, and former members that are heard and have yet to delete their replica. */
+  private List<UUID> holders(SetConfig set) {
+    SetRecord record = ports.catalogue(catalogue -> catalogue.set(set.set()));
+    Stream<UUID> left =
+        Stream.ofNullable(record)
+            .flatMap(each -> each.getLeftList().stream())
+            .map(Convert::uuid)
+            .filter(daemon -> daemons.isAlive(daemon, ports.nowNs()));
+    return Stream.concat(set.members().stream().map(Member::daemon), left).toList();
   }
 
   /** Deletes a replica. Retries until the daemon confirms it, even after a long absence. */

@@ -4,7 +4,9 @@ import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.CloneRecords;
 import io.lockstep.metadata.namespace.Cloning;
+import io.lockstep.metadata.server.context.FanOut;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sets.Daemons;
 import io.lockstep.metadata.server.sets.MasterSettler;
@@ -19,12 +21,13 @@ import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
-import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.VolumeRecord;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,7 +37,7 @@ import org.slf4j.LoggerFactory;
  * that a step asks for ({@link Cloning}). All progress is in the log, so a new leader simply does
  * the next step.
  *
- * <p>The new set has no controller before the clone is done. Each copy needs all members, and is
+ * <p>The new sets have no controller before the clone is done. Each copy needs all members, and is
  * durable on all before it counts. So a daemon that restarts has missed nothing: the clone waits
  * until it can share blocks again, and logs its new run as in step.
  *
@@ -43,6 +46,7 @@ import org.slf4j.LoggerFactory;
 public final class Clones {
   private static final Logger LOG = LoggerFactory.getLogger(Clones.class);
   private static final int ROWS_PER_ENTRY = 256;
+  private static final int SETS_AT_ONCE = 32;
   private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(500);
 
   /**
@@ -83,12 +87,13 @@ public final class Clones {
       return;
     }
     VolumeRecord volume = ports.catalogue(catalogue -> catalogue.volume(clone.getNewVolume()));
-    SetRecord set = ports.catalogue(catalogue -> catalogue.set(clone.getNewSet()));
-    if (volume == null || set == null) {
+    Map<Long, SetConfig> twins =
+        volume == null ? null : ports.catalogue(catalogue -> twins(catalogue, volume));
+    if (twins == null) {
       return;
     }
     LOG.info("volume {}: clone of '{}' is {}", volume.getName(), clone.getName(), clone.getPhase());
-    Run run = new Run(volume, Catalogue.config(set));
+    Run run = new Run(volume, twins);
     runs.put(volume.getVolume(), run);
     if (clone.getPhase() == CloneRecord.Phase.PREPARING) {
       volumes.ensureReplicas(volume, run::onEnsured);
@@ -99,24 +104,35 @@ public final class Clones {
     }
   }
 
+  /** The sets of a new volume, by the sets of its origin. Null if the clone has ended. */
+  private static @Nullable Map<Long, SetConfig> twins(Catalogue catalogue, VolumeRecord volume) {
+    VolumeRecord origin = catalogue.volume(volume.getOrigin());
+    if (origin == null || volume.getState() != VolumeRecord.State.CLONING) {
+      return null;
+    }
+    Map<Long, SetConfig> twins = new LinkedHashMap<>();
+    CloneRecords.twinSets(origin, volume)
+        .forEach((source, twin) -> twins.put(source, Catalogue.config(catalogue.set(twin))));
+    return twins;
+  }
+
   /** One clone under one leader. Confined to the master agent. */
   private final class Run {
     private final VolumeRecord volume;
-    private SetConfig config;
+    private final Map<Long, SetConfig> twins;
     private CopyRounds rounds;
 
     /** Since when a member is missing; null = none is. */
     private @Nullable Long missingSinceNs;
 
-    Run(VolumeRecord volume, SetConfig config) {
+    Run(VolumeRecord volume, Map<Long, SetConfig> twins) {
       this.volume = volume;
-      use(config);
+      this.twins = twins;
+      forgetFailures();
     }
 
-    /** The failures so far no longer count. */
-    private void use(SetConfig next) {
-      config = next;
-      rounds = new CopyRounds(ports, board, settler, config, this::isCurrent);
+    private void forgetFailures() {
+      rounds = new CopyRounds(ports, board, settler, twins::get, this::isCurrent);
     }
 
     private boolean isCurrent() {
@@ -175,24 +191,35 @@ public final class Clones {
         runs.remove(volume.getVolume(), this);
         return;
       }
-      SetConfig source = board.config(origin.getSets(0));
-      boolean ready =
-          source != null
-              && source.open()
-              && config.members().stream().allMatch(member -> isReady(member, source));
+      boolean ready = twins.keySet().stream().allMatch(this::isReady);
       if (ready && missingSinceNs != null) {
         missingSinceNs = null;
-        use(config);
+        forgetFailures();
       } else if (!ready && missingSinceNs == null) {
         LOG.info(
             "volume {}: clone waits for the replicas of {}", volume.getName(), origin.getName());
         missingSinceNs = ports.nowNs();
       }
       if (ready || ports.nowNs() - missingSinceNs >= AWAIT_NS) {
-        nameNewRuns(step);
+        FanOut.run(twins.keySet(), SETS_AT_ONCE, this::nameNewRuns, reply -> onNamed(step, reply));
       } else {
         ports.after(POLL_NS, () -> awaitMembers(step));
       }
+    }
+
+    private void onNamed(AdvanceClone.Builder step, Reply reply) {
+      if (Replies.isOk(reply)) {
+        log(step);
+      } else {
+        runs.remove(volume.getVolume(), this);
+      }
+    }
+
+    private boolean isReady(long origin) {
+      SetConfig source = board.config(origin);
+      return source != null
+          && source.open()
+          && twins.get(origin).members().stream().allMatch(member -> isReady(member, source));
     }
 
     private boolean isReady(Member member, SetConfig source) {
@@ -206,10 +233,11 @@ public final class Clones {
       return daemon == null ? member : member.with(MemberMode.RW, daemon.incarnation());
     }
 
-    private void nameNewRuns(AdvanceClone.Builder step) {
+    private void nameNewRuns(long origin, Consumer<Reply> then) {
+      SetConfig config = twins.get(origin);
       List<Member> members = config.members().stream().map(this::inStep).toList();
       if (members.equals(config.members())) {
-        tellMembers(step);
+        tellMembers(config, then);
         return;
       }
       SetConfig next =
@@ -229,21 +257,25 @@ public final class Clones {
           LogOperation.newBuilder().setChangeSet(change),
           reply -> {
             if (Replies.isOk(reply)) {
-              use(next);
-              tellMembers(step);
+              twins.put(origin, next);
+              forgetFailures();
+              tellMembers(next, then);
             } else {
-              runs.remove(volume.getVolume(), this);
+              then.accept(reply);
             }
           });
     }
 
     /** A member that misses this fails its next copy, and is told again. */
-    private void tellMembers(AdvanceClone.Builder step) {
+    private void tellMembers(SetConfig config, Consumer<Reply> then) {
       AdoptConfig.Builder adopt =
           AdoptConfig.newBuilder().setConfig(Convert.message(config, daemons.addresses()));
       Request request = Request.newBuilder().setAdoptConfig(adopt).build();
       ports.askAll(
-          config.members(), member -> request, ports.times().memberCallNs(), replies -> log(step));
+          config.members(),
+          member -> request,
+          ports.times().memberCallNs(),
+          replies -> then.accept(Replies.OK));
     }
   }
 }

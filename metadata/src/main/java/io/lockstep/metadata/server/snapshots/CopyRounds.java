@@ -14,7 +14,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
+import java.util.function.LongFunction;
 
 /**
  * Has the members make the copies that the steps of one revert or clone ask for, one round for each
@@ -38,7 +38,7 @@ final class CopyRounds {
   private final MasterContext ports;
   private final ReplicaSets board;
   private final MasterSettler settler;
-  private final @Nullable SetConfig target;
+  private final LongFunction<SetConfig> target;
   private final BooleanSupplier wanted;
   private final CopyPatience patience = new CopyPatience();
 
@@ -46,14 +46,14 @@ final class CopyRounds {
   private final List<ObjectCopy> started = new ArrayList<>();
 
   /**
-   * @param target the set that gets the copies; null = that of their sources
+   * @param target by the set of a source, the set that gets its copy
    * @param wanted false ends the copies under way
    */
   CopyRounds(
       MasterContext ports,
       ReplicaSets board,
       MasterSettler settler,
-      @Nullable SetConfig target,
+      LongFunction<SetConfig> target,
       BooleanSupplier wanted) {
     this.ports = ports;
     this.board = board;
@@ -81,7 +81,7 @@ final class CopyRounds {
 
   private void copy(FileCopy copy, Consumer<ErrorCode> then) {
     SetConfig origin = board.config(copy.getSet());
-    SetConfig config = target == null ? origin : target;
+    SetConfig config = target.apply(copy.getSet());
     if (origin == null || !config.isWritable()) {
       then.accept(ErrorCode.NOT_ENOUGH_REPLICAS);
       return;

@@ -3,6 +3,7 @@ package io.lockstep.metadata.server.snapshots;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Member;
 import io.lockstep.core.SetConfig;
+import io.lockstep.metadata.server.context.FanOut;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.metadata.server.sets.ReplicaSets;
@@ -11,7 +12,6 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SyncObjects;
 import io.lockstep.wire.message.SyncObjectsReply;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -27,6 +27,7 @@ import java.util.function.Consumer;
 public final class DirtySync {
   private static final long RETRY_NS = TimeUnit.MILLISECONDS.toNanos(200);
   private static final int OBJECTS_AT_ONCE = 256;
+  private static final int SETS_AT_ONCE = 32;
 
   /** A busy disk may need long for so many, so a member gets the time of this many calls. */
   private static final int SYNC_CALLS = 5;
@@ -45,29 +46,30 @@ public final class DirtySync {
    * @param then gets OK, or the last failure when the time is over
    */
   void sync(Collection<Long> sets, long deadlineNs, Consumer<ErrorCode> then) {
-    new Run(sets, deadlineNs, then).next();
+    FanOut.run(
+        sets,
+        SETS_AT_ONCE,
+        (set, done) -> new Run(set, deadlineNs, done).next(),
+        reply -> then.accept(Replies.code(reply)));
   }
 
-  /** One run over some sets, one after another. Confined to the master agent. */
+  /** The sync of one set. Confined to the master agent. */
   private final class Run {
-    private final ArrayDeque<Long> sets;
+    private final long set;
     private final long deadlineNs;
-    private final Consumer<ErrorCode> then;
+    private final Consumer<Reply> then;
 
-    Run(Collection<Long> sets, long deadlineNs, Consumer<ErrorCode> then) {
-      this.sets = new ArrayDeque<>(sets);
+    Run(long set, long deadlineNs, Consumer<Reply> then) {
+      this.set = set;
       this.deadlineNs = deadlineNs;
       this.then = then;
     }
 
     void next() {
-      Long set = sets.peek();
-      SetConfig config = set == null ? null : board.config(set);
-      if (set == null) {
-        then.accept(ErrorCode.OK);
-      } else if (config == null || !config.open()) {
+      SetConfig config = board.config(set);
+      if (config == null || !config.open()) {
         // All members have restarted. What they had in memory only is lost.
-        then.accept(ErrorCode.SET_CLOSED);
+        then.accept(Replies.failure(ErrorCode.SET_CLOSED, "set " + set + " is closed"));
       } else {
         settler.listDirty(
             config,
@@ -84,8 +86,7 @@ public final class DirtySync {
 
     private void sync(SetConfig config, List<Long> dirty) {
       if (dirty.isEmpty()) {
-        sets.remove();
-        next();
+        then.accept(Replies.OK);
         return;
       }
       List<Long> some = dirty.subList(0, Math.min(OBJECTS_AT_ONCE, dirty.size()));
@@ -121,7 +122,7 @@ public final class DirtySync {
 
     private void again(SetConfig config, Member failed, ErrorCode code) {
       if (ports.nowNs() - deadlineNs >= 0) {
-        then.accept(code);
+        then.accept(Replies.failure(code, "set " + set + " is not synced"));
         return;
       }
       switch (code) {

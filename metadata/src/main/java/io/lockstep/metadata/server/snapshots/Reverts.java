@@ -57,7 +57,8 @@ public final class Reverts {
   private final class Run {
     private final VolumeRecord volume;
     private final long requestId;
-    private final CopyRounds rounds = new CopyRounds(ports, board, settler, null, this::isCurrent);
+    private final CopyRounds rounds =
+        new CopyRounds(ports, board, settler, board::config, this::isCurrent);
 
     Run(VolumeRecord volume, long requestId) {
       this.volume = volume;

@@ -316,7 +316,9 @@ public final class Snapshots {
 
   /** One snapshot that is being made. Confined to the master agent. */
   private final class Creation {
-    private final VolumeRecord volume;
+    /** As it was at the last freeze. */
+    private VolumeRecord volume;
+
     private final CreateSnapshot request;
     private final long everySeconds;
     private final List<Consumer<Reply>> callers = new ArrayList<>();
@@ -353,6 +355,8 @@ public final class Snapshots {
         tryAgain(code, "a mount did not give back its directories in time");
         return;
       }
+      VolumeRecord now = ports.catalogue(catalogue -> catalogue.volume(volume.getVolume()));
+      volume = now == null ? volume : now;
       long term = lockdTerm.getAsLong();
       lockd.freeze(
           volume.getSetsList(),
@@ -404,6 +408,7 @@ public final class Snapshots {
               .setVolume(volume.getVolume())
               .setName(request.getName())
               .setLockdTerm(term)
+              .setAddedSets(volume.getSetsCount() - 1)
               .setEverySeconds(everySeconds)
               .setRequestId(request.getRequestId())
               .build();

@@ -3,6 +3,9 @@ package io.lockstep.metadata.server.sets;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.metadata.catalogue.PlacementRules;
+import io.lockstep.metadata.placement.Layout;
+import io.lockstep.metadata.placement.MemberChoice;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.DaemonHeartbeat;
 import io.lockstep.wire.message.DaemonRecord;
@@ -42,10 +45,15 @@ class DaemonsTest {
               .build(),
           0);
     }
-    assertThat(daemons.choose(3, 0))
-        .extracting(Daemons.Daemon::name)
+    assertThat(choose(3))
+        .extracting(PlacementRules.Place::name)
         .containsExactly("east-1", "west-1", "east-2");
-    assertThat(daemons.choose(5, 0)).hasSize(4);
+    assertThat(choose(5)).hasSize(4);
+  }
+
+  private List<PlacementRules.Place> choose(int replicas) {
+    return new MemberChoice(new Layout(daemons.disks(0), List.of()), daemon -> true)
+        .choose(replicas);
   }
 
   private Daemons.Daemon onDisk(int number, String disk) {

@@ -1,0 +1,185 @@
+package io.lockstep.metadata.growth;
+
+import io.lockstep.core.SetConfig;
+import io.lockstep.metadata.growth.DiskPool.Disk;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
+
+/**
+ * Decides which replica sets of one volume take new files, and when the volume needs one more. Sets
+ * are kept small so that they can move; a file still grows in the set where it was made. Immutable.
+ */
+public final class SetChoice {
+  /** The configurations of all sets of a volume travel in one message. */
+  public static final int SETS_MAX = 4000;
+
+  private static final long TARGET_BYTES_MIN = 8L << 20;
+  private static final long TARGET_BYTES_MAX = 100L << 30;
+  private static final int SETS_PER_DISK = 20;
+  private static final double CROWDED = 0.85;
+
+  /** From this part of its target on, a set needs a successor. */
+  private static final double SPARE_FROM = 0.5;
+
+  /** Several times what an empty replica takes. */
+  private static final long NEW_SET_BYTES = 4L << 20;
+
+  private static final long NEW_SET_INODES = 1024;
+
+  /** A disk with less counts as full. */
+  private static final long FULL_BYTES = 1L << 20;
+
+  /** A set, with the most that one of its members holds. */
+  public record Filled(SetConfig config, long bytes, long objects) {}
+
+  /** How well a set would take a new file, the best first. */
+  private enum Grade {
+    /** It takes writes, and its disks have room. */
+    ROOMY,
+    /** It takes writes, but other disks have much more room. */
+    CROWDED,
+    /** Writes wait until its members are back. */
+    AWAY,
+    /** A member has no room left. */
+    FULL
+  }
+
+  /**
+   * @param size 1 = its target
+   */
+  private record Rated(
+      SetConfig config,
+      List<Disk> disks,
+      Grade grade,
+      double size,
+      boolean degraded,
+      long freeBytes) {}
+
+  private static final Comparator<Rated> RANK =
+      Comparator.comparing(Rated::grade)
+          .thenComparingLong(set -> (long) set.size())
+          .thenComparing(Rated::degraded);
+
+  /** A new leader knows no sizes yet. The newest set is then the best guess. */
+  private static final Comparator<Rated> PREFERENCE =
+      Comparator.comparingLong(Rated::freeBytes)
+          .thenComparingDouble(Rated::size)
+          .thenComparingLong(set -> set.config().set())
+          .reversed();
+
+  private final DiskPool pool;
+  private final int replicas;
+
+  /** The most room that any new set could have. */
+  private final long bestFreeBytes;
+
+  private final List<Rated> sets;
+
+  public SetChoice(DiskPool pool, int replicas, List<Filled> filled, long targetObjects) {
+    this.pool = pool;
+    this.replicas = replicas;
+    Map<String, Long> machines = new HashMap<>();
+    pool.usable().forEach(disk -> machines.merge(disk.machine(), freeBytes(disk), Math::max));
+    this.bestFreeBytes =
+        machines.values().stream()
+            .sorted(Comparator.reverseOrder())
+            .limit(replicas)
+            .reduce(Math::min)
+            .orElse(0L);
+    this.sets = filled.stream().map(set -> rate(set, targetObjects)).toList();
+  }
+
+  /** The best sets for new files, the preferred one first. None if no set has an inode left. */
+  public List<SetConfig> offers() {
+    List<Rated> ranked =
+        sets.stream().filter(SetChoice::hasInodes).sorted(RANK.thenComparing(PREFERENCE)).toList();
+    return ranked.stream()
+        .takeWhile(set -> RANK.compare(set, ranked.get(0)) == 0)
+        .map(Rated::config)
+        .toList();
+  }
+
+  /**
+   * The daemons among which one more set is wanted; none if the volume has enough. Each mount
+   * should find a set that is less than half filled, on disks of its own. A new set is such a set,
+   * so this never asks for the same thing twice.
+   *
+   * @param mounts that may write to the volume
+   */
+  public Set<UUID> wanted(int mounts) {
+    Set<Disk> ready =
+        sets.stream()
+            .filter(this::isSpare)
+            .flatMap(set -> set.disks().stream())
+            .collect(Collectors.toSet());
+    if (ready.size() > (mounts - 1) * replicas || sets.size() >= SETS_MAX) {
+      return Set.of();
+    }
+    List<Disk> idle =
+        pool.usable().stream()
+            .filter(disk -> !ready.contains(disk) && isRoomy(disk))
+            .filter(
+                disk ->
+                    freeBytes(disk) >= NEW_SET_BYTES && disk.space().freeInodes() >= NEW_SET_INODES)
+            .toList();
+    return idle.stream().map(Disk::machine).distinct().count() < replicas
+        ? Set.of()
+        : idle.stream().map(Disk::daemon).collect(Collectors.toSet());
+  }
+
+  /** A set that is closed while all its daemons are heard is about to open. */
+  private boolean isSpare(Rated set) {
+    boolean returns =
+        heard(set.disks()) == set.config().members().size()
+            && set.disks().stream().allMatch(this::isRoomy);
+    return set.size() < SPARE_FROM
+        && (set.grade() == Grade.ROOMY || (set.grade() == Grade.AWAY && returns));
+  }
+
+  private Rated rate(Filled set, long targetObjects) {
+    SetConfig config = set.config();
+    List<Disk> disks = pool.of(config.members());
+    long smallest = disks.stream().mapToLong(disk -> disk.space().totalBytes()).min().orElse(0);
+    long targetBytes =
+        Math.max(TARGET_BYTES_MIN, Math.min(TARGET_BYTES_MAX, smallest / SETS_PER_DISK));
+    double size =
+        Math.max((double) set.bytes() / targetBytes, (double) set.objects() / targetObjects);
+    long free = disks.stream().mapToLong(SetChoice::freeBytes).min().orElse(Long.MAX_VALUE);
+    long inStep = heard(pool.of(config.readers()));
+    Grade grade;
+    if (free < FULL_BYTES) {
+      grade = Grade.FULL;
+    } else if (!config.open() || inStep < config.minReplicas()) {
+      grade = Grade.AWAY;
+    } else {
+      grade = disks.stream().allMatch(this::isRoomy) ? Grade.ROOMY : Grade.CROWDED;
+    }
+    return new Rated(config, disks, grade, size, inStep < replicas, free);
+  }
+
+  /** If all disks are crowded, the emptier ones still count as roomy. */
+  private boolean isRoomy(Disk disk) {
+    long used = disk.space().usedBytes();
+    return used < CROWDED * (used + freeBytes(disk)) || freeBytes(disk) >= bestFreeBytes / 2;
+  }
+
+  /** False if so many members have no inode left that a new file could not be written. */
+  private static boolean hasInodes(Rated set) {
+    int members = set.config().members().size();
+    long full = set.disks().stream().filter(disk -> disk.space().freeInodes() == 0).count();
+    return full == 0 || (2 * full <= members && members - full >= set.config().minReplicas());
+  }
+
+  private static long freeBytes(Disk disk) {
+    return disk.space().freeInodes() == 0 ? 0 : disk.space().freeBytes();
+  }
+
+  private static long heard(List<Disk> disks) {
+    return disks.stream().filter(Disk::heard).count();
+  }
+}
