@@ -27,6 +27,7 @@ has_fio() { has fio; }
 has_rsync() { has rsync; }
 has_sqlite3() { has sqlite3; }
 has_setfattr() { has setfattr; }
+has_setcap() { has setcap || [[ -x /usr/sbin/setcap || -x /sbin/setcap ]]; }
 has_git() { has git; }
 has_make() { has make; }
 has_filefrag() { has filefrag || [[ -x /usr/sbin/filefrag ]]; }
@@ -44,6 +45,7 @@ need_mount_tools() { need has_libfuse2 libfuse2; need has_fusermount fuse3; }
 need_test_tools() {
   need has_fio fio; need has_rsync rsync; need has_sqlite3 sqlite3; need has_setfattr attr; need has_git git
   need has_filefrag e2fsprogs; need has_make make; need "has xz" xz-utils; need "has python3" python3
+  need "has setfacl" acl; need has_setcap libcap2-bin
   # Faults of real processes: networks that are cut, disks that lose power, errors of disks by a preloaded shim.
   need has_iptables iptables; need has_tc iproute2; need has_mkfs_xfs xfsprogs; need has_gcc gcc; need has_libc_headers libc6-dev
 }

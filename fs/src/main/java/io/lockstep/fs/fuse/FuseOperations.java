@@ -11,6 +11,7 @@ import io.lockstep.fs.kernel.Write;
 import io.lockstep.fs.kernel.Write.Route;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
+import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.RenameMode;
 import io.lockstep.fs.vfs.Vfs;
@@ -26,6 +27,9 @@ import java.nio.ByteBuffer;
  */
 final class FuseOperations {
   private static final int ENOENT = 2;
+
+  /** See {@link FuseRequest#maybeTurnIntoCreate}. */
+  private static final ByteString NO_NAME = ByteString.copyFromUtf8("/");
 
   private final FuseLibrary fuse;
   private final Vfs vfs;
@@ -117,7 +121,7 @@ final class FuseOperations {
                 t,
                 parent,
                 vfs.makeCheckedNode(
-                    t.caller(),
+                    creator(t, t.caller()),
                     inode(parent),
                     t.name(name),
                     StatLayout.type(mode),
@@ -134,7 +138,13 @@ final class FuseOperations {
             made(
                 t,
                 parent,
-                vfs.makeDirectory(t.caller(), inode(parent), t.name(name), mode & 07777)));
+                vfs.makeDirectory(
+                    creator(t, t.caller()), inode(parent), t.name(name), mode & 07777)));
+  }
+
+  /** Without access control lists, the kernel has applied the umask. */
+  private Caller creator(FuseThread t, Caller caller) {
+    return vfs.options().acls() ? caller.toBuilder().setUmask(t.memory().umask()).build() : caller;
   }
 
   void unlink(long request, long parent, long name) {
@@ -220,14 +230,12 @@ final class FuseOperations {
         parent,
         t -> {
           int flags = FuseRequest.flags(fileInfo);
+          Caller caller = creator(t, t.memory().callerWithGroups());
+          OpenMode how = LinuxFlags.mode(flags);
           Files.Created created =
-              vfs.files()
-                  .create(
-                      t.memory().callerWithGroups(),
-                      inode(parent),
-                      t.name(name),
-                      mode & 07777,
-                      LinuxFlags.mode(flags));
+              t.name(name).equals(NO_NAME)
+                  ? vfs.files().createTemporary(caller, inode(parent), mode & 07777, how)
+                  : vfs.files().create(caller, inode(parent), t.name(name), mode & 07777, how);
           journal.onOpened(created.handle());
           FuseRequest.opened(fileInfo, created.handle(), LinuxFlags.bypassesPages(flags));
           long entry = t.memory().entry(caches.created(created.attributes()));
@@ -301,6 +309,9 @@ final class FuseOperations {
               ? vfs.files().appendPaged(write.handle(), write.bytes(), bytes, sync)
               : vfs.files().write(write.handle(), Files.APPEND, bytes, sync);
     }
+    if (write.route() != Route.MAPPING) {
+      vfs.dropCapability(vfs.files().get(write.handle()));
+    }
     journal.onWritten();
     return offset;
   }
@@ -368,6 +379,7 @@ final class FuseOperations {
           boolean punch = (mode & LinuxFlags.FALLOC_PUNCH_HOLE) != 0;
           boolean zero = (mode & LinuxFlags.FALLOC_ZERO_RANGE) != 0;
           caches.allocate(handle, offset, length, keep, punch, zero);
+          vfs.dropCapability(vfs.files().get(handle));
           ok(t);
         });
   }

@@ -37,11 +37,17 @@ final class FuseRequest implements AutoCloseable {
   private static final int GID = 28;
   private static final int PID = 32;
   private static final int HEADER_BYTES = 40;
+  private static final int OPCODE_MKDIR = 9;
   private static final int OPCODE_WRITE = 16;
+  private static final int OPCODE_CREATE = 35;
+  private static final int OPCODE_TMPFILE = 51;
 
   // Offsets of fields that libfuse 2 does not hand on, by kind of request.
   private static final int INIT_MINOR = 44;
   private static final int INIT_FLAGS = 52;
+  private static final int INIT_FLAGS2 = 56;
+  private static final int MKDIR_UMASK = 44;
+  private static final int CREATE_UMASK = 48;
   private static final int SETATTR_VALID = 40;
   private static final int SETATTR_KILLS = 1 << 11;
   private static final int OPEN_FLAGS = 44;
@@ -154,6 +160,22 @@ final class FuseRequest implements AutoCloseable {
   /** FUSE_INIT: what the kernel can do. */
   int offeredFlags() {
     return MEMORY.getInt(request + INIT_FLAGS);
+  }
+
+  int offeredFlags2() {
+    return MEMORY.getInt(request + INIT_FLAGS2);
+  }
+
+  /** FUSE_CREATE, FUSE_MKNOD and FUSE_MKDIR. */
+  int umask() {
+    return MEMORY.getInt(request + (opcode() == OPCODE_MKDIR ? MKDIR_UMASK : CREATE_UMASK));
+  }
+
+  /** libfuse 2 does not know FUSE_TMPFILE, which is a FUSE_CREATE of the name "/". */
+  void maybeTurnIntoCreate() {
+    if (opcode() == OPCODE_TMPFILE) {
+      MEMORY.putInt(request + OPCODE, OPCODE_CREATE);
+    }
   }
 
   /** FUSE_SETATTR: whether the file has to lose setuid and setgid. */

@@ -121,7 +121,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
     int sizeBytes = connection.init().size();
     try (FuseRequest init = new FuseRequest(memory(sizeBytes).address(), sizeBytes)) {
       connection.init().copyTo(init.view(init.address(), sizeBytes));
-      InitReply.serve(fuse, session, channel, init);
+      InitReply.serve(fuse, session, channel, init, vfs.options().acls());
     }
     startServing(options.threads() + connection.requests());
   }
@@ -220,8 +220,9 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
 
   private void serve(FuseRequest request) {
     if (request.opcode() == InitReply.OPCODE) {
-      InitReply.serve(fuse, session, channel, request);
+      InitReply.serve(fuse, session, channel, request, vfs.options().acls());
     } else if (!rawRequests.serve(request)) {
+      request.maybeTurnIntoCreate();
       fuse.fuse_session_process(session, request.address(), request.length(), channel);
     }
   }

@@ -16,7 +16,8 @@ import jnr.ffi.Runtime;
  * <pre>
  *   fuse_out_header: length 4 | error 4 | unique 8
  *   fuse_init_out:   major 4 | minor 4 | max_readahead 4 | flags 4 | max_background 2 |
- *                    congestion_threshold 2 | max_write 4 | time_gran 4 | max_pages 2 | ...
+ *                    congestion_threshold 2 | max_write 4 | time_gran 4 | max_pages 2 |
+ *                    map_alignment 2 | flags2 4 | ...
  * </pre>
  *
  * <p>Confined to the thread that takes the kernel's first request.
@@ -43,8 +44,17 @@ final class InitReply {
   /** The mount removes setuid and setgid from a file when a request says so. */
   private static final int HANDLE_KILLPRIV_V2 = 1 << 28;
 
+  /** The kernel checks access control lists, and leaves the umask to the mount. */
+  private static final int POSIX_ACL_AND_DONT_MASK = 1 << 20 | 1 << 6;
+
+  /** Request and answer have a second word of flags. */
+  private static final int INIT_EXT = 1 << 30;
+
+  /** In that word, from Linux 6.6 on: a descriptor that bypasses the pages can be mapped shared. */
+  private static final int DIRECT_IO_ALLOW_MMAP = 1 << 4;
+
   private static final int WANTED =
-      EXPORT_SUPPORT | ASYNC_DIO | PARALLEL_DIROPS | MAX_PAGES | HANDLE_KILLPRIV_V2;
+      INIT_EXT | EXPORT_SUPPORT | ASYNC_DIO | PARALLEL_DIROPS | MAX_PAGES | HANDLE_KILLPRIV_V2;
 
   private static final MemoryIO MEMORY = MemoryIO.getInstance();
   private static final int HEADER_BYTES = 16;
@@ -53,6 +63,7 @@ final class InitReply {
   private static final int FLAGS = HEADER_BYTES + 12;
   private static final int TIME_GRANULARITY = HEADER_BYTES + 24;
   private static final int PAGES = HEADER_BYTES + 28;
+  private static final int FLAGS2 = HEADER_BYTES + 32;
   private static final int PAGE_BYTES = 4096;
 
   // struct iovec
@@ -60,23 +71,26 @@ final class InitReply {
 
   private final FuseLibrary fuse;
   private final Pointer channel;
-  private final int offered;
+  private final int flags;
+  private final int flags2;
   private final int minor;
   private final Callbacks.Send send = this::send;
   private final Pointer reply = memory(HEADER_BYTES + BODY_BYTES);
   private final Pointer vector = memory(VECTOR_BYTES);
 
   /** Answers this request on {@code channel}. */
-  private InitReply(FuseLibrary fuse, Pointer channel, FuseRequest request) {
+  private InitReply(FuseLibrary fuse, Pointer channel, FuseRequest request, boolean acls) {
     this.fuse = fuse;
     this.channel = channel;
-    this.offered = request.offeredFlags();
+    this.flags = request.offeredFlags() & (WANTED | (acls ? POSIX_ACL_AND_DONT_MASK : 0));
+    this.flags2 = (flags & INIT_EXT) == 0 ? 0 : request.offeredFlags2() & DIRECT_IO_ALLOW_MMAP;
     this.minor = Math.min(request.offeredMinor(), MINOR);
   }
 
   /** Serves the kernel's first request. */
-  static void serve(FuseLibrary fuse, Pointer session, Pointer channel, FuseRequest request) {
-    new InitReply(fuse, channel, request).serve(session, request);
+  static void serve(
+      FuseLibrary fuse, Pointer session, Pointer channel, FuseRequest request, boolean acls) {
+    new InitReply(fuse, channel, request, acls).serve(session, request);
   }
 
   private void serve(Pointer session, FuseRequest request) {
@@ -111,7 +125,8 @@ final class InitReply {
     }
     reply.putInt(0, HEADER_BYTES + BODY_BYTES);
     reply.putInt(ANSWERED_MINOR, minor);
-    reply.putInt(FLAGS, reply.getInt(FLAGS) | (WANTED & offered));
+    reply.putInt(FLAGS, reply.getInt(FLAGS) | flags);
+    reply.putInt(FLAGS2, flags2);
     reply.putInt(TIME_GRANULARITY, 1);
     reply.putShort(PAGES, (short) (FuseRequest.DATA_BYTES_MAX / PAGE_BYTES));
     vector.putLong(0, to);

@@ -1,8 +1,10 @@
 package io.lockstep.fs.fuse;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.kernel.KernelCaches;
+import io.lockstep.fs.vfs.InlineXattr;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.Caller;
@@ -11,7 +13,6 @@ import io.lockstep.wire.message.Caller;
 final class XattrOperations {
   private static final int ERANGE = 34;
   private static final ByteString TRUSTED = ByteString.copyFromUtf8("trusted.");
-  private static final ByteString CAPABILITY = ByteString.copyFromUtf8("security.capability");
 
   private final FuseLibrary fuse;
   private final RequestFrame frame;
@@ -38,6 +39,7 @@ final class XattrOperations {
               t.memory().bytes(value, (int) size),
               (flags & LinuxFlags.XATTR_CREATE) != 0,
               (flags & LinuxFlags.XATTR_REPLACE) != 0);
+          caches.onXattrChanged(node, t.name(name));
           t.replied(fuse.fuse_reply_err(request, 0));
         });
   }
@@ -48,10 +50,15 @@ final class XattrOperations {
         request,
         node,
         t -> {
-          if (size == 0 && t.name(name).equals(CAPABILITY)) {
+          InlineXattr inline = InlineXattr.named(t.name(name));
+          if (size == 0 && inline == InlineXattr.CAPABILITY) {
             caches.onChangeAnnounced(t.pid(), node);
           }
-          xattr(t, vfs.getXattr(frame.inode(node), t.name(name)), size);
+          if (inline == InlineXattr.ACCESS_ACL && vfs.options().acls()) {
+            acl(t, caches.accessAcl(node), size);
+          } else {
+            xattr(t, vfs.getXattr(frame.inode(node), t.name(name)), size);
+          }
         });
   }
 
@@ -80,15 +87,28 @@ final class XattrOperations {
         node,
         t -> {
           vfs.removeXattr(changer(t, node, name), frame.inode(node), t.name(name));
+          caches.onXattrChanged(node, t.name(name));
           t.replied(fuse.fuse_reply_err(request, 0));
         });
   }
 
-  /** The kernel passes on a change in {@code trusted.} only from a caller with CAP_SYS_ADMIN. */
+  /**
+   * The kernel passes on a change in {@code trusted.} only from a caller with CAP_SYS_ADMIN, and
+   * one of capabilities only with CAP_SETFCAP or before a write.
+   */
   private Caller changer(FuseThread t, long node, long name) throws Outcome {
     return t.name(name).startsWith(TRUSTED)
+            || InlineXattr.named(t.name(name)) == InlineXattr.CAPABILITY
         ? CallerRights.ROOT
         : t.memory().callerToChange(vfs, frame.inode(node), CallerRights.Change.OTHER);
+  }
+
+  private void acl(FuseThread t, ByteString acl, long room) {
+    if (acl.isEmpty()) {
+      t.replied(fuse.fuse_reply_err(t.request(), ErrorCode.NO_ATTRIBUTE.errno()));
+    } else {
+      xattr(t, acl, room);
+    }
   }
 
   /** Replies with a value, or with its size if {@code room} is 0. */

@@ -6,6 +6,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
+import io.lockstep.fs.vfs.InlineXattr;
 import io.lockstep.fs.vfs.KernelLoans;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.OperationLog.Kind;
@@ -50,6 +51,7 @@ public final class KernelCaches {
   private final ShownInodes shownInodes = new ShownInodes();
   private final SizeNotices sizes;
   private final MovedDirectories moved;
+  private final KernelAcls acls;
   private final Timeouts timeouts;
   private final FailedWrites failed = new FailedWrites(Sender::of);
 
@@ -70,7 +72,8 @@ public final class KernelCaches {
     this.nodes = new Nodes(vfs.options().root());
     this.sizes = new SizeNotices(vfs, kernel);
     this.moved = new MovedDirectories(PLACES_MAX, mountsBelow);
-    this.timeouts = new Timeouts(vfs, nodes, moved, known, looseSeconds);
+    this.acls = new KernelAcls(kernel::dropAttributes);
+    this.timeouts = new Timeouts(vfs, nodes, moved, acls, known, looseSeconds);
     // Reads of a descriptor that lost a lock must fail, so the kernel may not answer them from its
     // pages.
     vfs.locks().onLost(inode -> kernel.drop(node(inode)));
@@ -149,6 +152,7 @@ public final class KernelCaches {
             ? vfs.setAttributes(caller, inode(node), handle, change)
             : vfs.attributes(inode(node));
     sizes.onSet(node, after.getSize());
+    acls.onChanged(node);
     return answer(node, after, 0, looseSeconds);
   }
 
@@ -181,6 +185,23 @@ public final class KernelCaches {
     kernel.dropAttributes(node);
     // The kernel ignores this error. A program that was mistaken for the kernel gets it.
     throw new Outcome(ErrorCode.IO_ERROR, "a failed write is not rolled back");
+  }
+
+  /** The access control list of a node; empty if it has none. */
+  public ByteString accessAcl(long node) throws Outcome {
+    Attributes found = vfs.attributes(inode(node));
+    acls.onGiven(node, found.getAccessAcl());
+    if (vfs.loans().hasOtherAcl(found)) {
+      kernel.dropAttributes(node);
+    }
+    return found.getAccessAcl();
+  }
+
+  /** A program has set or removed this extended attribute. */
+  public void onXattrChanged(long node, ByteString name) {
+    if (InlineXattr.named(name) == InlineXattr.ACCESS_ACL) {
+      acls.onChanged(node);
+    }
   }
 
   /** The answer to a request that has made a name in a directory. */

@@ -29,6 +29,7 @@ final class Timeouts {
   private final Vfs vfs;
   private final Nodes nodes;
   private final MovedDirectories moved;
+  private final KernelAcls acls;
   private final LongPredicate known;
   private final double looseSeconds;
 
@@ -36,10 +37,17 @@ final class Timeouts {
    * @param known whether the kernel has a node
    * @param looseSeconds how long the kernel may keep everything, without a lease; usually 0
    */
-  Timeouts(Vfs vfs, Nodes nodes, MovedDirectories moved, LongPredicate known, double looseSeconds) {
+  Timeouts(
+      Vfs vfs,
+      Nodes nodes,
+      MovedDirectories moved,
+      KernelAcls acls,
+      LongPredicate known,
+      double looseSeconds) {
     this.vfs = vfs;
     this.nodes = nodes;
     this.moved = moved;
+    this.acls = acls;
     this.known = known;
     this.looseSeconds = looseSeconds;
   }
@@ -48,7 +56,10 @@ final class Timeouts {
     if (looseSeconds > 0) {
       return looseSeconds;
     }
-    double seconds = isPlain(node) ? vfs.loans().lend(shown) / 1e9 : 0;
+    double seconds =
+        isPlain(node) && !acls.mayHaveOther(node, shown.getAccessAcl())
+            ? vfs.loans().lend(shown) / 1e9
+            : 0;
     return node == Nodes.ROOT ? Math.min(seconds, ROOT_SECONDS) : seconds;
   }
 

@@ -50,6 +50,7 @@ public final class CachedEntries {
 
   private long evictedNames;
   private int slots;
+  private int aclBytesMax;
   private long sizeBytes = EMPTY_BYTES;
 
   CachedEntries(NameCacheRules rules) {
@@ -61,7 +62,12 @@ public final class CachedEntries {
   }
 
   long sizeBytes() {
-    return sizeBytes;
+    return sizeBytes + (described.size() + 1L) * aclBytesMax;
+  }
+
+  /** Files of one directory usually inherit the same list, so the longest counts for each. */
+  void onAcl(int bytes) {
+    aclBytesMax = Math.max(aclBytesMax, bytes);
   }
 
   /** How many names of existing entries were evicted so far. */

@@ -334,6 +334,7 @@ public final class LeasedNames {
       files.put(attributes.getInode(), file);
       if (covered) {
         keepUnpacked(file, attributes);
+        countAcls(directory, attributes);
       }
     }
   }
@@ -344,6 +345,18 @@ public final class LeasedNames {
       lent.onForgotten(directory.inode);
     }
     directory.own = own;
+    if (own != null) {
+      countAcls(directory, own);
+    }
+  }
+
+  private void countAcls(Directory directory, Attributes kept) {
+    int bytes = kept.getAccessAcl().size() + kept.getDefaultAcl().size();
+    if (bytes > 0 && isLive(directory)) {
+      sizeBytes -= directory.entries.sizeBytes();
+      directory.entries.onAcl(bytes);
+      sizeBytes += directory.entries.sizeBytes();
+    }
   }
 
   /** Forgets the attributes of the inode. */

@@ -1,10 +1,13 @@
 package io.lockstep.fs.vfs;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
+import io.lockstep.wire.posix.AttributeUpdate;
 import io.lockstep.wire.posix.Inodes;
+import io.lockstep.wire.posix.Rights;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,6 +23,8 @@ public final class AttributeChange {
   private @Nullable Timestamp mtime;
   private boolean atimeNow;
   private boolean mtimeNow;
+  private @Nullable InlineXattr xattr;
+  private ByteString xattrValue = ByteString.EMPTY;
 
   public AttributeChange mode(int value) {
     mode = value;
@@ -61,6 +66,13 @@ public final class AttributeChange {
     return this;
   }
 
+  /** An empty value removes it. */
+  AttributeChange xattr(InlineXattr which, ByteString value) {
+    xattr = which;
+    xattrValue = value;
+    return this;
+  }
+
   /** Null if the size stays. */
   public @Nullable Long newSize() {
     return size;
@@ -72,22 +84,32 @@ public final class AttributeChange {
   }
 
   /**
-   * Whether it is a chmod or chown that the caller may do, and that sets what the file has already.
-   * Programs such as tar and cp do that to each file.
+   * Whether it is a chmod, chown or setfacl that the caller may do, and that sets what the file has
+   * already. Programs such as tar and cp do that to each file.
    */
   boolean changesOnlyCtime(Attributes file, Caller caller) {
-    return (mode != null || uid != null || gid != null)
-        && !belongsToHolder()
-        && (caller.getUid() == 0 || caller.getUid() == file.getUid())
-        && (file.getMode() & PermissionBits.PRIVILEGES) == 0
-        && (mode == null || mode == file.getMode())
-        && (uid == null || uid == file.getUid())
-        && (gid == null || gid == file.getGid());
+    if (belongsToHolder()
+        || !Rights.isOwner(caller, file)
+        || (file.getMode() & PermissionBits.PRIVILEGES) != 0) {
+      return false;
+    }
+    Attributes.Builder after = file.toBuilder();
+    AttributeUpdate update =
+        new AttributeUpdate(after, message(file.getInode()).setCaller(caller).build());
+    return update.check().isOk()
+        && update.apply(file.getCtime())
+        && after.clearCtime().build().equals(file.toBuilder().clearCtime().build());
   }
 
-  /** Whether the mode that it sets has bits that a write removes. */
-  boolean setsPrivileges() {
-    return mode != null && Inodes.privileges(mode) != 0;
+  /**
+   * Whether it may give the file something that a write removes.
+   *
+   * @param known null if the attributes are not cached
+   */
+  boolean setsPrivileges(@Nullable Attributes known) {
+    return xattr == InlineXattr.ACCESS_ACL
+        ? known == null || (known.getMode() & Inodes.SETGID) != 0
+        : Inodes.maySetPrivileges(message(0));
   }
 
   SetAttributes.Builder message(long inode) {
@@ -110,6 +132,9 @@ public final class AttributeChange {
     }
     if (mtime != null) {
       set.setMtime(mtime);
+    }
+    if (xattr != null) {
+      xattr.set(set, xattrValue);
     }
     return set;
   }

@@ -29,6 +29,11 @@ public interface Contents {
       }
 
       @Override
+      public boolean mayHaveSetuid(long inode) {
+        return client.mayHaveSetuid(inode);
+      }
+
+      @Override
       public @Nullable LeaseProposal propose(long inode, LeaseMode mode) {
         return client.propose(inode, mode);
       }
@@ -92,4 +97,9 @@ public interface Contents {
 
   /** The attributes with the size and times of this mount, if it holds the file exclusively. */
   Attributes overlay(Attributes fromMaster);
+
+  /** As {@link FileContent#mayHaveSetuid}, for a file that need not be open. */
+  default boolean mayHaveSetuid(long inode) {
+    return true;
+  }
 }

@@ -2,6 +2,7 @@ package io.lockstep.fs.vfs;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
@@ -89,16 +90,31 @@ public final class Files {
    */
   public Created create(Caller caller, long parent, ByteString name, int permissions, OpenMode mode)
       throws Outcome {
-    checkWritable();
-    CreateInode create =
+    return create(
         CreateInode.newBuilder()
             .setParent(parent)
             .setName(name)
-            .setType(FileType.REGULAR)
             .setMode(permissions)
-            .setCaller(caller)
-            .setOpen(true)
-            .build();
+            .setCaller(caller),
+        mode);
+  }
+
+  /** O_TMPFILE: creates a file without a name. {@link Vfs#link} can give it one. */
+  public Created createTemporary(Caller caller, long parent, int permissions, OpenMode mode)
+      throws Outcome {
+    master.requireLevel(FeatureLevel.SECOND);
+    return create(
+        CreateInode.newBuilder()
+            .setParent(parent)
+            .setTemporary(true)
+            .setMode(permissions)
+            .setCaller(caller),
+        mode);
+  }
+
+  private Created create(CreateInode.Builder asked, OpenMode mode) throws Outcome {
+    checkWritable();
+    CreateInode create = asked.setType(FileType.REGULAR).setOpen(true).build();
     handles.reserve();
     try {
       Opener.Opened opened = opener.create(create, mode);
@@ -236,6 +252,15 @@ public final class Files {
     OperationLog.phase("content");
     if (!behind.tryCloseEarly(file)) {
       file.content().flush(file.descriptor());
+    }
+  }
+
+  /** Waits until the members have what was written through the open handles of a file. */
+  void flushAll(long inode) throws Outcome {
+    for (OpenFile file : handles.all()) {
+      if (file.inode() == inode) {
+        file.content().flush(file.descriptor());
+      }
     }
   }
 

@@ -58,6 +58,12 @@ public final class KernelLoans {
     return current && (!rules.attributesGuardNames() || areCached(shown.getInode())) ? lentNs : 0;
   }
 
+  /** Whether attributes with another access control list may have been lent since this query. */
+  public boolean hasOtherAcl(Attributes found) {
+    Attributes cached = names.attributes(found.getInode());
+    return cached != null && !cached.getAccessAcl().equals(found.getAccessAcl());
+  }
+
   private boolean areCached(long directory) {
     for (LentNames.Name name : lent.in(directory, nowNs())) {
       if (!isCached(name)) {

@@ -132,4 +132,11 @@ final class MasterCalls {
   private static boolean passes(ErrorCode code) {
     return code == ErrorCode.CONFLICT || code == ErrorCode.SET_CLOSED;
   }
+
+  /** Fails with NOT_SUPPORTED until the cluster is at this feature level (P19). */
+  void requireLevel(int level) throws Outcome {
+    if (master.level() < level) {
+      throw new Outcome(ErrorCode.NOT_SUPPORTED, "this needs feature level " + level);
+    }
+  }
 }

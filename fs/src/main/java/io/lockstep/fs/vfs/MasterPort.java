@@ -1,5 +1,6 @@
 package io.lockstep.fs.vfs;
 
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.master.MasterClient;
@@ -28,6 +29,11 @@ public interface MasterPort {
       public Reply mutate(Request.Builder request, long timeoutNs) throws Outcome {
         return client.mutate(request, timeoutNs);
       }
+
+      @Override
+      public int level() {
+        return client.level();
+      }
     };
   }
 
@@ -45,4 +51,9 @@ public interface MasterPort {
 
   /** A mutation, executed once however often it is sent (P11). */
   Reply mutate(Request.Builder request, long timeoutNs) throws Outcome;
+
+  /** The feature level of the cluster, as far as it is known (P19). Does not block. */
+  default int level() {
+    return FeatureLevel.FIRST;
+  }
 }

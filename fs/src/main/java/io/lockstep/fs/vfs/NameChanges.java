@@ -138,7 +138,7 @@ final class NameChanges {
       case CREATE_INODE -> {
         CreateInode asked = request.getCreateInode();
         Attributes made = reply.getCreateInode().getAttributes();
-        if (!reply.getCreateInode().getCreated()) {
+        if (!reply.getCreateInode().getCreated() || asked.getTemporary()) {
           cache.onRefused(pending);
         } else if (result.queued == null) {
           cache.onMade(pending, asked.getParent(), asked.getName(), made, grant);

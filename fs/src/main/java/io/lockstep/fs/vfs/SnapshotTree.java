@@ -133,7 +133,14 @@ final class SnapshotTree {
 
   Attributes attributes(long inode) throws Outcome {
     Attributes found = numbered(slot(inode), ask(inode).getAttributes());
-    return inode == top ? found.toBuilder().setMode(DIRECTORY_MODE).setNlink(2).build() : found;
+    return inode == top
+        ? found.toBuilder()
+            .setMode(DIRECTORY_MODE)
+            .clearAccessAcl()
+            .clearDefaultAcl()
+            .setNlink(2)
+            .build()
+        : found;
   }
 
   /** The attributes with the master's number, and the object that has the bytes. */

@@ -10,12 +10,9 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.CreateInode;
 import io.lockstep.wire.message.FileType;
-import io.lockstep.wire.message.GetXattr;
 import io.lockstep.wire.message.LinkInode;
-import io.lockstep.wire.message.ListXattr;
 import io.lockstep.wire.message.ReadLink;
 import io.lockstep.wire.message.RemoveEntry;
-import io.lockstep.wire.message.RemoveXattr;
 import io.lockstep.wire.message.RenameEntry;
 import io.lockstep.wire.message.RenameEntryReply;
 import io.lockstep.wire.message.Reply;
@@ -43,8 +40,6 @@ import java.util.concurrent.CompletableFuture;
  * <p>Immutable.
  */
 public final class Vfs implements AutoCloseable {
-  private static final ByteString USER_XATTR = ByteString.copyFromUtf8("user.");
-  private static final ByteString TRUSTED_XATTR = ByteString.copyFromUtf8("trusted.");
 
   private final VfsOptions options;
   private final MasterCalls master;
@@ -56,6 +51,7 @@ public final class Vfs implements AutoCloseable {
   private final Lookups lookups;
   private final NameChanges changes;
   private final WriteBehind behind;
+  private final Xattrs xattrs;
   private final Locks locks;
   private final KernelLoans loans;
   private final OperationLog operations = new OperationLog();
@@ -89,6 +85,8 @@ public final class Vfs implements AutoCloseable {
     this.behind = new WriteBehind(this.master, contents, names);
     this.files = new Files(this.master, contents, lookups, names, openInodes, options);
     this.directories = new Directories(lookups, contents, options);
+    this.xattrs =
+        new Xattrs(this.master, lookups, changes, contents, this::setAttributes, options.acls());
     this.locks = new Locks(fileLocks, files, this.master);
     this.loans = new KernelLoans(names, lookups, contents, threads, options.process() == 0);
     closer.start();
@@ -182,24 +180,14 @@ public final class Vfs implements AutoCloseable {
     return master.ask(Request.newBuilder().setStatFilesystem(stat).build()).getStatFilesystem();
   }
 
-  /**
-   * Reads an extended attribute. Only names in {@code user.} and {@code trusted.} exist; others
-   * fail with NOT_SUPPORTED, without a message. The caller checks who may read {@code trusted.}.
-   */
+  /** Reads an extended attribute. The caller checks who may read {@code trusted.}. */
   public ByteString getXattr(long inode, ByteString name) throws Outcome {
-    checkXattrName(name);
-    GetXattr get = GetXattr.newBuilder().setInode(SnapshotTree.plain(inode)).setName(name).build();
-    Request.Builder query = SnapshotTree.query(inode).setGetXattr(get);
-    return master.ask(query.build()).getGetXattr().getValue();
+    return xattrs.get(inode, name);
   }
 
   /** The names that the caller may read: those in {@code trusted.} are for root. */
   public List<ByteString> listXattr(Caller caller, long inode) throws Outcome {
-    ListXattr list = ListXattr.newBuilder().setInode(SnapshotTree.plain(inode)).build();
-    Reply reply = master.ask(SnapshotTree.query(inode).setListXattr(list).build());
-    return reply.getListXattr().getNamesList().stream()
-        .filter(name -> caller.getUid() == 0 || !name.startsWith(TRUSTED_XATTR))
-        .toList();
+    return xattrs.list(caller, inode);
   }
 
   /**
@@ -336,6 +324,10 @@ public final class Vfs implements AutoCloseable {
     behind.awaitAll();
     behind.checkNotLost(inode);
     checkEntry(newParent, newName);
+    if (files.isOpenToWrite(inode) && attributes(inode).getNlink() == 0) {
+      // A temporary file is linked before it is closed, and must be whole under its name.
+      files.flushAll(inode);
+    }
     LinkInode.Builder link =
         LinkInode.newBuilder()
             .setInode(inode)
@@ -363,8 +355,8 @@ public final class Vfs implements AutoCloseable {
 
   /**
    * chmod, chown, utimens and truncate, in one call. Size and times of a file belong to the holder
-   * of its lease, so they are changed through its content. So are setuid and setgid, because the
-   * holder relies on their absence. The master changes everything else.
+   * of its lease, so they are changed through its content. So are setuid, setgid and capabilities,
+   * because the holder relies on their absence. The master changes everything else.
    */
   public Attributes setAttributes(Caller caller, long inode, AttributeChange change)
       throws Outcome {
@@ -385,7 +377,7 @@ public final class Vfs implements AutoCloseable {
       return attributes(inode);
     }
     SetAttributes.Builder set = change.message(inode).setCaller(caller);
-    if (change.belongsToHolder() || change.setsPrivileges()) {
+    if (change.belongsToHolder() || change.setsPrivileges(known)) {
       Attributes now = attributes(inode);
       if (now.getType() == FileType.REGULAR) {
         return changeContent(now, set.build(), handle);
@@ -410,11 +402,12 @@ public final class Vfs implements AutoCloseable {
   }
 
   /**
-   * Removes setuid and setgid from a file, because a user who may not keep them writes to it.
-   * Setgid stays if it is only a mark for locking.
+   * Removes setuid, setgid and capabilities from a file, because a user who may not keep them
+   * writes to it. Setgid stays if it is only a mark for locking.
    */
   public void dropPrivileges(long inode) throws Outcome {
     Attributes now = attributes(inode);
+    dropCapability(now);
     int dropped = now.getMode() & ~Inodes.privileges(now.getMode());
     if (dropped != now.getMode()) {
       SnapshotTree.checkChange(inode);
@@ -424,21 +417,32 @@ public final class Vfs implements AutoCloseable {
     }
   }
 
-  /** The same without a message, if the lease of the file says that it has neither. */
+  /** The same without a message, if the lease of the file says that it has none. */
   public void dropPrivileges(OpenFile file) throws Outcome {
     if (file.content().mayHaveSetuid()) {
       dropPrivileges(file.inode());
     }
   }
 
+  /** Removes the capabilities of a file that was just written. Not even root's writes keep them. */
+  public void dropCapability(OpenFile file) throws Outcome {
+    if (file.content().hadCapability()) {
+      dropCapability(attributes(file.inode()));
+    }
+  }
+
+  private void dropCapability(Attributes file) throws Outcome {
+    if (!file.getCapability().isEmpty()) {
+      SnapshotTree.checkChange(file.getInode());
+      changeAtMaster(
+          SetAttributes.newBuilder().setInode(file.getInode()).setCapability(ByteString.EMPTY));
+    }
+  }
+
   public void setXattr(
       Caller caller, long inode, ByteString name, ByteString value, boolean create, boolean replace)
       throws Outcome {
-    checkXattrName(name);
     checkWritable(inode);
-    if (value.size() > Limits.XATTR_VALUE_BYTES_MAX) {
-      throw new Outcome(ErrorCode.ARGUMENTS_TOO_LONG, "xattr of " + value.size() + " bytes");
-    }
     SetXattr.Builder set =
         SetXattr.newBuilder()
             .setInode(inode)
@@ -447,15 +451,12 @@ public final class Vfs implements AutoCloseable {
             .setCreate(create)
             .setReplace(replace)
             .setCaller(caller);
-    changes.send(Request.newBuilder().setSetXattr(set));
+    xattrs.set(set.build());
   }
 
   public void removeXattr(Caller caller, long inode, ByteString name) throws Outcome {
-    checkXattrName(name);
     checkWritable(inode);
-    RemoveXattr.Builder remove =
-        RemoveXattr.newBuilder().setInode(inode).setName(name).setCaller(caller);
-    changes.send(Request.newBuilder().setRemoveXattr(remove));
+    xattrs.remove(caller, inode, name);
   }
 
   /** fsync(2) of a directory: all changes of names that this mount has answered are durable. */
@@ -489,20 +490,6 @@ public final class Vfs implements AutoCloseable {
   }
 
   // ---- checks
-
-  private static void checkXattrName(ByteString name) throws Outcome {
-    boolean user = name.startsWith(USER_XATTR);
-    if (!user && !name.startsWith(TRUSTED_XATTR)) {
-      throw new Outcome(
-          ErrorCode.NOT_SUPPORTED, "only extended attributes in user. and trusted. are kept");
-    }
-    if (name.size() == (user ? USER_XATTR : TRUSTED_XATTR).size()) {
-      throw new Outcome(ErrorCode.INVALID_ARGUMENT, "extended attribute without a name");
-    }
-    if (name.size() > Limits.XATTR_NAME_BYTES_MAX) {
-      throw new Outcome(ErrorCode.OUT_OF_RANGE, "xattr name of " + name.size() + " bytes");
-    }
-  }
 
   /** Checks that an entry of a directory may be made, changed or removed. */
   private void checkEntry(long parent, ByteString name) throws Outcome {

@@ -11,20 +11,43 @@ import io.lockstep.core.Times;
  * @param operationNs an operation ends after this, with or without success
  * @param handlesMax how many files, and how many directories, may be open at the same time
  * @param process counts the processes of a mount that outlives them, from 1; 0 = any other mount
+ * @param acls whether the volume has access control lists
+ * @param relatime whether reads move access times
  */
 public record VfsOptions(
-    long volume, long root, boolean readOnly, long operationNs, int handlesMax, long process) {
+    long volume,
+    long root,
+    boolean readOnly,
+    long operationNs,
+    int handlesMax,
+    long process,
+    boolean acls,
+    boolean relatime) {
   private static final int HANDLES_MAX = 1 << 20;
+
+  public VfsOptions(
+      long volume, long root, boolean readOnly, long operationNs, int handlesMax, long process) {
+    this(volume, root, readOnly, operationNs, handlesMax, process, false, false);
+  }
 
   public static VfsOptions of(long volume, long root) {
     return new VfsOptions(volume, root, false, Times.DEFAULT.operationNs(), HANDLES_MAX, 0);
   }
 
   public VfsOptions withReadOnly(boolean value) {
-    return new VfsOptions(volume, root, value, operationNs, handlesMax, process);
+    return new VfsOptions(volume, root, value, operationNs, handlesMax, process, acls, relatime);
   }
 
   public VfsOptions withProcess(long number) {
-    return new VfsOptions(volume, root, readOnly, operationNs, handlesMax, number);
+    return new VfsOptions(volume, root, readOnly, operationNs, handlesMax, number, acls, relatime);
+  }
+
+  public VfsOptions withAcls(boolean value) {
+    return new VfsOptions(
+        volume, root, readOnly, operationNs, handlesMax, process, value, relatime);
+  }
+
+  public VfsOptions withRelatime(boolean value) {
+    return new VfsOptions(volume, root, readOnly, operationNs, handlesMax, process, acls, value);
   }
 }

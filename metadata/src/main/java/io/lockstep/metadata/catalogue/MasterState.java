@@ -213,8 +213,9 @@ public final class MasterState {
       return false;
     }
     Walk name = Walk.newBuilder().setInode(create.getParent()).addNames(create.getName()).build();
-    return Replies.code(namespace.query(state, Request.newBuilder().setWalk(name).build()))
-        == ErrorCode.NOT_FOUND;
+    return create.getTemporary()
+        || Replies.code(namespace.query(state, Request.newBuilder().setWalk(name).build()))
+            == ErrorCode.NOT_FOUND;
   }
 
   private Reply openSession(KvTransaction state, OpenSession open, long nowNs) {
@@ -230,6 +231,9 @@ public final class MasterState {
     }
     if (Replies.isOk(checked)) {
       checked = levels.admit(catalogue, open.getVersion());
+    }
+    if (Replies.isOk(checked)) {
+      checked = VolumeAcls.checkMount(volume, open);
     }
     if (!Replies.isOk(checked)) {
       return checked;
@@ -266,6 +270,7 @@ public final class MasterState {
                 .setSession(session.getSession())
                 .setVolume(volume.getVolume())
                 .setRoot(volume.getRoot())
+                .setAcls(volume.getOptions().getAcl())
                 .setReplaced(session.getReplaced())
                 .setOrigin(session.getOrigin())
                 .setLastSequence(session.getLastSequence())

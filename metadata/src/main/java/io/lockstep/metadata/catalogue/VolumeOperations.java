@@ -1,6 +1,7 @@
 package io.lockstep.metadata.catalogue;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvTransaction;
@@ -91,6 +92,9 @@ public final class VolumeOperations {
             .setState(VolumeRecord.State.CREATING)
             .setRequestId(add.getRequestId())
             .setCreatedNs(nowNs);
+    if (catalogue.level() >= FeatureLevel.SECOND) {
+      volume.getOptionsBuilder().setAcl(true);
+    }
     if (add.hasRoot()) {
       volume.setRootDirectory(add.getRoot());
     }
@@ -152,6 +156,13 @@ public final class VolumeOperations {
       return Replies.failure(ErrorCode.INVALID_ARGUMENT, "a quota must be below 2^63");
     }
     VolumeRecord changed = volume.toBuilder().mergeOptions(change.getOptions()).build();
+    if (changed.getOptions().getAcl() != volume.getOptions().getAcl()) {
+      Reply checked = VolumeAcls.checkChange(state, namespace, volume);
+      if (!Replies.isOk(checked)) {
+        return checked;
+      }
+      changed = changed.toBuilder().setAclsSince(Catalogue.nextId(state)).build();
+    }
     Catalogue.put(state, changed);
     return reply(catalogue, changed);
   }

@@ -49,7 +49,7 @@ final class AffectedDirectories {
   private void collect(Request mutation, Reply reply) {
     switch (mutation.getBodyCase()) {
       case CREATE_INODE -> {
-        if (reply.getCreateInode().getCreated()) {
+        if (reply.getCreateInode().getCreated() && !mutation.getCreateInode().getTemporary()) {
           directories.add(mutation.getCreateInode().getParent());
         }
       }

@@ -128,8 +128,12 @@ final class Change {
     inode.changedAt(now);
     if (inode.isDead()) {
       exempt(inode);
-      transaction.put(KeyLayout.orphan(inode.id()), Keys.numbers(loggedNs, inode.usageBytes()));
+      addOrphan(inode);
     }
+  }
+
+  void addOrphan(Inode inode) {
+    transaction.put(KeyLayout.orphan(inode.id()), Keys.numbers(loggedNs, inode.usageBytes()));
   }
 
   /**

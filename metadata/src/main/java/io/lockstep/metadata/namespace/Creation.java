@@ -30,6 +30,9 @@ final class Creation {
       return CommonReplies.refused(code);
     }
     Inode parent = change.inode(asked.getParent());
+    if (asked.getTemporary()) {
+      return createTemporary(asked, parent, stamp);
+    }
     ByteString name = asked.getName();
     code = checkNewName(parent, name);
     if (code == ErrorCode.EXISTS && asked.getExistingOk() && !EntryNames.isSpecial(name)) {
@@ -47,6 +50,25 @@ final class Creation {
     }
     Inode made = make(asked, parent, stamp.set(), stamp.inode());
     change.addEntry(parent, name, made, position);
+    return answer(made, true);
+  }
+
+  /** The file is an orphan from the start, so it is deleted if its mount dies. */
+  private Reply createTemporary(CreateInode asked, Inode parent, Stamp stamp) {
+    ErrorCode code =
+        asked.getType() == FileType.REGULAR
+            ? CommonReplies.directory(parent)
+            : ErrorCode.BAD_REQUEST;
+    if (code.isOk()) {
+      code = parent.isDead() ? ErrorCode.NOT_FOUND : checkMayMake(asked, stamp.set());
+    }
+    if (!code.isOk()) {
+      return CommonReplies.refused(code);
+    }
+    Inode made = make(asked, parent, stamp.set(), stamp.inode());
+    made.setNlink(0);
+    made.setTemporary(true);
+    change.addOrphan(made);
     return answer(made, true);
   }
 
@@ -68,6 +90,10 @@ final class Creation {
       return CommonReplies.refused(code);
     }
     change.addEntry(parent, asked.getNewName(), inode, position);
+    if (inode.isTemporary()) {
+      inode.setTemporary(false);
+      change.transaction().delete(KeyLayout.orphan(inode.id()));
+    }
     inode.setNlink(inode.nlink() + 1);
     inode.changedAt(change.now());
     return CommonReplies.attributes(inode);
@@ -120,7 +146,7 @@ final class Creation {
     if (inode.isDirectory()) {
       return ErrorCode.NOT_PERMITTED;
     }
-    if (inode.isDead()) {
+    if (inode.isDead() && !inode.isTemporary()) {
       return ErrorCode.NOT_FOUND;
     }
     return inode.nlink() >= Limits.LINKS_MAX ? ErrorCode.TOO_MANY_LINKS : ErrorCode.OK;

@@ -78,6 +78,16 @@ final class Inode {
     return attributes.getNlink() == 0;
   }
 
+  /** Whether it was made without a name, and has had none since. */
+  boolean isTemporary() {
+    return record.getTemporary();
+  }
+
+  void setTemporary(boolean value) {
+    changed = true;
+    record.setTemporary(value);
+  }
+
   int mode() {
     return attributes.getMode();
   }

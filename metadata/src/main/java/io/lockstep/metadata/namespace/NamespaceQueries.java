@@ -33,8 +33,6 @@ final class NamespaceQueries {
   /** An upper bound for an entry or row without its name or path. */
   private static final int ENTRY_BYTES = 48;
 
-  private static final int ATTRIBUTES_BYTES = 192;
-
   private final KvReader state;
   private final Rows rows;
 
@@ -85,7 +83,11 @@ final class NamespaceQueries {
         found.addFound(here.attributes());
       }
     }
-    return Reply.newBuilder().setCode(code.number()).setWalk(found).build();
+    Reply reply = Reply.newBuilder().setCode(code.number()).setWalk(found).build();
+    return reply.getSerializedSize() <= PAGE_BYTES_MAX
+        ? reply
+        : CommonReplies.refused(
+            ErrorCode.NAME_TOO_LONG, "the attributes on this path fit into no answer");
   }
 
   private static ErrorCode checkStep(Inode directory, ByteString name) {
@@ -159,7 +161,8 @@ final class NamespaceQueries {
         (key, value) -> {
           Inode inode = rows.inode(Keys.number(key, Keys.SECOND_ID));
           ByteString path = rows.path(inode);
-          boolean fits = page.take(ATTRIBUTES_BYTES + path.size());
+          boolean fits =
+              page.take(ENTRY_BYTES + inode.attributes().getSerializedSize() + path.size());
           if (fits) {
             reply.addRows(
                 ListSetInodesReply.Row.newBuilder()

@@ -18,7 +18,8 @@ import io.lockstep.wire.posix.Rights;
 
 /**
  * Reads and changes extended attributes: {@code user.} on files and directories, {@code trusted.}
- * and {@code security.} on everything. ACLs ({@code system.}) are not supported. Immutable.
+ * and {@code security.} on everything. ACLs and capabilities are part of the attributes instead.
+ * Immutable.
  */
 final class Xattrs {
   /** Limits names and values of one inode together: more than ext4, and still a small batch. */

@@ -72,10 +72,16 @@ public interface FileContent {
   }
 
   /**
-   * False if the file has no setuid or setgid that a write removes. The holder of a lease knows
-   * that, because {@link #setAttributes} sets them only under the exclusive lease. Never blocks.
+   * False if the file has no setuid, setgid or capabilities that a write removes. The holder of a
+   * lease knows that, because {@link #setAttributes} sets them only under the exclusive lease.
+   * Never blocks.
    */
   default boolean mayHaveSetuid() {
+    return true;
+  }
+
+  /** False if the file had no capabilities under its latest lease, which may have ended. */
+  default boolean hadCapability() {
     return true;
   }
 

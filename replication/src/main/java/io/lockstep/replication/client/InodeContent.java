@@ -283,6 +283,11 @@ final class InodeContent implements FileContent {
   }
 
   @Override
+  public boolean hadCapability() {
+    return file.hadCapability();
+  }
+
+  @Override
   public long knownSize() {
     return file.buffer().size();
   }
@@ -304,7 +309,7 @@ final class InodeContent implements FileContent {
     }
     boolean times =
         request.hasMtime() || request.hasAtime() || request.getMtimeNow() || request.getAtimeNow();
-    if (times || Inodes.privileges(request.getMode()) != 0) {
+    if (times || Inodes.maySetPrivileges(request)) {
       return perform(new SetTimes(file, request));
     }
     file.awaitFirstLease();
@@ -318,7 +323,12 @@ final class InodeContent implements FileContent {
 
   @Override
   public boolean trySetTimes(SetAttributes request) {
-    boolean more = request.hasSize() || request.hasMode() || request.hasUid() || request.hasGid();
+    boolean more =
+        request.hasSize()
+            || request.hasMode()
+            || request.hasUid()
+            || request.hasGid()
+            || Inodes.maySetPrivileges(request);
     boolean valid = request.getAtime().getNanos() < NANOS && request.getMtime().getNanos() < NANOS;
     boolean set =
         !more

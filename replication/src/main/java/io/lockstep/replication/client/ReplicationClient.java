@@ -267,6 +267,12 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     return entry == null ? fromMaster : entry.content.attributes(fromMaster);
   }
 
+  /** As {@link FileContent#mayHaveSetuid}, for a file that need not be open. */
+  public boolean mayHaveSetuid(long inode) {
+    Entry entry = entries.get(inode);
+    return entry == null || entry.content.mayHaveSetuid();
+  }
+
   /**
    * Sets attributes of a regular file, which need not be open. Blocks as {@link FileContent} does.
    */

@@ -14,6 +14,7 @@ import io.lockstep.replication.session.Counters;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.SyncObjects;
 import io.lockstep.wire.posix.Inodes;
 import java.util.Set;
@@ -44,6 +45,9 @@ public final class FileWrites implements LeaseUser {
 
   /** Whether the file may have had setuid or setgid under its latest lease. */
   private volatile boolean setuid;
+
+  /** The same for capabilities. */
+  private volatile boolean capability;
 
   /** Set while this is a new file that has had no lease yet. */
   private volatile @Nullable NewFile unleased;
@@ -115,7 +119,7 @@ public final class FileWrites implements LeaseUser {
 
   /** By any thread. Opens the buffer of a file that the master does not know yet. */
   public void onCreated(NewFile created) {
-    onMode(created.attributes().getMode());
+    setuid = Inodes.privileges(created.attributes().getMode()) != 0;
     unleased = created;
     buffer.granted(created.attributes(), Token.NONE, true);
     buffer.open();
@@ -193,6 +197,7 @@ public final class FileWrites implements LeaseUser {
   @Override
   public void onGranted(Attributes attributes, Token token, boolean exclusive) {
     setuid = Inodes.privileges(attributes.getMode()) != 0;
+    capability = !attributes.getCapability().isEmpty();
     cycles.durable().onGranted();
     if (unleased == null || buffer.isSizeLeftToMembers()) {
       buffer.granted(attributes, token, exclusive);
@@ -201,17 +206,25 @@ public final class FileWrites implements LeaseUser {
     }
   }
 
-  /** The file may get this mode under the present lease. */
-  void onMode(int mode) {
-    if (Inodes.privileges(mode) != 0) {
+  /** The master may make this change under the present lease. */
+  void onChange(SetAttributes change) {
+    if (Inodes.maySetPrivileges(change)) {
       setuid = true;
+    }
+    if (!change.getCapability().isEmpty()) {
+      capability = true;
     }
   }
 
-  /** By any thread. False if a valid lease says that a write has no bits of the mode to remove. */
+  /** By any thread. False if the file had no capabilities under its latest lease. */
+  public boolean hadCapability() {
+    return capability;
+  }
+
+  /** By any thread. False if a valid lease says that a write has no privileges to remove. */
   public boolean mayHaveSetuid() {
     boolean leased = unleased != null || lease.readable() != null;
-    return !leased || !shared.session().isLeaseValid() || setuid;
+    return !leased || !shared.session().isLeaseValid() || setuid || capability;
   }
 
   @Override

@@ -68,7 +68,7 @@ public final class Resize extends LockOp<Attributes> {
   }
 
   private void tellMaster(LockEffect.Start start) {
-    file.onMode(request.getMode());
+    file.onChange(request);
     SetAttributes body =
         request.toBuilder()
             .setToken(Convert.message(start.token()))

@@ -15,10 +15,10 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
 
 /**
- * Sets the times of a file (utimens), or a mode with setuid or setgid, under the exclusive lease
- * (P14). The master first gets the times of all earlier writes, so that the new times stay until
- * the next write. No member is asked, so this is a hold and belongs to no cycle. Confined to the
- * replication agent.
+ * Sets the times of a file (utimens), or its setuid, setgid or capabilities, under the exclusive
+ * lease (P14). The master first gets the times of all earlier writes, so that the new times stay
+ * until the next write. No member is asked, so this is a hold and belongs to no cycle. Confined to
+ * the replication agent.
  */
 public final class SetTimes extends LockOp<Attributes> {
   private final MountSession session;
@@ -34,7 +34,7 @@ public final class SetTimes extends LockOp<Attributes> {
 
   @Override
   public void start(LockEffect.Start start) {
-    file.onMode(request.getMode());
+    file.onChange(request);
     file.tellMaster(
         told -> {
           if (!told) {

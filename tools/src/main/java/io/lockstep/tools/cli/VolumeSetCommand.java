@@ -63,6 +63,12 @@ final class VolumeSetCommand implements Callable<Integer> {
       description = "the most files and directories that it may have; or none")
   private String maxFiles;
 
+  @Option(
+      names = "--acl",
+      paramLabel = "on|off",
+      description = "access control lists; only while unmounted, and off only while empty")
+  private String acls;
+
   @Override
   public Integer call() throws UserError, Outcome {
     VolumeOptions options = options();
@@ -107,6 +113,12 @@ final class VolumeSetCommand implements Callable<Integer> {
             "--max-files is \"%s\", expected a number like 1000000, or none", maxFiles);
       }
       options.setFilesMax(NO_LIMIT.contains(maxFiles) ? 0 : Long.parseLong(maxFiles));
+    }
+    if (acls != null) {
+      if (!acls.matches("on|off")) {
+        throw UserError.misuse("--acl is \"%s\", expected on or off", acls);
+      }
+      options.setAcl(acls.equals("on"));
     }
     return options.build();
   }

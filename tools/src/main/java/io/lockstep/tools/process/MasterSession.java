@@ -163,6 +163,11 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
     asked.computeIfAbsent(kind, k -> new LongAdder()).increment();
   }
 
+  @Override
+  public int level() {
+    return current.level();
+  }
+
   /** Ends the session cleanly. */
   @Override
   public void close() {

@@ -259,7 +259,9 @@ public final class MountProcess {
   private VfsOptions options(MasterSession session, SessionReply opened) throws UserError, Outcome {
     long root = inherited == null ? root(session, opened) : handover.root();
     VfsOptions options =
-        VfsOptions.of(opened.getVolume(), root).withReadOnly(flags.mount().readOnly());
+        VfsOptions.of(opened.getVolume(), root)
+            .withAcls(opened.getAcls())
+            .withReadOnly(flags.mount().readOnly());
     return handover == null ? options : handover.options(options);
   }
 

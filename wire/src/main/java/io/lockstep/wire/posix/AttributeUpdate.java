@@ -1,5 +1,6 @@
 package io.lockstep.wire.posix;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Token;
@@ -11,7 +12,7 @@ import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
 
 /**
- * Executes chmod, chown, utimens and truncate.
+ * Executes chmod, chown, utimens, truncate, setfacl and setcap.
  *
  * <p>Tokens fence size and times: if a holder with a newer token has changed them, the request is
  * refused with STALE_TOKEN.
@@ -20,6 +21,7 @@ import io.lockstep.wire.message.Timestamp;
  */
 public final class AttributeUpdate {
   private static final int NO_ID = -1;
+  private static final int CAPABILITY_BYTES_MAX = 24;
   private static final int SPECIAL_BITS = Inodes.SETUID | Inodes.SETGID;
 
   private final Attributes.Builder inode;
@@ -36,6 +38,9 @@ public final class AttributeUpdate {
   public ErrorCode check() {
     ErrorCode code = checkValues();
     if (code.isOk()) {
+      code = checkAcls();
+    }
+    if (code.isOk()) {
       code = checkRights();
     }
     boolean stale = changesContent() && token().isOlderThan(Convert.token(inode.getSizeToken()));
@@ -49,6 +54,8 @@ public final class AttributeUpdate {
     }
     // The mode is set first, because it depends on the old owner and group.
     setMode();
+    setAcls();
+    setCapability();
     setOwner();
     setSize(now);
     setTimes(now);
@@ -74,7 +81,27 @@ public final class AttributeUpdate {
   }
 
   private boolean changesAnything() {
-    return asked.hasMode() || changesOwner() || asked.hasSize() || changesTimes();
+    return asked.hasMode()
+        || changesOwner()
+        || asked.hasSize()
+        || changesTimes()
+        || changesAcls()
+        || asked.hasCapability();
+  }
+
+  private boolean changesAcls() {
+    return asked.hasAccessAcl() || asked.hasDefaultAcl();
+  }
+
+  private ErrorCode checkAcls() {
+    if (changesAcls() && inode.getType() == FileType.SYMLINK) {
+      return ErrorCode.NOT_SUPPORTED;
+    }
+    if (!asked.getDefaultAcl().isEmpty() && inode.getType() != FileType.DIRECTORY) {
+      return ErrorCode.ACCESS_DENIED;
+    }
+    ErrorCode code = Acl.check(asked.getAccessAcl());
+    return code.isOk() ? Acl.check(asked.getDefaultAcl()) : code;
   }
 
   private ErrorCode checkValues() {
@@ -90,7 +117,7 @@ public final class AttributeUpdate {
         (asked.hasAtime() && asked.getAtimeNow()) || (asked.hasMtime() && asked.getMtimeNow());
     boolean badTime =
         !Timestamps.isValid(asked.getAtime()) || !Timestamps.isValid(asked.getMtime());
-    if (noId || twoTimes || badTime) {
+    if (noId || twoTimes || badTime || asked.getCapability().size() > CAPABILITY_BYTES_MAX) {
       return ErrorCode.INVALID_ARGUMENT;
     }
     boolean linkMode = asked.hasMode() && inode.getType() == FileType.SYMLINK;
@@ -112,6 +139,9 @@ public final class AttributeUpdate {
       return ErrorCode.OK;
     }
     boolean owner = Rights.isOwner(caller, inode);
+    if (asked.hasCapability() || (changesAcls() && !owner)) {
+      return ErrorCode.NOT_PERMITTED;
+    }
     boolean uidKept = !asked.hasUid() || (owner && asked.getUid() == inode.getUid());
     if (!uidKept || !mayChangeGroup(owner) || !mayChangeMode(owner)) {
       return ErrorCode.NOT_PERMITTED;
@@ -151,8 +181,11 @@ public final class AttributeUpdate {
   }
 
   private void setMode() {
-    if (asked.hasMode()) {
-      int mode = asked.getMode() & Inodes.MODE_MASK;
+    if (asked.hasMode() || !asked.getAccessAcl().isEmpty()) {
+      int mode =
+          asked.hasMode()
+              ? asked.getMode() & Inodes.MODE_MASK
+              : (inode.getMode() & ~Inodes.PERMISSIONS) | new Acl(asked.getAccessAcl()).mode();
       int gid = asked.hasGid() ? asked.getGid() : inode.getGid();
       inode.setMode(isForeignGroup(gid) ? mode & ~Inodes.SETGID : mode);
     } else if (changesOwner() && inode.getType() != FileType.DIRECTORY) {
@@ -163,6 +196,22 @@ public final class AttributeUpdate {
       }
     } else if (asked.hasSize() && !Rights.isRoot(caller)) {
       Inodes.clearSetuid(inode);
+    }
+  }
+
+  private void setAcls() {
+    ByteString access = asked.hasAccessAcl() ? asked.getAccessAcl() : inode.getAccessAcl();
+    inode.setAccessAcl(access.isEmpty() ? access : new Acl(access).withMode(inode.getMode()));
+    if (asked.hasDefaultAcl()) {
+      inode.setDefaultAcl(asked.getDefaultAcl());
+    }
+  }
+
+  private void setCapability() {
+    if (asked.hasCapability()) {
+      inode.setCapability(asked.getCapability());
+    } else if (asked.hasSize() || (changesOwner() && inode.getType() != FileType.DIRECTORY)) {
+      inode.clearCapability();
     }
   }
 

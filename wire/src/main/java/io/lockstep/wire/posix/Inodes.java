@@ -1,11 +1,13 @@
 package io.lockstep.wire.posix;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.Limits;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.AttributesOrBuilder;
 import io.lockstep.wire.message.CreateInode;
 import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.SetAttributesOrBuilder;
 import io.lockstep.wire.message.Timestamp;
 
 /** Computes the attributes of new inodes, and of directories whose entries change. Immutable. */
@@ -14,6 +16,7 @@ public final class Inodes {
   public static final int SETGID = 02000;
   public static final int STICKY = 01000;
   public static final int MODE_MASK = 07777;
+  static final int PERMISSIONS = 0777;
 
   private static final int GROUP_EXECUTE = 010;
 
@@ -47,11 +50,28 @@ public final class Inodes {
     made.setUid(asked.getCaller().getUid())
         .setGid(passesGroupOn(parent) ? parent.getGid() : asked.getCaller().getGid())
         .setMode(modeOf(asked, parent));
+    if (asked.getType() != FileType.SYMLINK) {
+      restrict(made, parent.getDefaultAcl(), asked.getCaller().getUmask());
+    }
     switch (asked.getType()) {
       case REGULAR -> made.setSet(set);
       case SYMLINK -> made.setSize(asked.getSymlinkTarget().size());
       case CHARACTER_DEVICE, BLOCK_DEVICE -> made.setRdev(asked.getRdev());
       default -> {}
+    }
+  }
+
+  /** The default list of the directory takes the place of the umask. */
+  private static void restrict(Attributes.Builder made, ByteString defaults, int umask) {
+    if (defaults.isEmpty()) {
+      made.setMode(made.getMode() & ~(umask & PERMISSIONS));
+      return;
+    }
+    Acl acl = new Acl(defaults);
+    int mode = made.getMode() & (acl.mode() | ~PERMISSIONS);
+    made.setMode(mode).setAccessAcl(acl.withMode(mode));
+    if (made.getType() == FileType.DIRECTORY) {
+      made.setDefaultAcl(defaults);
     }
   }
 
@@ -107,5 +127,12 @@ public final class Inodes {
    */
   public static int privileges(int mode) {
     return mode & ((mode & GROUP_EXECUTE) != 0 ? SETUID | SETGID : SETUID);
+  }
+
+  /** Whether a change may give a file what a write removes. A list may let the group execute. */
+  public static boolean maySetPrivileges(SetAttributesOrBuilder change) {
+    return privileges(change.getMode()) != 0
+        || !change.getCapability().isEmpty()
+        || change.hasAccessAcl();
   }
 }

@@ -9,9 +9,7 @@ import io.lockstep.wire.message.Caller;
  * same rights. Immutable.
  */
 public final class Rights {
-  private static final int OWNER_WRITE = 0200;
-  private static final int GROUP_WRITE = 020;
-  private static final int OTHERS_WRITE = 02;
+  private static final int WRITE = 2;
 
   private Rights() {}
 
@@ -28,15 +26,28 @@ public final class Rights {
   }
 
   static boolean mayWrite(Caller caller, AttributesOrBuilder inode) {
+    return mayAccess(caller, inode, WRITE);
+  }
+
+  /**
+   * Like access(2).
+   *
+   * @param wanted 4 to read, 2 to write, 1 to execute or search
+   */
+  public static boolean mayAccess(Caller caller, AttributesOrBuilder inode, int wanted) {
+    int mode = inode.getMode();
+    int granted;
     if (isRoot(caller)) {
-      return true;
+      // Everything, but executing needs one execute bit somewhere.
+      granted = (mode & 0111) != 0 ? 7 : 6;
+    } else if (caller.getUid() == inode.getUid()) {
+      granted = mode >> 6;
+    } else if (!inode.getAccessAcl().isEmpty() && (mode & 070) != 0) {
+      // Linux ignores a list whose mask is empty.
+      return new Acl(inode.getAccessAcl()).grants(caller, inode, wanted);
+    } else {
+      granted = isInGroup(caller, inode.getGid()) ? mode >> 3 : mode;
     }
-    int needed = OTHERS_WRITE;
-    if (caller.getUid() == inode.getUid()) {
-      needed = OWNER_WRITE;
-    } else if (isInGroup(caller, inode.getGid())) {
-      needed = GROUP_WRITE;
-    }
-    return (inode.getMode() & needed) != 0;
+    return (wanted & ~granted & 7) == 0;
   }
 }

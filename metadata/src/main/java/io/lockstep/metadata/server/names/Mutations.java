@@ -140,7 +140,19 @@ public final class Mutations {
     } else if (request.hasDelegate() || request.hasApplyChanges()) {
       operation.setSet(sessions.firstSet(id.session));
     }
-    ports.submit(operation, reply -> onDone(id, request, reply));
+    long linked = request.getLinkInode().getInode();
+    if (linked == 0) {
+      ports.submit(operation, reply -> onDone(id, request, reply));
+    } else if (openTable.tryBeginLink(linked)) {
+      ports.submit(
+          operation,
+          reply -> {
+            openTable.endLink(linked);
+            onDone(id, request, reply);
+          });
+    } else {
+      answer(id, Replies.failure(ErrorCode.BUSY, "inode " + linked + " is being deleted"));
+    }
   }
 
   private boolean isRepeat(Id id, Responder responder) {

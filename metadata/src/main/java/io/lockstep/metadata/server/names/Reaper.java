@@ -163,9 +163,14 @@ public final class Reaper {
    */
   private void condemn(long inode, Consumer<Token> then) {
     Attributes attributes = ports.read(state -> namespace.attributes(state, inode));
-    if (attributes == null || attributes.getSet() == 0) {
+    if (attributes == null || attributes.getNlink() > 0) {
+      // A temporary file may have got its name since it was listed.
+      then.accept(null);
+      return;
+    }
+    if (attributes.getSet() == 0) {
       // An inode without an object has no lease that lockd would have to take.
-      then.accept(attributes == null ? null : Token.NONE);
+      then.accept(Token.NONE);
       return;
     }
     SetConfig config = board.config(attributes.getSet());

@@ -44,6 +44,10 @@ public final class OpenTable {
   @GuardedBy("lock")
   private final Set<Long> condemned = new HashSet<>();
 
+  /** By inode: how many links to it are on their way through the log. */
+  @GuardedBy("lock")
+  private final Map<Long, Integer> linking = new HashMap<>();
+
   /** Called when this master begins to lead. These sessions have not reported yet. */
   public void begin(Collection<Long> ids) {
     lock.lock();
@@ -195,7 +199,33 @@ public final class OpenTable {
     lock.lock();
     try {
       boolean told = sessions.values().stream().allMatch(Session::isKnown);
-      return told && !openings.containsKey(inode) && condemned.add(inode);
+      return told
+          && !openings.containsKey(inode)
+          && !linking.containsKey(inode)
+          && condemned.add(inode);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Keeps a temporary file until {@link #endLink}. False if the inode is being deleted. */
+  public boolean tryBeginLink(long inode) {
+    lock.lock();
+    try {
+      if (condemned.contains(inode)) {
+        return false;
+      }
+      linking.merge(inode, 1, Integer::sum);
+      return true;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  public void endLink(long inode) {
+    lock.lock();
+    try {
+      linking.computeIfPresent(inode, (key, count) -> count == 1 ? null : count - 1);
     } finally {
       lock.unlock();
     }

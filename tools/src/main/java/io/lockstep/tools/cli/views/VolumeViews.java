@@ -46,6 +46,7 @@ public final class VolumeViews {
       long maxFiles,
       long chargedBytes,
       long chargedFiles,
+      boolean acl,
       long createdMs,
       List<SetView> sets) {
     public static VolumeView of(VolumeRow row) {
@@ -61,6 +62,7 @@ public final class VolumeViews {
           row.getOptions().getFilesMax(),
           row.getChargedBytes(),
           row.getChargedFiles(),
+          row.getOptions().getAcl(),
           row.getCreatedMs(),
           row.getSetsList().stream().map(SetView::of).toList());
     }

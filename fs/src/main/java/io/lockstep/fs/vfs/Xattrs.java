@@ -1,0 +1,147 @@
+package io.lockstep.fs.vfs;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Limits;
+import io.lockstep.core.Outcome;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.GetXattr;
+import io.lockstep.wire.message.ListXattr;
+import io.lockstep.wire.message.RemoveXattr;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetXattr;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads and changes extended attributes: those in {@code user.} and {@code trusted.} at the master,
+ * and each {@link InlineXattr} like any attribute. Other names fail with NOT_SUPPORTED, without a
+ * message. Immutable.
+ */
+final class Xattrs {
+  private static final ByteString USER = ByteString.copyFromUtf8("user.");
+  private static final ByteString TRUSTED = ByteString.copyFromUtf8("trusted.");
+
+  /** As {@link Vfs#setAttributes}. */
+  interface Setter {
+    void set(Caller caller, long inode, AttributeChange change) throws Outcome;
+  }
+
+  private final MasterCalls master;
+  private final Lookups lookups;
+  private final NameChanges changes;
+  private final Contents contents;
+  private final Setter attributes;
+  private final boolean acls;
+
+  Xattrs(
+      MasterCalls master,
+      Lookups lookups,
+      NameChanges changes,
+      Contents contents,
+      Setter attributes,
+      boolean acls) {
+    this.master = master;
+    this.lookups = lookups;
+    this.changes = changes;
+    this.contents = contents;
+    this.attributes = attributes;
+    this.acls = acls;
+  }
+
+  ByteString get(long inode, ByteString name) throws Outcome {
+    InlineXattr inline = checkName(name);
+    if (inline != null) {
+      return present(value(inode, inline));
+    }
+    GetXattr get = GetXattr.newBuilder().setInode(SnapshotTree.plain(inode)).setName(name).build();
+    return master.ask(SnapshotTree.query(inode).setGetXattr(get).build()).getGetXattr().getValue();
+  }
+
+  private ByteString value(long inode, InlineXattr inline) throws Outcome {
+    // The kernel asks before a write, which must not need the master.
+    boolean knownAbsent = inline == InlineXattr.CAPABILITY && !contents.mayHaveSetuid(inode);
+    return knownAbsent ? ByteString.EMPTY : inline.in(lookups.attributes(inode));
+  }
+
+  private static ByteString present(ByteString value) throws Outcome {
+    if (value.isEmpty()) {
+      throw new Outcome(ErrorCode.NO_ATTRIBUTE, "no such extended attribute");
+    }
+    return value;
+  }
+
+  List<ByteString> list(Caller caller, long inode) throws Outcome {
+    ListXattr list = ListXattr.newBuilder().setInode(SnapshotTree.plain(inode)).build();
+    Reply reply = master.ask(SnapshotTree.query(inode).setListXattr(list).build());
+    List<ByteString> names = new ArrayList<>(reply.getListXattr().getNamesList());
+    names.removeIf(name -> caller.getUid() != 0 && name.startsWith(TRUSTED));
+    Attributes found = lookups.attributes(inode);
+    for (InlineXattr inline : InlineXattr.values()) {
+      if (!inline.in(found).isEmpty()) {
+        names.add(inline.key);
+      }
+    }
+    return names;
+  }
+
+  void set(SetXattr asked) throws Outcome {
+    InlineXattr inline = checkName(asked.getName());
+    ByteString value = asked.getValue();
+    if (value.size() > Limits.XATTR_VALUE_BYTES_MAX) {
+      throw new Outcome(ErrorCode.ARGUMENTS_TOO_LONG, "xattr of " + value.size() + " bytes");
+    }
+    if (inline == null) {
+      changes.send(Request.newBuilder().setSetXattr(asked));
+      return;
+    }
+    if (asked.getReplace()) {
+      present(value(asked.getInode(), inline));
+    } else if (asked.getCreate() && !value(asked.getInode(), inline).isEmpty()) {
+      throw new Outcome(ErrorCode.EXISTS, "the extended attribute exists");
+    }
+    attributes.set(asked.getCaller(), asked.getInode(), new AttributeChange().xattr(inline, value));
+  }
+
+  void remove(Caller caller, long inode, ByteString name) throws Outcome {
+    InlineXattr inline = checkName(name);
+    if (inline == null) {
+      changes.send(
+          Request.newBuilder()
+              .setRemoveXattr(
+                  RemoveXattr.newBuilder().setInode(inode).setName(name).setCaller(caller)));
+      return;
+    }
+    // As on ext4, it is no error to remove a list that is not there.
+    if (inline == InlineXattr.CAPABILITY) {
+      present(value(inode, inline));
+    }
+    attributes.set(caller, inode, new AttributeChange().xattr(inline, ByteString.EMPTY));
+  }
+
+  /** Returns null for a name that the master keeps apart from the attributes. */
+  private @Nullable InlineXattr checkName(ByteString name) throws Outcome {
+    InlineXattr inline = InlineXattr.named(name);
+    if (inline == InlineXattr.CAPABILITY) {
+      master.requireLevel(FeatureLevel.SECOND);
+      return inline;
+    }
+    if (inline != null && acls) {
+      return inline;
+    }
+    if (!name.startsWith(USER) && !name.startsWith(TRUSTED)) {
+      throw new Outcome(ErrorCode.NOT_SUPPORTED, "no such extended attributes are kept");
+    }
+    if (name.equals(USER) || name.equals(TRUSTED)) {
+      throw new Outcome(ErrorCode.INVALID_ARGUMENT, "extended attribute without a name");
+    }
+    if (name.size() > Limits.XATTR_NAME_BYTES_MAX) {
+      throw new Outcome(ErrorCode.OUT_OF_RANGE, "xattr name of " + name.size() + " bytes");
+    }
+    return null;
+  }
+}

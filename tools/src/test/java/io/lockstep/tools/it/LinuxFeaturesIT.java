@@ -1,0 +1,137 @@
+package io.lockstep.tools.it;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Tests ACLs, capabilities, temporary files and mappings on two mounts. In the scripts, {@code a}
+ * and {@code b} are one directory on both, and the working directory is local.
+ */
+@SharedCluster
+class LinuxFeaturesIT extends ClusterCase {
+  private static final String FUNCTIONS =
+      """
+      PATH=$PATH:/usr/sbin:/sbin
+      as() { (cd "$2" && setpriv --reuid "$1" --regid "$1" --clear-groups "${@:3}"); }
+      not() { ! "$@"; }
+      """;
+
+  private static Path local;
+
+  @BeforeAll
+  static void start() throws Exception {
+    local = Files.createDirectory(cluster.top().resolve("linux"));
+    Files.createSymbolicLink(
+        local.resolve("a"), Files.createDirectory(mounted("mount-a").resolve("linux")));
+    Files.createSymbolicLink(local.resolve("b"), mounted("mount-b").resolve("linux"));
+  }
+
+  private static String run(String text) throws Exception {
+    return script(local, FUNCTIONS + text);
+  }
+
+  @Test
+  void randomCallsOfSeveralUsersEndAsOnALocalDisk() throws Exception {
+    try (InputStream source = getClass().getResourceAsStream("/programs/random-acls.py")) {
+      Files.copy(source, local.resolve("random-acls.py"));
+    }
+    long seed = Long.getLong("seed", 1);
+    String seen =
+        run(
+            "python3 random-acls.py \"$PWD\"/{.,a,b}/calls %d %d"
+                .formatted(seed, Integer.getInteger("acl.steps", 600)));
+    System.out.println("random-acls with seed " + seed + ": " + seen);
+    assertThat(seen).contains("EACCES", "EPERM", "EINVAL", "2 lists");
+  }
+
+  @Test
+  void withdrawnRightEndsAlsoUnderANewName() throws Exception {
+    run(
+        """
+        touch a/secret; chmod 640 a/secret; setfacl -m u:60001:r a/secret
+        ln a/secret a/second # so that no lease covers the file
+        exec 3<b/secret; as 60001 b cat secret
+        setfacl -x u:60001 a/secret; rm a/second; mv a/secret a/moved
+        not as 60001 b cat moved
+        """);
+  }
+
+  @Test
+  void copiesKeepListsAndCapabilities() throws Exception {
+    run(
+        """
+        mkdir -p tree/team; setfacl -m u:60001:rwx,d:g:61001:rw tree/team
+        touch tree/plain tree/team/{1..12}; echo program >tree/ping; setcap cap_net_raw+ep tree/ping
+        cp -a tree a/cp; rsync -aAX b/cp/ a/rsync; mkdir a/tar
+        tar -C b/rsync --acls --xattrs -c . | tar -C a/tar --acls --xattrs --xattrs-include='*' -x
+        show() { cd "$1"; find . | sort | xargs getfacl -n; getcap ping; }
+        diff <(show tree) <(show b/tar)
+        """);
+  }
+
+  @Test
+  void listsAreInheritedWhileNamesAreWrittenBehind() throws Exception {
+    run(
+        """
+        umask 077
+        for top in . a; do
+          mkdir $top/heirs; setfacl -m d:u:60001:rwx $top/heirs
+          mkdir -p $top/heirs/{1..20}/below; touch $top/heirs/{1..20}/below/file
+        done
+        show() { cd "$1"; getfacl -n heirs/{1..20}{,/below,/below/file}; }
+        diff <(show .) <(show a); diff <(show .) <(show b)
+        """);
+  }
+
+  @Test
+  void everyChangeOfAFileClearsItsCapabilities() throws Exception {
+    run(
+        """
+        echo program >a/tool; exec 3<>b/tool 4>>b/tool; echo early >&3
+        for change in 'echo >&3' 'echo >&4' 'echo >>a/tool' ': >b/tool' 'truncate -s 1 b/tool' \\
+            'fallocate -l 9000 b/tool' 'chown 0 a/tool'; do
+          setcap cap_net_raw+ep a/tool; chmod 755 a/tool; [[ $(getcap a/tool) ]]
+          eval "$change"; [[ -z $(getcap a/tool b/tool) ]]
+        done
+        """);
+  }
+
+  @Test
+  void temporaryFileIsUnseenUntilItIsLinked() throws Exception {
+    run(
+        """
+        mkdir a/spool; python3 - <<END
+        import os
+        file = os.open("a/spool", os.O_TMPFILE | os.O_RDWR, 0o600)
+        os.write(file, b"whole")
+        assert os.listdir("b/spool") == [] and os.fstat(file).st_nlink == 0
+        os.link(f"/proc/self/fd/{file}", "done", dst_dir_fd=os.open("a/spool", os.O_RDONLY))
+        assert os.listdir("a/spool") == ["done"] and os.fstat(file).st_nlink == 1
+        assert open("b/spool/done").read() == "whole"
+        END
+        """);
+  }
+
+  @Test
+  void mappingOfAnAppendingDescriptorShowsAppendsAndStoresInPlace() throws Exception {
+    run(
+        """
+        python3 - <<END
+        import mmap, os
+        logs = [os.open(f"{top}/log", os.O_CREAT | os.O_RDWR | os.O_APPEND) for top in "ab"]
+        for count in range(1, 10):
+            os.write(logs[count % 3 == 0], b"line")
+            mapped = mmap.mmap(logs[0], 0)
+            assert mapped[:] == b"line" * count
+        mapped[:4] = b"head"
+        mapped.flush()
+        assert open("b/log").read() == "head" + "line" * 8
+        END
+        """);
+  }
+}
