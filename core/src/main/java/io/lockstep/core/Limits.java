@@ -31,6 +31,12 @@ public final class Limits {
   /** Further directories in one request for a delegation. */
   public static final int DELEGATE_ALSO_MAX = 64;
 
+  /** Files or directories that one request fetches ahead. */
+  public static final int AHEAD_MAX = 64;
+
+  /** The largest file that is fetched ahead. */
+  public static final int AHEAD_FILE_BYTES_MAX = 128 << 10;
+
   /** Payload of one frame. */
   public static final int PAYLOAD_BYTES_MAX = 1 << 20;
 

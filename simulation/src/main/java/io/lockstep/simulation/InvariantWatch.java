@@ -17,6 +17,7 @@ import io.lockstep.storage.marks.MarksFormat;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerIdentity;
+import io.lockstep.wire.ReadBundle;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.Responder;
@@ -131,6 +132,8 @@ final class InvariantWatch {
         if (request.hasWriteObjects()) {
           // Each write is watched when it is executed, not when the last one is.
           WriteBundle.unpack(request, payload, responder, this);
+        } else if (request.hasReadObjects()) {
+          ReadBundle.unpack(request, payload, responder, this);
         } else {
           handler.onRequest(request, payload, new Watching(host, request, responder));
         }

@@ -42,6 +42,7 @@ public final class Simulate {
           "  --trees         the applications build trees, and the mounts write names behind",
           "  --images        the applications scatter small writes over large files",
           "  --sets          tiny replica sets on three to six daemons: the volume keeps growing",
+          "  --scans         the applications read a whole tree, and overwrite its files",
           "  --keep-going    do not stop at the first violation",
           "  --trace         tell everything that happens",
           "",
@@ -67,6 +68,7 @@ public final class Simulate {
   private boolean trees;
   private boolean images;
   private boolean sets;
+  private boolean scans;
   private long minutes;
   private final List<Long> violated = new ArrayList<>();
   private Set<Fault> possible = Fault.usual();
@@ -138,6 +140,9 @@ public final class Simulate {
             : new Simulation(seed, operations, variants(), possible);
     if (trees) {
       simulation.withTrees();
+    }
+    if (scans) {
+      simulation.withScans();
     }
     if (images) {
       simulation.withImages();
@@ -223,6 +228,7 @@ public final class Simulate {
         case "--all" -> all = true;
         case "--snapshots" -> snapshots = true;
         case "--trees" -> trees = true;
+        case "--scans" -> scans = true;
         case "--images" -> images = true;
         case "--sets" -> sets = true;
         case "--minutes" -> minutes = number(args, ++i);

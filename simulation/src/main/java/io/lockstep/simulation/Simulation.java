@@ -58,6 +58,7 @@ public final class Simulation {
   private boolean snapshots;
   private boolean trees;
   private boolean images;
+  private boolean scans;
   private Workload workload;
   private Faults faults;
 
@@ -110,6 +111,12 @@ public final class Simulation {
   /** The applications scatter small writes over large files instead of their usual work. */
   public Simulation withImages() {
     images = true;
+    return this;
+  }
+
+  /** The applications read a whole tree again and again, and overwrite its files (P20). */
+  public Simulation withScans() {
+    scans = true;
     return this;
   }
 
@@ -174,6 +181,9 @@ public final class Simulation {
     }
     if (trees) {
       workload.buildTrees();
+    }
+    if (scans) {
+      workload.scanTree();
     }
     if (images) {
       workload.writeImages();

@@ -26,6 +26,7 @@ final class Workload {
   /** Null = the applications do their usual work. */
   private TreeWork.@Nullable Board trees;
 
+  private ScanWork.@Nullable Board scans;
   private boolean images;
 
   /** Null = no application keeps making new files. */
@@ -52,6 +53,10 @@ final class Workload {
 
   void writeImages() {
     images = true;
+  }
+
+  void scanTree() {
+    scans = new ScanWork.Board();
   }
 
   void buildTrees() {
@@ -93,6 +98,9 @@ final class Workload {
           }
           if (trees != null) {
             new TreeWork(app, trees).prepare();
+          }
+          if (scans != null) {
+            new ScanWork(app, scans).prepare();
           }
           done[0] = true;
         });
@@ -137,6 +145,9 @@ final class Workload {
   }
 
   private Application.Work[] works(Application app) {
+    if (scans != null) {
+      return new Application.Work[] {new ScanWork(app, scans)};
+    }
     if (images) {
       return new Application.Work[] {new ImageWork(app)};
     }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.simulation.cluster.Variants;
+import io.lockstep.wire.message.Request.BodyCase;
 import java.nio.file.Path;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
@@ -99,6 +100,26 @@ class SimulationTest {
       assertThat(result.problems()).as("seed %d", seed).isEmpty();
       assertThat(result.faultsHappened()).isPositive();
     }
+  }
+
+  @Test
+  void scansSeeEveryWriteUnderFaults() {
+    Set<BodyCase> sent = EnumSet.noneOf(BodyCase.class);
+    Variants watched =
+        Tamper.sends(
+            "mount",
+            request -> {
+              sent.add(request.getBodyCase());
+              return request;
+            });
+    Set<Fault> faults =
+        EnumSet.of(Fault.DELAY, Fault.BREAKAGE, Fault.MOUNT_KILL, Fault.MASTER_KILL);
+    Simulation.Result result =
+        new Simulation(1, OPERATIONS / 3, watched, Set.of(), faults).withScans().run(note -> {});
+    assertThat(result.problems()).isEmpty();
+    assertThat(result.faultsHappened()).isPositive();
+    assertThat(sent)
+        .contains(BodyCase.READ_DIRECTORIES, BodyCase.OPEN_AHEAD, BodyCase.READ_OBJECTS);
   }
 
   @Test

@@ -18,6 +18,9 @@ public interface SessionEvents {
    */
   void onRenewed(long sentNs, long lockdTerm, List<SetEpoch> epochs);
 
+  /** With each renewal: how many leases the mount may keep unused (P20). */
+  default void onLeaseBudget(int leases) {}
+
   /** The master or lockd sent a message that is not a reply. */
   void onPush(Push push);
 

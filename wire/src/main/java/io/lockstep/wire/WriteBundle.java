@@ -8,8 +8,7 @@ import io.lockstep.wire.message.WriteObjects;
 import io.lockstep.wire.message.WriteObjectsReply;
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicReferenceArray;
+import java.util.function.Consumer;
 
 /**
  * Packs writes of several objects into one {@link WriteObjects} request, and unpacks it. Each write
@@ -73,53 +72,33 @@ public final class WriteBundle {
       payload.release();
       return;
     }
-    Answers answers = new Answers(responder, parts.size());
+    Gather<Reply> replies = new Gather<>(parts.size(), all -> answer(responder, all));
     int offset = 0;
     for (int i = 0; i < parts.size(); i++) {
       WriteObjects.Part part = parts.get(i);
       Request write = bundle.toBuilder().setWriteObject(part.getWrite()).build();
       Payload slice = new PayloadSlice(payload.retain(), offset, part.getLength());
-      handler.onRequest(write, slice, answers.responder(i));
+      handler.onRequest(write, slice, new PartResponder(responder, replies.part(i)));
       offset += part.getLength();
     }
     payload.release();
   }
 
-  /** Collects the replies to the writes of one bundle. Guarded by its atomics. */
-  private static final class Answers {
-    private final Responder whole;
-    private final AtomicReferenceArray<Reply> replies;
-    private final AtomicInteger missing;
-
-    Answers(Responder whole, int count) {
-      this.whole = whole;
-      this.replies = new AtomicReferenceArray<>(count);
-      this.missing = new AtomicInteger(count);
+  private record PartResponder(Responder whole, Consumer<Reply> then) implements Responder {
+    @Override
+    public PeerIdentity peer() {
+      return whole.peer();
     }
 
-    Responder responder(int index) {
-      return new Responder() {
-        @Override
-        public void reply(Reply reply, Payload payload) {
-          payload.release();
-          if (replies.compareAndSet(index, null, reply) && missing.decrementAndGet() == 0) {
-            answer();
-          }
-        }
-
-        @Override
-        public PeerIdentity peer() {
-          return whole.peer();
-        }
-      };
+    @Override
+    public void reply(Reply reply, Payload payload) {
+      payload.release();
+      then.accept(reply);
     }
+  }
 
-    private void answer() {
-      WriteObjectsReply.Builder all = WriteObjectsReply.newBuilder();
-      for (int i = 0; i < replies.length(); i++) {
-        all.addReplies(replies.get(i));
-      }
-      whole.reply(Reply.newBuilder().setWriteObjects(all).build());
-    }
+  private static void answer(Responder whole, List<Reply> replies) {
+    WriteObjectsReply.Builder all = WriteObjectsReply.newBuilder().addAllReplies(replies);
+    whole.reply(Reply.newBuilder().setWriteObjects(all).build());
   }
 }

@@ -21,6 +21,10 @@ public final class Backlog {
     this.rules = rules;
   }
 
+  public boolean isEmpty() {
+    return batches.isEmpty();
+  }
+
   /** Whether the question has to wait for these batches. */
   public boolean concerns(Request question) {
     return batches.stream().anyMatch(batch -> concerns(batch, question));

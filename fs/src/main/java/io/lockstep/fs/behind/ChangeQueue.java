@@ -255,6 +255,7 @@ public final class ChangeQueue {
     lock.lock();
     try {
       addGiveBack(delegation);
+      delegations.finished(nowNs()).forEach(this::addGiveBack);
       urgent = true;
     } finally {
       lock.unlock();

@@ -20,6 +20,7 @@ final class HeldDelegations {
 
   private static final long BURST_GAP_NS = TimeUnit.MILLISECONDS.toNanos(250);
   private static final long IDLE_NS = TimeUnit.SECONDS.toNanos(2);
+  private static final long FINISHED_NS = TimeUnit.MILLISECONDS.toNanos(100);
   private static final long REFUSED_NS = TimeUnit.MILLISECONDS.toNanos(500);
   private static final int HELD_MAX = 4096;
 
@@ -149,9 +150,21 @@ final class HeldDelegations {
 
   /** The delegations that were not used for a while, or are too many. */
   List<Delegation> surplus(long nowNs) {
+    return unusedFor(IDLE_NS, nowNs);
+  }
+
+  /**
+   * The delegations that go back with a recalled one. A mount that has come for one directory of a
+   * new tree will come for the others, and each recall would cost an entry of the log.
+   */
+  List<Delegation> finished(long nowNs) {
+    return unusedFor(FINISHED_NS, nowNs);
+  }
+
+  private List<Delegation> unusedFor(long idleNs, long nowNs) {
     List<Delegation> surplus = new ArrayList<>();
     for (Map.Entry<Long, Held> each : held.entrySet()) {
-      if (held.size() - surplus.size() <= HELD_MAX && nowNs - each.getValue().usedNs < IDLE_NS) {
+      if (held.size() - surplus.size() <= HELD_MAX && nowNs - each.getValue().usedNs < idleNs) {
         break;
       }
       surplus.add(

@@ -258,7 +258,8 @@ final class FuseOperations {
           }
           long handle = caches.open(t.caller(), node, LinuxFlags.mode(flags));
           journal.onOpened(handle);
-          if (replyOpened(t, handle, LinuxFlags.openReply(flags)) == -ENOENT) {
+          int keep = vfs.files().tryKeepPages(handle) ? LinuxFlags.FOPEN_KEEP_CACHE : 0;
+          if (replyOpened(t, handle, keep | LinuxFlags.openReply(flags)) == -ENOENT) {
             vfs.files().release(handle);
           }
         });

@@ -46,6 +46,9 @@ public final class LeasedNames {
      */
     @Nullable OwnListing ownListing;
 
+    /** Null until the master has listed it. */
+    @Nullable ListedOrder order;
+
     /** The subdirectories that listings have shown, in their order. Only a hint. */
     final Set<Long> subdirectories = new LinkedHashSet<>();
 
@@ -156,6 +159,26 @@ public final class LeasedNames {
 
   @Nullable Directory directory(long inode) {
     return directories.get(inode);
+  }
+
+  List<Long> filesFrom(long file, int max) {
+    Directory directory = covering(file);
+    return directory == null || directory.order == null
+        ? List.of()
+        : directory.order.walkFrom(file, false, max, this::order);
+  }
+
+  List<Long> directoriesFrom(long parent, ByteString name, int max) {
+    Directory directory = directory(parent);
+    Long first = directory == null || directory.order == null ? null : directory.entries.get(name);
+    return first != null && directory.subdirectories.contains(first) && order(first) == null
+        ? directory.order.walkFrom(first, true, max, this::order)
+        : List.of();
+  }
+
+  private @Nullable ListedOrder order(long inode) {
+    Directory directory = directories.get(inode);
+    return directory == null ? null : directory.order;
   }
 
   boolean isLive(Directory directory) {
@@ -395,6 +418,7 @@ public final class LeasedNames {
     // Open listings still refer to the directory, and must not keep its entries on the heap.
     directory.entries = new CachedEntries(rules);
     directory.ownListing = null;
+    directory.order = null;
     directory.listing = null;
     noteOwn(directory, null);
   }

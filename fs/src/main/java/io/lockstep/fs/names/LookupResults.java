@@ -7,6 +7,7 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.DirectoryEntry;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.NamesGrant;
+import io.lockstep.wire.message.ReadDirectoriesReply;
 import io.lockstep.wire.message.ReadDirectoryReply;
 import org.jspecify.annotations.Nullable;
 
@@ -93,8 +94,31 @@ final class LookupResults {
       ReadDirectoryReply page,
       NamesGrant grant) {
     Directory directory = leased(ask, ask.directory, ask.lease, grant.getAsked());
+    Listing listing = store(ask, directory, soFar, cursor, page);
+    end(ask);
+    return listing;
+  }
+
+  void onListedAhead(PendingLookup ask, ReadDirectoriesReply reply) {
+    for (ReadDirectoriesReply.Item item : reply.getLeasedList()) {
+      long inode = item.getDirectory().getInode();
+      Directory directory = leased(ask, inode, ask.foundLease, true);
+      if (directory != null && isQuiet(inode, ask)) {
+        names.noteOwn(directory, item.getDirectory());
+        store(ask, directory, null, 0, item.getPage());
+      }
+    }
+    end(ask);
+  }
+
+  private @Nullable Listing store(
+      PendingLookup ask,
+      @Nullable Directory directory,
+      @Nullable Listing soFar,
+      long cursor,
+      ReadDirectoryReply page) {
     Listing listing = null;
-    if (directory != null && isQuiet(ask.directory, ask)) {
+    if (directory != null && isQuiet(directory.inode, ask)) {
       Listing before = cursor == 0 ? Listing.atStart(directory) : soFar;
       long next = cursor;
       for (DirectoryEntry entry : page.getEntriesList()) {
@@ -113,9 +137,12 @@ final class LookupResults {
         }
         directory.unfinished = page.getEnd() ? null : listing;
         directory.listing = cursor == 0 && page.getEnd() ? withoutAttributes(page) : null;
+        if (cursor == 0) {
+          directory.order = new ListedOrder(directory.inode, page.getParent());
+        }
+        directory.order.add(page.getEntriesList());
       }
     }
-    end(ask);
     return listing;
   }
 

@@ -5,6 +5,7 @@ import com.google.protobuf.ByteString;
 import io.lockstep.fs.names.LeasedNames.Directory;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.NamesGrant;
+import io.lockstep.wire.message.ReadDirectoriesReply;
 import io.lockstep.wire.message.ReadDirectoryReply;
 import io.lockstep.wire.message.ReleaseNames;
 import io.lockstep.wire.message.RenameEntryOrBuilder;
@@ -141,6 +142,26 @@ public final class NameCache {
       return directory.unfinished == null
           ? LeasedNames.Listing.atStart(directory)
           : directory.unfinished;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** This file and those that a walk through the listed directories meets after it. */
+  public List<Long> filesFrom(long file, int max) {
+    lock.lock();
+    try {
+      return names.filesFrom(file, max);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The same for directories that are not listed yet. Empty unless the name is that of one. */
+  public List<Long> directoriesFrom(long parent, ByteString name, int max) {
+    lock.lock();
+    try {
+      return names.directoriesFrom(parent, name, max);
     } finally {
       lock.unlock();
     }
@@ -310,6 +331,18 @@ public final class NameCache {
     lock.lock();
     try {
       return lookups.onListed(ask, soFar, cursor, page, grant);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Directories were listed ahead, each under the lease that the question proposed on its finds.
+   */
+  public void onListedAhead(PendingLookup ask, ReadDirectoriesReply reply) {
+    lock.lock();
+    try {
+      lookups.onListedAhead(ask, reply);
     } finally {
       lock.unlock();
     }

@@ -11,6 +11,7 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.LeaseGrant;
 import io.lockstep.wire.message.LeaseMode;
 import java.nio.ByteBuffer;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Gives access to the bytes of files. Any thread may call. */
@@ -46,6 +47,16 @@ public interface Contents {
       @Override
       public FileContent open(Attributes attributes, LeaseProposal proposal, LeaseGrant grant) {
         return client.open(attributes, proposal, grant);
+      }
+
+      @Override
+      public boolean hasLeaseBudget() {
+        return client.hasLeaseBudget();
+      }
+
+      @Override
+      public void fetch(List<Long> inodes) {
+        client.fetch(inodes);
       }
 
       @Override
@@ -102,4 +113,12 @@ public interface Contents {
   default boolean mayHaveSetuid(long inode) {
     return true;
   }
+
+  /** Whether the cluster lets this mount hold files and directories that it does not use (P20). */
+  default boolean hasLeaseBudget() {
+    return false;
+  }
+
+  /** Fetches the bytes of these open files, as far as they are leased and small. */
+  default void fetch(List<Long> inodes) {}
 }

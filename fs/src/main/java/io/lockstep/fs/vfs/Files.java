@@ -41,6 +41,7 @@ public final class Files {
   private final Names names;
   private final WriteBehind behind;
   private final Opener opener;
+  private final OpenInodes openInodes;
   private final boolean readOnly;
 
   /**
@@ -61,6 +62,7 @@ public final class Files {
     this.master = master;
     this.contents = contents;
     this.names = names;
+    this.openInodes = openInodes;
     this.behind = new WriteBehind(master, contents, names);
     this.opener = new Opener(master, contents, lookups, names, behind, openInodes);
     this.readOnly = options.readOnly();
@@ -137,6 +139,12 @@ public final class Files {
     return handles.get(handle);
   }
 
+  /** Whether the kernel may keep the file's pages at the open of this new handle (P20). */
+  public boolean tryKeepPages(long handle) throws Outcome {
+    OpenFile file = handles.get(handle);
+    return file.content().tryKeepPages(file.descriptor());
+  }
+
   /** The inode that the handle is open on. */
   public long inode(long handle) throws Outcome {
     return handles.get(handle).inode();
@@ -150,10 +158,18 @@ public final class Files {
   public int read(long handle, long offset, ByteBuffer target) throws Outcome {
     OpenFile file = handles.get(handle);
     OperationLog.phase("content");
+    file.content().beforeRead(file.descriptor());
     // Asks once, even if the answer is short. A second question for the rest might wait for the
     // next lease. The kernel would keep the pages of the first answer locked until then, which
     // holds up other mounts, and would keep their old bytes afterwards.
     return file.underLocks(() -> file.content().read(offset, target));
+  }
+
+  /** How many files are open at the master, but in no program (P20). */
+  public int keptInodes() {
+    long inUse =
+        handles.all().stream().map(OpenFile::inode).filter(openInodes::contains).distinct().count();
+    return (int) Math.max(0, openInodes.count() - inUse);
   }
 
   /** Whether any handle of this mount may write the file. */

@@ -35,11 +35,13 @@ final class Lookups {
   private final Contents contents;
   private final Names names;
   private final SnapshotTree snapshots;
+  private final DirectoriesAhead ahead;
 
   Lookups(MasterCalls master, Contents contents, Names names, long root) {
     this.master = master;
     this.contents = contents;
     this.names = names;
+    this.ahead = new DirectoriesAhead(master, contents, names);
     this.snapshots = new SnapshotTree(master, contents, root);
   }
 
@@ -66,6 +68,9 @@ final class Lookups {
       return walk(parent, name);
     }
     Attributes shown = cached(parent, name);
+    if (shown == null && ahead.tryFetch(parent, name)) {
+      shown = cached(parent, name);
+    }
     LeasedNames.Listing listing = shown == null ? names.cache().onMiss(parent, name) : null;
     if (listing != null) {
       // A program that has asked for some names will ask for more, as git status and make do.
@@ -143,6 +148,7 @@ final class Lookups {
   /** The first page of a directory. It comes from the cache if no attributes are needed. */
   Page listFromStart(long inode, boolean withAttributes) throws Outcome {
     ReadDirectoryReply kept = withAttributes ? null : names.listing(inode);
+    ahead.onListing(inode, kept != null);
     return kept == null ? list(inode, 0, null) : new Page(kept, null);
   }
 

@@ -54,6 +54,19 @@ final class MasterCalls {
     return askNow(request);
   }
 
+  /** Whether the master lacks changes that this mount has answered. */
+  boolean hasBacklog() {
+    return queue != null && !queue.backlog().isEmpty();
+  }
+
+  /**
+   * Like {@link #askAny}, for a guess. The operation goes on without it, unless its time is over.
+   */
+  Reply askAhead(Request request) throws Outcome {
+    Reply reply = askAny(request);
+    return Replies.code(reply) == ErrorCode.TIMED_OUT ? Replies.orThrow(reply) : reply;
+  }
+
   private Reply askNow(Request request) throws Outcome {
     return call(
         timeoutNs -> {

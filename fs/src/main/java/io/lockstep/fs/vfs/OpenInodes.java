@@ -128,6 +128,34 @@ final class OpenInodes {
     }
   }
 
+  /** As {@link #enter} if the inode is absent. Otherwise counts nothing, and returns false. */
+  boolean tryEnterFirst(long inode) {
+    lock.lock();
+    try {
+      return entries.putIfAbsent(inode, new Entry()) == null;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  int count() {
+    lock.lock();
+    try {
+      return entries.size();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  boolean contains(long inode) {
+    lock.lock();
+    try {
+      return entries.containsKey(inode);
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** What {@link #enterCreated} wants to know: to be taken before the file is created. */
   long reports() {
     lock.lock();
@@ -366,16 +394,23 @@ final class OpenInodes {
 
   /**
    * The inodes that the master counts as open. A new leader is sent this list. What is being closed
-   * is not in it: the leader may have been told of that before.
+   * is not in it: the leader may have been told of that before. Nor are the due ones, which are
+   * thousands after a loss of leases; their next open asks again.
    */
   List<Long> all() {
     lock.lock();
     try {
       reports++;
-      return entries.entrySet().stream()
-          .filter(entry -> entry.getValue().state != State.CLOSING)
-          .map(Map.Entry::getKey)
-          .toList();
+      List<Long> open = new ArrayList<>();
+      entries.forEach(
+          (inode, entry) -> {
+            if (entry.state == State.DUE) {
+              entry.confirmed = false;
+            } else if (entry.state != State.CLOSING) {
+              open.add(inode);
+            }
+          });
+      return open;
     } finally {
       lock.unlock();
     }

@@ -45,6 +45,7 @@ final class Opener {
   private final NameChanges changes;
   private final WriteBehind behind;
   private final OpenInodes openInodes;
+  private final FilesAhead ahead;
 
   Opener(
       MasterCalls master,
@@ -60,10 +61,14 @@ final class Opener {
     this.changes = new NameChanges(master, names);
     this.behind = behind;
     this.openInodes = openInodes;
+    this.ahead = new FilesAhead(master, contents, names, openInodes);
   }
 
   OpenFile open(Caller caller, long inode, OpenMode mode) throws Outcome {
     behind.checkNotLost(inode);
+    if (!mode.write() && !mode.truncate() && !mode.direct()) {
+      ahead.beforeOpen(inode);
+    }
     OpenFile file = enter(inode, mode);
     truncateOrLeave(caller, file);
     return file;
@@ -277,6 +282,9 @@ final class Opener {
           opening.proposal == null
               ? contents.open(attributes)
               : contents.open(attributes, opening.proposal, opening.grant);
+      if (mode.write()) {
+        content.onOpenedToWrite();
+      }
       file =
           new OpenFile(
               attributes.getInode(),
@@ -303,8 +311,18 @@ final class Opener {
         // Compilers and git read what was just written.
         openInodes.leaveLater(file.inode());
       } else if (!SnapshotTree.contains(file.inode())) {
-        openInodes.leave(file.inode());
+        leaveWithLease(file);
       }
+    }
+  }
+
+  /** A file that was read stays open at the master, so that reading it again needs no message. */
+  private void leaveWithLease(OpenFile file) {
+    long inode = file.inode();
+    if (!file.mode().write() && contents.hasLeaseBudget()) {
+      file.content().atLeaseEnd(() -> openInodes.leave(inode));
+    } else {
+      openInodes.leave(inode);
     }
   }
 }

@@ -311,6 +311,17 @@ public final class LeaseTable {
     return finish(nowNs);
   }
 
+  /** The sessions that hold a lease on the inode in one of these modes. */
+  public List<Long> holders(long inode, Set<LeaseMode> modes) {
+    InodeLeases leases = inodes.get(inode);
+    return leases == null
+        ? List.of()
+        : leases.holders().stream()
+            .filter(held -> modes.contains(held.mode))
+            .map(held -> held.session)
+            .toList();
+  }
+
   /** Whether a session holds a lease on the inode, or may still believe so. */
   public boolean isInUse(long inode) {
     InodeLeases leases = inodes.get(inode);

@@ -26,7 +26,9 @@ import io.lockstep.wire.message.Request.BodyCase;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
@@ -47,6 +49,7 @@ final class LeaseService {
           BodyCase.ANSWER_QUERY);
 
   private final LeaseEffects outbox;
+  private final ClosedLeases closed;
   private final Clock clock;
   private final LongConsumer onTold;
 
@@ -60,8 +63,9 @@ final class LeaseService {
   /**
    * @param onTold called when a session has reported all its leases to this term
    */
-  LeaseService(LeaseEffects outbox, Clock clock, LongConsumer onTold) {
+  LeaseService(LeaseEffects outbox, ClosedLeases closed, Clock clock, LongConsumer onTold) {
     this.outbox = outbox;
+    this.closed = closed;
     this.clock = clock;
     this.onTold = onTold;
   }
@@ -119,6 +123,7 @@ final class LeaseService {
         for (ReleaseLeaseItem it : request.getReleaseLeases().getLeasesList()) {
           release(session, it.getInode(), it.getLease(), it.getClean());
         }
+        closed.end(session, request.getReleaseLeases().getAnswers());
         responder.ok();
       }
       case RECALL_NOT_MINE -> {
@@ -209,6 +214,17 @@ final class LeaseService {
           then.accept(reply.getLeaseGrant());
         });
     outbox.run(effects);
+  }
+
+  /** See {@link Lockd#releaseClosed}. */
+  void releaseClosed(Collection<Long> inodes, Set<LeaseMode> modes, Runnable then) {
+    Map<Long, List<Long>> bySession = new TreeMap<>();
+    for (long inode : inodes) {
+      for (long holder : table.holders(inode, modes)) {
+        bySession.computeIfAbsent(holder, first -> new ArrayList<>()).add(inode);
+      }
+    }
+    closed.ask(bySession, then);
   }
 
   /** See {@link Lockd#condemn}. */

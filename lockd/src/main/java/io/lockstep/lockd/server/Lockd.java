@@ -6,6 +6,7 @@ import io.lockstep.wire.message.LeaseGrant;
 import io.lockstep.wire.message.LeaseMode;
 import java.util.Collection;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Consumer;
 
 /**
@@ -120,6 +121,17 @@ public interface Lockd {
   default void holdBack(
       long set, Collection<Long> inodes, boolean force, Consumer<ErrorCode> then) {
     then.accept(ErrorCode.BUSY);
+  }
+
+  /**
+   * Asks the holders of these files to release their leases, unless a program has the file open
+   * (P20). Only from feature level 2 on.
+   *
+   * @param modes of the leases that are meant
+   * @param then runs when all holders have answered, or after a moment
+   */
+  default void releaseClosed(Collection<Long> inodes, Set<LeaseMode> modes, Runnable then) {
+    then.run();
   }
 
   // ---- snapshots

@@ -94,7 +94,9 @@ public final class LockdServer implements Lockd, RequestHandler, AutoCloseable {
             pushers,
             agent.clock(),
             stubborn -> outbox.enter(() -> endStubborn(stubborn)));
-    this.leases = new LeaseService(outbox, agent.clock(), directories::onTold);
+    this.leases =
+        new LeaseService(
+            outbox, new ClosedLeases(agent, pushers), agent.clock(), directories::onTold);
     this.admin = new AdminService(leases, directories, fileLocks, outbox, names, counters, agent);
   }
 
@@ -220,6 +222,11 @@ public final class LockdServer implements Lockd, RequestHandler, AutoCloseable {
     LeaseRequest asked = new LeaseRequest(session, inode, lease, mode, set, deadlineNs);
     inTerm(
         () -> leases.tryGrant(asked, then), code -> then.accept(LeaseGrant.getDefaultInstance()));
+  }
+
+  @Override
+  public void releaseClosed(Collection<Long> inodes, Set<LeaseMode> modes, Runnable then) {
+    inTerm(() -> leases.releaseClosed(inodes, modes, then), code -> then.run());
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.lockstep.metadata.catalogue;
 
+import io.lockstep.wire.message.OpenAhead;
 import io.lockstep.wire.message.ReclaimLeases;
 import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.Request;
@@ -36,6 +37,9 @@ public record NamedObjects(List<Long> inodes, List<Long> sets, long volume) {
       case GET_XATTR -> inode(r.getGetXattr().getInode());
       case LIST_XATTR -> inode(r.getListXattr().getInode());
       case OPEN_INODE -> inode(r.getOpenInode().getInode());
+      case OPEN_AHEAD ->
+          inodes(r.getOpenAhead().getFilesList().stream().map(OpenAhead.Item::getInode).toList());
+      case READ_DIRECTORIES -> inodes(r.getReadDirectories().getInodesList());
       case RENEW_SESSION -> inodes(r.getRenewSession().getOpenInodesList());
       case CREATE_INODE -> inode(r.getCreateInode().getParent());
       case REMOVE_ENTRY -> inode(r.getRemoveEntry().getParent());

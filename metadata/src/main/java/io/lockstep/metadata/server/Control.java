@@ -379,11 +379,14 @@ final class Control {
     quotas.onRenewed(session);
     RenewSession renewal = request.getRenewSession();
     openTable.tell(session, renewal.getOpenInodesList(), renewal.getOpenInodesComplete());
+    openTable.onKept(session, renewal.getKeptInodes());
     responder.reply(
         Reply.newBuilder()
             .setRenewSession(
                 RenewSessionReply.newBuilder()
                     .setLevel(ports.level())
+                    .setLeaseBudget(
+                        ports.level() < FeatureLevel.SECOND ? 0 : openTable.leaseBudget())
                     .setWantsOpenInodes(!openTable.isComplete(session))
                     .setLockdTerm(lockdTerm.getAsLong())
                     .addAllEpochs(board.epochsOf(sessions.volume(session)))

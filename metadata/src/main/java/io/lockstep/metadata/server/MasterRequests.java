@@ -19,6 +19,8 @@ final class MasterRequests {
           BodyCase.FIND_PATHS,
           BodyCase.GET_SET_CONFIGS,
           BodyCase.OPEN_INODE,
+          BodyCase.OPEN_AHEAD,
+          BodyCase.READ_DIRECTORIES,
           BodyCase.LIST_SNAPSHOTS,
           BodyCase.MEASURE_SNAPSHOT);
 

@@ -31,6 +31,28 @@ public interface FileContent {
   Descriptor newDescriptor(boolean direct);
 
   /**
+   * Whether the kernel may keep its pages at the open of this descriptor (P20). If not, it must
+   * empty them before it reads through the descriptor. Never blocks.
+   */
+  default boolean tryKeepPages(Descriptor descriptor) {
+    return false;
+  }
+
+  /** Announces a {@link #read} through this descriptor. */
+  default void beforeRead(Descriptor descriptor) {}
+
+  /** Announces a descriptor that may write, also through a mapping. */
+  default void onOpenedToWrite() {}
+
+  /**
+   * Runs a task, which must not block, when the present lease ends. Runs it at once if there is no
+   * lease, or if another task waits for that already.
+   */
+  default void atLeaseEnd(Runnable task) {
+    task.run();
+  }
+
+  /**
    * Reads at {@code offset} into the remaining bytes of {@code target}. Sees everything that any
    * mount wrote before. Returns the number of bytes: fewer than asked only at the end of the file,
    * 0 behind it.

@@ -71,6 +71,10 @@ final class InodeContent implements FileContent {
     return file;
   }
 
+  FileReads reads() {
+    return reads;
+  }
+
   @Override
   public long inode() {
     return file.buffer().inode();
@@ -79,6 +83,34 @@ final class InodeContent implements FileContent {
   @Override
   public Descriptor newDescriptor(boolean direct) {
     return new Descriptor(direct, file.losses().soFar().count());
+  }
+
+  @Override
+  public boolean tryKeepPages(Descriptor descriptor) {
+    boolean keeps =
+        file.pages().kept().tryKeep(descriptor)
+            && file.lease().isSetUnbroken()
+            && session.isLeaseValid();
+    if (keeps) {
+      file.lease().onRead();
+      session.counters().add(Counters.Phase.OPENS_WITH_PAGES);
+    }
+    return keeps;
+  }
+
+  @Override
+  public void beforeRead(Descriptor descriptor) {
+    file.pages().kept().onRead(descriptor);
+  }
+
+  @Override
+  public void onOpenedToWrite() {
+    file.pages().kept().onOpenedToWrite();
+  }
+
+  @Override
+  public void atLeaseEnd(Runnable task) {
+    file.lease().atEnd(task);
   }
 
   @Override

@@ -7,17 +7,21 @@ import io.lockstep.core.Times;
 import io.lockstep.replication.eagerlock.Mode;
 import io.lockstep.replication.leases.EagerLockHooks;
 import io.lockstep.replication.leases.FileLease;
+import io.lockstep.replication.leases.IdleLease;
 import io.lockstep.replication.leases.LeaseProposal;
 import io.lockstep.replication.leases.PiggybackedLeases;
 import io.lockstep.replication.members.FileId;
 import io.lockstep.replication.pages.CacheDropper;
+import io.lockstep.replication.pages.WaitingRequests;
 import io.lockstep.replication.reads.ObjectReads;
+import io.lockstep.replication.reads.WholeFiles;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.replication.session.Waits;
 import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.NewFile;
+import io.lockstep.wire.Gather;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.SessionEvents;
@@ -32,7 +36,9 @@ import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.QueryLease;
 import io.lockstep.wire.message.RecallLease;
 import io.lockstep.wire.message.RecallNotMine;
+import io.lockstep.wire.message.ReleaseClosed;
 import io.lockstep.wire.message.ReleaseLease;
+import io.lockstep.wire.message.ReleaseLeases;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SetAttributes;
@@ -73,6 +79,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   private final Engine engine;
   private final QuotaBudget quota;
   private final ObjectReads objects;
+  private final WholeFiles wholeFiles;
   private final ConcurrentHashMap<Long, Entry> entries = new ConcurrentHashMap<>();
   private volatile CacheDropper dropper = CacheDropper.NONE;
   private volatile LongConsumer attributesListener = inode -> {};
@@ -137,6 +144,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
             inode -> attributesListener.accept(inode),
             this::onConfigChanged);
     this.objects = new ObjectReads(this.session, engine.members);
+    this.wholeFiles = new WholeFiles(this.session, engine.members, lockSeam.coherence());
     begin(session);
     this.session.run(this::tick);
   }
@@ -178,7 +186,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
    */
   public @Nullable LeaseProposal propose(long inode, LeaseMode mode) {
     boolean known = inode != 0 && entries.containsKey(inode);
-    return known || !session.isLeaseValid() ? null : rides.propose(mode);
+    return known || !session.isLeaseValid() ? null : rides.propose(inode, mode);
   }
 
   /** The request with the proposal has failed. */
@@ -245,17 +253,39 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     return objects.read(object, offset, target);
   }
 
+  /** Whether the cluster lets this mount hold files and directories that it does not use (P20). */
+  public boolean hasLeaseBudget() {
+    return session.leaseBudget() > 0;
+  }
+
+  /** Fetches the bytes of these open files. See {@link WholeFiles#fetch}. */
+  public void fetch(List<Long> inodes) {
+    wholeFiles.fetch(inodes.stream().map(inode -> entries.get(inode).content.reads()).toList());
+  }
+
+  private void dropPages(long inode, WaitingRequests waiting, Runnable dropped) {
+    Entry entry = entries.get(inode);
+    if (engine.hooks.coherence().leavesPages(entry != null && entry.users > 0)) {
+      dropped.run();
+    } else {
+      dropper.drop(inode, waiting, dropped);
+    }
+  }
+
   private InodeContent create(long inode, long set) {
     return engine.open(
-        new FileId(inode, set),
-        (of, waiting, dropped) -> dropper.drop(of, waiting, dropped),
-        quota,
-        rides.base(),
-        () -> release(inode));
+        new FileId(inode, set), this::dropPages, quota, rides.base(inode), () -> release(inode));
   }
 
   private void release(long inode) {
-    entries.computeIfPresent(inode, (i, entry) -> new Entry(entry.content, entry.users - 1));
+    entries.computeIfPresent(
+        inode,
+        (i, entry) -> {
+          if (entry.users == 1) {
+            entry.content.file().pages().kept().onAllClosed();
+          }
+          return new Entry(entry.content, entry.users - 1);
+        });
   }
 
   /**
@@ -305,7 +335,8 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
           DumpLocksReply.Builder dump = DumpLocksReply.newBuilder();
           entries.forEach(
               (inode, entry) -> {
-                EagerLockRow row = entry.content.file().lease().row();
+                FileLease lease = entry.content.file().lease();
+                EagerLockRow row = entry.users == 0 && lease.idle().isKept() ? null : lease.row();
                 if (row != null) {
                   dump.addRows(row.toBuilder().setDescriptors(entry.users));
                 }
@@ -365,12 +396,18 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   }
 
   @Override
+  public void onLeaseBudget(int leases) {
+    session.onLeaseBudget(leases);
+  }
+
+  @Override
   public void onPush(Push push) {
     session.run(
         () -> {
           switch (push.getBodyCase()) {
             case RECALL_LEASE -> onRecall(push.getRecallLease());
             case QUERY_LEASE -> onQuery(push.getQueryLease());
+            case RELEASE_CLOSED -> onReleaseClosed(push.getReleaseClosed());
             case LEASE_CLEARED -> onCleared(push.getLeaseCleared());
             case QUOTA_ROOM -> quota.onRoom(push.getQuotaRoom());
             case SET_CONFIG -> engine.members.configs().learn(push.getSetConfig());
@@ -403,6 +440,23 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
       return;
     }
     tellNotMine(recall.getInode(), recall.getLease());
+  }
+
+  private void onReleaseClosed(ReleaseClosed asked) {
+    List<Entry> unused =
+        asked.getInodesList().stream()
+            .map(entries::get)
+            .filter(entry -> entry != null && entry.users == 0)
+            .toList();
+    Request answer =
+        Request.newBuilder()
+            .setReleaseLeases(ReleaseLeases.newBuilder().setAnswers(asked.getId()))
+            .build();
+    Gather<Boolean> released = new Gather<>(unused.size(), all -> tell(answer));
+    for (int i = 0; i < unused.size(); i++) {
+      Consumer<Boolean> part = released.part(i);
+      unused.get(i).content.file().lease().letGo(() -> part.accept(true));
+    }
   }
 
   private void onCleared(LeaseCleared cleared) {
@@ -449,6 +503,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
             file.onConfigChanged(config);
           }
         });
+    sweepKeptLeases();
   }
 
   // ---- time
@@ -464,6 +519,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     if (stale || nowNs - sweptNs >= SWEEP_NS) {
       sweptNs = nowNs;
       entries.values().forEach(entry -> sweep(entry, leftNs));
+      sweepKeptLeases();
     }
     for (FileWrites file : List.copyOf(engine.busy)) {
       if (file.isBusy()) {
@@ -487,6 +543,12 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     }
   }
 
+  private void sweepKeptLeases() {
+    IdleLease.sweep(
+        leases().stream().filter(lease -> lease.readable() != null).map(FileLease::idle).toList(),
+        session.leaseBudget());
+  }
+
   private void forget(FileLease lease) {
     entries.computeIfPresent(
         lease.file().inode(),
@@ -494,7 +556,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
           if (entry.users > 0) {
             return entry;
           }
-          rides.raise(lease.lastLease());
+          rides.onForgotten(id, lease.lastLease());
           entry.content.file().outdateAttributes();
           return null;
         });

@@ -22,10 +22,12 @@ import io.lockstep.wire.message.LeaseGrant;
 import io.lockstep.wire.message.LeaseMode;
 import io.lockstep.wire.message.ReclaimLeases;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -50,6 +52,8 @@ public final class FileLease implements LeaseChannel.Holder {
   private final FileId file;
   private final KernelPages pages;
   private final EagerLock lock;
+  private final IdleLease idle;
+  private final CatchUp catchUp = new CatchUp();
   private final Map<Long, LockOp<?>> ops = new HashMap<>();
   private final ArrayDeque<Supplier<List<LockEffect>>> events = new ArrayDeque<>();
   private LeaseUser user;
@@ -70,8 +74,10 @@ public final class FileLease implements LeaseChannel.Holder {
   /** The lease under which a read on a caller's thread may begin, and must end; null = none. */
   private volatile @Nullable ReadGrant readable;
 
-  /** When a caller's thread last read under the lease. The eager lock does not see such reads. */
-  private volatile long lastReadNs;
+  /** Runs when {@link #readable} ends. */
+  private final AtomicReference<@Nullable Runnable> atEnd = new AtomicReference<>();
+
+  private final List<Runnable> afterRelease = new ArrayList<>();
 
   /**
    * @param leaseBase the ids of its leases are above this one
@@ -89,8 +95,8 @@ public final class FileLease implements LeaseChannel.Holder {
     this.file = file;
     this.pages = pages;
     this.lock = new EagerLock(leaseBase, hooks.rules());
-    this.lastReadNs = session.nowNs();
-    this.expectsWriteUntilNs = lastReadNs;
+    this.idle = new IdleLease(session);
+    this.expectsWriteUntilNs = session.nowNs();
   }
 
   /** Sets what the lease protects. Called once, before the first operation. */
@@ -111,7 +117,27 @@ public final class FileLease implements LeaseChannel.Holder {
 
   /** By any thread. A caller reads under the lease, which is therefore not idle. */
   public void onRead() {
-    lastReadNs = session.nowNs();
+    idle.onRead();
+  }
+
+  public IdleLease idle() {
+    return idle;
+  }
+
+  /**
+   * By any thread. Runs a task when the lease ends: at once if there is none, or if another task
+   * waits for that already.
+   */
+  public void atEnd(Runnable task) {
+    if (!atEnd.compareAndSet(null, task) || (readable == null && atEnd.compareAndSet(task, null))) {
+      task.run();
+    }
+  }
+
+  /** By any thread. Whether a lease is held, and its set has been open since the grant. */
+  public boolean isSetUnbroken() {
+    ReadGrant held = readable;
+    return held != null && lockd.isOpenSince(file.set(), held.epoch);
   }
 
   public long lastLease() {
@@ -235,6 +261,7 @@ public final class FileLease implements LeaseChannel.Holder {
           List<LockEffect> effects =
               lock.onGranted(lease, Convert.token(grant.getToken()), grant.getEpoch());
           if (awaited) {
+            catchUp.onGranted(lock.held(), grant.getAttributes().getSize(), session.nowNs());
             grantedEpoch = grant.getEpoch();
             user.onGranted(grant.getAttributes(), lock.token(), lock.held() == Mode.EXCLUSIVE);
           }
@@ -267,6 +294,8 @@ public final class FileLease implements LeaseChannel.Holder {
     askedToRead = false;
     user.onReleased();
     event(() -> lock.onReleased(lease));
+    afterRelease.forEach(Runnable::run);
+    afterRelease.clear();
   }
 
   /**
@@ -278,6 +307,11 @@ public final class FileLease implements LeaseChannel.Holder {
   public boolean onRecall(long lease, boolean now) {
     if (!lock.knows(lease)) {
       return false;
+    }
+    long delayNs = catchUp.delayNs(lease, session.nowNs());
+    if (delayNs > 0 && hooks.coherence().letsReaderCatchUp()) {
+      session.schedule(delayNs, () -> onRecall(lease, now));
+      return true;
     }
     session.counters().add(Counters.Phase.RECALLS);
     if (now) {
@@ -328,6 +362,16 @@ public final class FileLease implements LeaseChannel.Holder {
   public void letGo() {
     if (lock.held() != null) {
       event(() -> lock.onRecall(lock.heldLease()));
+    }
+  }
+
+  /** As {@link #letGo()}. {@code then} runs when lockd has the lease back, or at once. */
+  public void letGo(Runnable then) {
+    if (lock.held() == null) {
+      then.run();
+    } else {
+      afterRelease.add(then);
+      letGo();
     }
   }
 
@@ -399,8 +443,16 @@ public final class FileLease implements LeaseChannel.Holder {
     if (held && (before == null || before.lease != lock.heldLease())) {
       readable = new ReadGrant(lock.heldLease(), grantedEpoch);
     } else if (!held && before != null) {
-      readable = null;
+      endReadable();
       pages.drop(() -> {});
+    }
+  }
+
+  private void endReadable() {
+    readable = null;
+    Runnable task = atEnd.getAndSet(null);
+    if (task != null) {
+      task.run();
     }
   }
 
@@ -412,6 +464,7 @@ public final class FileLease implements LeaseChannel.Holder {
       pages.waiters().remove(op);
       op.fail(fail.code());
     } else if (effect instanceof LockEffect.SendAcquire acquire) {
+      catchUp.onAsked(acquire.lease(), acquire.mode(), session.nowNs());
       lockd.acquire(this, acquire.lease(), acquire.mode());
     } else if (effect instanceof LockEffect.SendRelease release) {
       onSendRelease(release);
@@ -441,24 +494,15 @@ public final class FileLease implements LeaseChannel.Holder {
   private void onArmTimer(LockEffect.ArmTimer arm) {
     Runnable fire = () -> event(() -> lock.onTimer(arm.timer()));
     if (arm.kind() == TimerKind.IDLE) {
-      whenIdle(session.options().leaseIdleNs(), fire);
+      timer = idle.begin(this::mayKeep, () -> pages.dropFirst(fire));
     } else {
       timer = session.schedule(session.options().drainNs(), fire);
     }
   }
 
-  private void whenIdle(long delayNs, Runnable fire) {
-    timer =
-        session.schedule(
-            delayNs,
-            () -> {
-              long leftNs = lastReadNs + session.options().leaseIdleNs() - session.nowNs();
-              if (leftNs > 0) {
-                whenIdle(leftNs, fire);
-              } else {
-                pages.dropFirst(fire);
-              }
-            });
+  private boolean mayKeep() {
+    return lock.held() == Mode.SHARED
+        && hooks.coherence().keepsLease(pages.kept().isWritable(), isSetUnbroken());
   }
 
   /**
@@ -473,7 +517,7 @@ public final class FileLease implements LeaseChannel.Holder {
         && lock.held() == Mode.EXCLUSIVE) {
       unreleased = release.lease();
     }
-    readable = null;
+    endReadable();
     if (!release.clean()) {
       user.onUncleanEnd();
     }

@@ -1,6 +1,7 @@
 package io.lockstep.replication.leases;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.SetConfig;
 import io.lockstep.replication.eagerlock.Mode;
 import io.lockstep.replication.members.ConfigCache;
 import io.lockstep.replication.members.FileId;
@@ -17,7 +18,9 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -62,6 +65,12 @@ public final class LeaseChannel {
   public LeaseChannel(MountSession session, ConfigCache configs) {
     this.session = session;
     this.configs = configs;
+  }
+
+  /** By any thread. Whether the replica set has been open since this epoch. */
+  boolean isOpenSince(long set, long epoch) {
+    SetConfig config = configs.view(set).config();
+    return config.open() && config.reopenedEpoch() <= epoch;
   }
 
   // ---- acquire
@@ -234,13 +243,16 @@ public final class LeaseChannel {
       session.schedule(RETRY_NS, () -> sendReclaim(items, from, holders));
       return;
     }
+    Map<Long, Long> refused = new HashMap<>();
     for (ReclaimLeases.Item item : items.subList(from, to)) {
-      boolean refused =
-          !code.isOk() || reply.getReclaim().getRefusedList().contains(item.getInode());
-      if (refused) {
-        List.copyOf(holders.get()).stream()
-            .filter(holder -> holder.file().inode() == item.getInode())
-            .forEach(holder -> holder.onReclaimRefused(item.getLease()));
+      if (!code.isOk() || reply.getReclaim().getRefusedList().contains(item.getInode())) {
+        refused.put(item.getInode(), item.getLease());
+      }
+    }
+    for (Holder holder : refused.isEmpty() ? List.<Holder>of() : holders.get()) {
+      Long lease = refused.get(holder.file().inode());
+      if (lease != null) {
+        holder.onReclaimRefused(lease);
       }
     }
     if (to < items.size()) {

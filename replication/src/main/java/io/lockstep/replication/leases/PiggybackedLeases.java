@@ -3,9 +3,7 @@ package io.lockstep.replication.leases;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.wire.message.LeaseMode;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
@@ -22,7 +20,11 @@ public final class PiggybackedLeases {
   private final Map<Long, Long> recalled = new HashMap<>();
 
   @GuardedBy("lock")
-  private final Set<Long> proposed = new HashSet<>();
+  private final Map<Long, Long> inodesByProposal = new HashMap<>();
+
+  /** By inode: its open proposal, unless the file was used and forgotten since. */
+  @GuardedBy("lock")
+  private final Map<Long, Long> proposals = new HashMap<>();
 
   @GuardedBy("lock")
   private long era;
@@ -32,10 +34,18 @@ public final class PiggybackedLeases {
   private long base;
 
   public LeaseProposal propose(LeaseMode mode) {
+    return propose(0, mode);
+  }
+
+  /**
+   * @param inode of a file that is unknown here; 0 = the request creates it
+   */
+  public LeaseProposal propose(long inode, LeaseMode mode) {
     lock.lock();
     try {
       base++;
-      proposed.add(base);
+      inodesByProposal.put(base, inode);
+      proposals.put(inode, base);
       return new LeaseProposal(base, mode, era);
     } finally {
       lock.unlock();
@@ -47,6 +57,29 @@ public final class PiggybackedLeases {
     lock.lock();
     try {
       return base;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * As {@link #base()}, but later proposals for other files do not outdate the one for this file.
+   */
+  public long base(long inode) {
+    lock.lock();
+    try {
+      return proposals.getOrDefault(inode, base);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** As {@link #raise}. lockd may have replaced a proposed lease by one of those ids. */
+  public void onForgotten(long inode, long lastLease) {
+    lock.lock();
+    try {
+      proposals.remove(inode);
+      raise(lastLease);
     } finally {
       lock.unlock();
     }
@@ -66,7 +99,7 @@ public final class PiggybackedLeases {
   public boolean onRecall(long inode, long lease) {
     lock.lock();
     try {
-      if (!proposed.contains(lease)) {
+      if (!inodesByProposal.containsKey(lease)) {
         return false;
       }
       recalled.merge(inode, lease, Math::max);
@@ -97,8 +130,8 @@ public final class PiggybackedLeases {
     lock.lock();
     try {
       boolean good = proposal.era() == era && recalled.getOrDefault(inode, 0L) < proposal.lease();
-      proposed.remove(proposal.lease());
-      if (proposed.isEmpty()) {
+      proposals.remove(inodesByProposal.remove(proposal.lease()), proposal.lease());
+      if (inodesByProposal.isEmpty()) {
         recalled.clear();
       }
       return good;

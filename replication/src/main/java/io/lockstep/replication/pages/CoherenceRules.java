@@ -95,4 +95,43 @@ public class CoherenceRules {
   public boolean mustWaitForWrites() {
     return true;
   }
+
+  /** Whether the next open empties the kernel's pages after a drop was due (P20). */
+  public boolean distrustsPagesAfterDrop() {
+    return true;
+  }
+
+  /** The same after an open to write. */
+  public boolean distrustsPagesOfWriters() {
+    return true;
+  }
+
+  /**
+   * Whether an open counts as having emptied the pages only from its first read on. The kernel
+   * empties them after the answer, so a second open may return before that.
+   */
+  public boolean emptiesAtFirstRead() {
+    return true;
+  }
+
+  /** Whether the pages of a file may stay when its lease ends. The next open empties them. */
+  public boolean leavesPages(boolean open) {
+    return !open;
+  }
+
+  /**
+   * Whether an unused shared lease stays (P20).
+   *
+   * @param writable a descriptor may write: the kernel sends what it stores through a mapping when
+   *     the lease ends
+   * @param setUnbroken the replica set has been open since the grant, so it has lost no bytes
+   */
+  public boolean keepsLease(boolean writable, boolean setUnbroken) {
+    return !writable && setUnbroken;
+  }
+
+  /** Whether a reader that chases the end of a growing file may answer a recall late (P20). */
+  public boolean letsReaderCatchUp() {
+    return true;
+  }
 }

@@ -23,6 +23,7 @@ public final class KernelPages {
   private final CoherenceRules rules;
   private final long inode;
   private final CacheDropper caches;
+  private final KeptPages kept;
   private final Waiters waiters = new Waiters();
   private final WritesUnderWay writes = new WritesUnderWay();
 
@@ -46,6 +47,12 @@ public final class KernelPages {
     this.rules = rules;
     this.inode = inode;
     this.caches = caches;
+    this.kept = new KeptPages(rules);
+  }
+
+  /** By any thread. */
+  public KeptPages kept() {
+    return kept;
   }
 
   /** By any thread. The reads and writes of callers that wait for a lease. */
@@ -132,6 +139,7 @@ public final class KernelPages {
   }
 
   private void drop(long timeoutNs, Runnable dropped, Runnable late) {
+    kept.onDropDue();
     long before = uses.get();
     noteDropped(before, false);
     Runnable done =

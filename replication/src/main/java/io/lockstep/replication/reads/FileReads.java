@@ -51,6 +51,10 @@ public final class FileReads {
     return total;
   }
 
+  ReadSource source() {
+    return source;
+  }
+
   /** On the agent. The members have these bytes, which are the whole file at this version. */
   public void onWrittenWhole(long version, byte[] bytes) {
     quick.onWrittenWhole(version, bytes);

@@ -36,6 +36,7 @@ public final class MountSession {
   private volatile long leaseUntilNs;
 
   private volatile boolean ended;
+  private volatile int leaseBudget;
 
   public MountSession(
       Peer master, Agent agent, Times times, ReplicationOptions options, Waits waits) {
@@ -174,5 +175,14 @@ public final class MountSession {
 
   public void onEnded() {
     ended = true;
+  }
+
+  /** How many leases the mount may keep unused (P20); 0 below feature level 2. */
+  public int leaseBudget() {
+    return leaseBudget;
+  }
+
+  public void onLeaseBudget(int leases) {
+    leaseBudget = leases;
   }
 }

@@ -15,6 +15,8 @@ import java.util.concurrent.TimeUnit;
  * @param bufferBytesMax bytes buffered or in flight, of all files together
  * @param flushesInFlightMax write requests in flight to one replica set; 8 small ones count as one
  * @param drainNs after a recall, waiting operations of this mount may start for at most this long
+ * @param keepsLeases whether the shared lease of a file that is only read outlasts {@code
+ *     leaseIdleNs} (P20)
  */
 public record ReplicationOptions(
     boolean writeback,
@@ -24,7 +26,8 @@ public record ReplicationOptions(
     long postOpAgeMaxNs,
     long bufferBytesMax,
     int flushesInFlightMax,
-    long drainNs) {
+    long drainNs,
+    boolean keepsLeases) {
   public static final ReplicationOptions DEFAULT =
       new ReplicationOptions(
           true,
@@ -34,7 +37,8 @@ public record ReplicationOptions(
           TimeUnit.SECONDS.toNanos(10),
           64L << 20,
           16,
-          TimeUnit.SECONDS.toNanos(1));
+          TimeUnit.SECONDS.toNanos(1),
+          true);
 
   public ReplicationOptions {
     Check.that(leaseIdleNs > 0 && flushAgeNs > 0, "lease idle and flush age must be positive");
@@ -43,6 +47,28 @@ public record ReplicationOptions(
         "the buffer of %d bytes holds fewer than two requests",
         bufferBytesMax);
     Check.that(flushesInFlightMax > 0, "no flush may be in flight");
+  }
+
+  /** Options under which every idle lease is released. */
+  public ReplicationOptions(
+      boolean writeback,
+      long leaseIdleNs,
+      long flushAgeNs,
+      long postOpQuietNs,
+      long postOpAgeMaxNs,
+      long bufferBytesMax,
+      int flushesInFlightMax,
+      long drainNs) {
+    this(
+        writeback,
+        leaseIdleNs,
+        flushAgeNs,
+        postOpQuietNs,
+        postOpAgeMaxNs,
+        bufferBytesMax,
+        flushesInFlightMax,
+        drainNs,
+        false);
   }
 
   public ReplicationOptions withWriteback(boolean on) {
@@ -54,9 +80,11 @@ public record ReplicationOptions(
         postOpAgeMaxNs,
         bufferBytesMax,
         flushesInFlightMax,
-        drainNs);
+        drainNs,
+        keepsLeases);
   }
 
+  /** Every lease is released after this time without use, also that of a reader. */
   public ReplicationOptions withLeaseIdleNs(long idleNs) {
     return new ReplicationOptions(
         writeback,

@@ -12,6 +12,7 @@ import io.lockstep.fs.vfs.Threads;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.fs.vfs.VfsOptions;
 import io.lockstep.replication.client.ReplicationClient;
+import io.lockstep.replication.pages.CacheDropper;
 import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.simulation.world.Fibers;
 import io.lockstep.simulation.world.SimHost;
@@ -112,6 +113,11 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   /** What this run has done to the bytes of files, by name. */
   Map<String, Long> counters() {
     return files.counters();
+  }
+
+  /** Gives this run a kernel, which is told to drop pages. */
+  void cacheDropper(CacheDropper kernel) {
+    files.cacheDropper(kernel);
   }
 
   public long session() {
@@ -316,6 +322,13 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
         names.onRenewed(sentNs, lockdTerm, epochs);
         files.onRenewed(sentNs, lockdTerm, epochs);
         locks.onRenewed(sentNs, lockdTerm, epochs);
+      }
+    }
+
+    @Override
+    public void onLeaseBudget(int leases) {
+      if (isCurrent()) {
+        files.onLeaseBudget(leases);
       }
     }
 

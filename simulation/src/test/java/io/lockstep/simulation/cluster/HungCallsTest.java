@@ -105,6 +105,7 @@ class HungCallsTest {
         List.of(
             this::work,
             this::makeManyFiles,
+            this::readTree,
             this::share,
             this::recallBeforeTheGrant,
             this::clearLeases,
@@ -143,6 +144,14 @@ class HungCallsTest {
   private void makeManyFiles() {
     pass(2);
     programs.start(programs::makeManyFiles);
+    awaitPrograms();
+  }
+
+  /** The other mount has written it, so this one fetches ahead. */
+  private void readTree() {
+    rival.start(rival::makeTree);
+    awaitPrograms();
+    programs.start(programs::readTree);
     awaitPrograms();
   }
 

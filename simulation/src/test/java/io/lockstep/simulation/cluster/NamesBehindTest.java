@@ -264,7 +264,7 @@ class NamesBehindTest extends BehindCase {
     pass(1.5);
     run(first, () -> assertThat(read(first, "file")).isEqualTo("file"));
     assertThat(sent).doesNotContainKeys(BodyCase.OPEN_INODE, BodyCase.CLOSE_INODES);
-    pass(2);
+    pass(7);
     assertThat(sent).containsEntry(BodyCase.CLOSE_INODES, 1);
     assertThat(first.vfs().openInodes()).isEmpty();
   }

@@ -13,7 +13,9 @@ import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.OperationLog;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.LockAction;
 import io.lockstep.wire.message.Timestamp;
 import java.nio.ByteBuffer;
@@ -133,6 +135,41 @@ final class SystemCallPrograms {
       close(made.attributes().getInode(), made.handle());
     }
     run(Kind.FSYNCDIR, () -> vfs.fsyncDirectory(directory));
+  }
+
+  void makeTree() throws Outcome {
+    long top = vfs.makeDirectory(ROOT, root, name("tree"), 0755).getInode();
+    for (int i = 0; i < 3; i++) {
+      long directory = vfs.makeDirectory(ROOT, top, name(newName()), 0755).getInode();
+      long handle = files.create(ROOT, directory, name("file"), 0644, OpenMode.READ_WRITE).handle();
+      write(0, handle);
+      files.release(handle);
+    }
+  }
+
+  void readTree() throws Outcome {
+    readBelow(lookup("tree"));
+  }
+
+  private void readBelow(long directory) throws Outcome {
+    List<ByteString> entries = new ArrayList<>();
+    long listing = vfs.directories().open(directory);
+    run(
+        Kind.READDIR,
+        () ->
+            vfs.directories()
+                .read(listing, 2, false, (name, inode, type, next, more) -> entries.add(name)));
+    vfs.directories().release(listing);
+    for (ByteString entry : entries) {
+      Attributes found = get(Kind.LOOKUP, () -> vfs.lookup(directory, entry));
+      if (found.getType() == FileType.DIRECTORY) {
+        readBelow(found.getInode());
+      } else {
+        long handle = get(Kind.OPEN, () -> files.open(ROOT, found.getInode(), OpenMode.READ));
+        read(found.getInode(), handle);
+        close(found.getInode(), handle);
+      }
+    }
   }
 
   private void changeAttributes() throws Outcome {

@@ -38,6 +38,7 @@ import io.lockstep.storage.store.StoreFailure;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.PeerIdentity;
+import io.lockstep.wire.ReadBundle;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.WriteBundle;
@@ -399,6 +400,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
           responder.fail(ErrorCode.CLOSING, "the storage daemon is closing");
         }
       }
+      case READ_OBJECTS -> ReadBundle.unpack(request, payload, responder, this::serve);
       case WRITE_OBJECTS -> WriteBundle.unpack(request, payload, responder, this::serve);
       default -> serve(request, payload, responder);
     }

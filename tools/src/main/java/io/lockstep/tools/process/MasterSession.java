@@ -29,6 +29,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import java.util.function.IntSupplier;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -58,6 +59,7 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
   private volatile Consumer<SessionReply> onReopened;
   private volatile Supplier<? extends Collection<Long>> openInodes = List::of;
   private volatile Supplier<Optional<Totals>> activity = Optional::empty;
+  private volatile IntSupplier keptInodes = () -> 0;
 
   MasterSession(List<String> masters, PeerDirectory peers, Agent agent) {
     this.masters = List.copyOf(masters);
@@ -71,6 +73,7 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
     client.addListener(new Events(client));
     client.setOpenInodes(() -> openInodes.get());
     client.setActivity(() -> activity.get());
+    client.setKeptInodes(() -> keptInodes.getAsInt());
     return client;
   }
 
@@ -154,8 +157,9 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
     return client.ask(Handover.number(client, mutation.build()), timeoutNs);
   }
 
-  /** Sends these totals with each renewal, for {@code lockstep top}. */
-  void report(OperationLog operations) {
+  /** Sends these figures with each renewal, for {@code lockstep top} and the list of mounts. */
+  void report(OperationLog operations, IntSupplier kept) {
+    keptInodes = kept;
     activity = () -> Optional.of(Totals.sum(operations.totals().values()));
   }
 
@@ -231,6 +235,13 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
     public void onRenewed(long sentNs, long lockdTerm, List<SetEpoch> epochs) {
       if (isCurrent()) {
         listener.onRenewed(sentNs, lockdTerm, epochs);
+      }
+    }
+
+    @Override
+    public void onLeaseBudget(int leases) {
+      if (isCurrent()) {
+        listener.onLeaseBudget(leases);
       }
     }
 

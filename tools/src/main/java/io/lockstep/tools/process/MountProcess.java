@@ -178,7 +178,7 @@ public final class MountProcess {
     Vfs vfs = lifetime.closes(new Vfs(session, contents, locks, options, Threads.REAL, names));
     serve(session, vfs, new SessionUsers(names, files, locks, handover));
     renewCertificate(secret, transport, lifetime);
-    session.report(vfs.operations());
+    session.report(vfs.operations(), vfs.files()::keptInodes);
     MetricsPort.open(flags.metrics(), lifetime)
         .watch(new MountSampler(settings.source().volume(), vfs, files, agent));
     lifetime.closes(SlowOperations.watch(vfs, Fatal.INSTANCE));
@@ -430,6 +430,11 @@ public final class MountProcess {
       }
       files.onRenewed(sentNs, lockdTerm, epochs);
       locks.onRenewed(sentNs, lockdTerm, epochs);
+    }
+
+    @Override
+    public void onLeaseBudget(int leases) {
+      files.onLeaseBudget(leases);
     }
 
     @Override

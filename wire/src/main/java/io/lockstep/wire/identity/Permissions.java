@@ -41,6 +41,8 @@ public final class Permissions {
           STAT_FILESYSTEM,
           GET_QUOTA_ROOM,
           OPEN_INODE,
+          OPEN_AHEAD,
+          READ_DIRECTORIES,
           CLOSE_INODES,
           CREATE_INODE,
           REMOVE_ENTRY,
@@ -79,7 +81,7 @@ public final class Permissions {
 
       // objects, to storage daemons
       case WRITE_OBJECT, WRITE_OBJECTS, TRUNCATE_OBJECT, ALLOCATE_OBJECT -> MOUNT;
-      case READ_OBJECT, SEEK_OBJECT -> MOUNT;
+      case READ_OBJECT, READ_OBJECTS, SEEK_OBJECT -> MOUNT;
       case PRE_OP, CLEAR_DIRTY -> MOUNT_OR_MASTER;
       case SYNC_OBJECTS -> ALL_BUT_GUESTS;
       case STAT_OBJECT, LIST_MARKS, LIST_OBJECTS, HASH_OBJECT -> ALL_BUT_CLIENTS;

@@ -7,6 +7,7 @@ import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.core.Totals;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
@@ -15,6 +16,7 @@ import io.lockstep.wire.SessionEvents;
 import io.lockstep.wire.message.CloseSession;
 import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.Push;
+import io.lockstep.wire.message.RenewSession;
 import io.lockstep.wire.message.RenewSessionReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -32,6 +34,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.IntSupplier;
 import java.util.function.Supplier;
 
 /**
@@ -75,6 +78,7 @@ public final class MasterClient implements Peer, AutoCloseable {
 
   private volatile Supplier<? extends Collection<Long>> openInodes = List::of;
   private volatile Supplier<Optional<Totals>> activity = Optional::empty;
+  private volatile IntSupplier keptInodes = () -> 0;
   private volatile SessionRenewal renewal;
   private volatile long session;
   private volatile long origin;
@@ -127,6 +131,16 @@ public final class MasterClient implements Peer, AutoCloseable {
     activity = totals;
   }
 
+  /** Sets who counts the open inodes that no program has open (P20). */
+  public void setKeptInodes(IntSupplier count) {
+    keptInodes = count;
+  }
+
+  private void describe(RenewSession.Builder renewal) {
+    renewal.setKeptInodes(keptInodes.getAsInt());
+    activity.get().ifPresent(totals -> renewal.setActivity(Convert.message(totals, way.nowNs())));
+  }
+
   /** The id of the session; 0 = none was opened yet. */
   public long session() {
     return session;
@@ -158,7 +172,7 @@ public final class MasterClient implements Peer, AutoCloseable {
             times,
             opened.getSession(),
             () -> openInodes.get(),
-            () -> activity.get(),
+            this::describe,
             new RenewalListener());
     renewal = begun;
     origin = opened.getOrigin();
@@ -336,6 +350,7 @@ public final class MasterClient implements Peer, AutoCloseable {
     public void onRenewed(long sentNs, RenewSessionReply reply) {
       level = Math.max(level, reply.getLevel());
       way.leader().onMasters(reply.getMastersList());
+      listeners.forEach(listener -> listener.onLeaseBudget(reply.getLeaseBudget()));
       listeners.forEach(
           listener -> listener.onRenewed(sentNs, reply.getLockdTerm(), reply.getEpochsList()));
     }

@@ -2,8 +2,6 @@ package io.lockstep.wire.master;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Times;
-import io.lockstep.core.Totals;
-import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.RenewSession;
 import io.lockstep.wire.message.RenewSessionReply;
@@ -13,7 +11,7 @@ import java.util.ArrayDeque;
 import java.util.Collection;
 import java.util.Deque;
 import java.util.Iterator;
-import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -44,7 +42,10 @@ final class SessionRenewal {
   private final Times times;
   private final long session;
   private final Supplier<? extends Collection<Long>> openInodes;
-  private final Supplier<Optional<Totals>> activity;
+
+  /** Adds what people are shown of the session. */
+  private final Consumer<RenewSession.Builder> describe;
+
   private final Listener listener;
   private final Backoff backoff;
 
@@ -61,13 +62,13 @@ final class SessionRenewal {
       Times times,
       long session,
       Supplier<? extends Collection<Long>> openInodes,
-      Supplier<Optional<Totals>> activity,
+      Consumer<RenewSession.Builder> describe,
       Listener listener) {
     this.way = way;
     this.times = times;
     this.session = session;
     this.openInodes = openInodes;
-    this.activity = activity;
+    this.describe = describe;
     this.listener = listener;
     this.backoff = way.newBackoff();
   }
@@ -86,7 +87,7 @@ final class SessionRenewal {
   void send() {
     RenewSession body = toTell.isEmpty() ? RenewSession.getDefaultInstance() : toTell.peek();
     RenewSession.Builder renewal = body.toBuilder();
-    activity.get().ifPresent(totals -> renewal.setActivity(Convert.message(totals, way.nowNs())));
+    describe.accept(renewal);
     Request request = Request.newBuilder().setSession(session).setRenewSession(renewal).build();
     String address = way.leader().current();
     long sentNs = way.nowNs();

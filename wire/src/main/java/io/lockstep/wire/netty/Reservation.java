@@ -8,10 +8,10 @@ import io.lockstep.wire.message.Request;
 /**
  * What one request takes of a server's limits until its answer is sent. Immutable.
  *
- * @param requests 1, or the number of writes in a bundle
+ * @param requests 1, or the number of writes or reads in a bundle
  * @param bytes of the request, and the most that the payload of its answer can have
- * @param isRead whether it reads a file or lists a directory. Such a request never waits for a
- *     client, so it ends even while the server takes nothing more from its connection.
+ * @param isRead whether it reads a file or lists a directory. Such a request waits for no client
+ *     for long, so it ends even while the server takes nothing more from its connection.
  */
 record Reservation(int requests, long bytes, boolean isRead) {
   static final Reservation NONE = new Reservation(0, 0, false);
@@ -20,14 +20,20 @@ record Reservation(int requests, long bytes, boolean isRead) {
     int answer =
         switch (request.getBodyCase()) {
           case READ_OBJECT -> request.getReadObject().getLength();
+          case READ_OBJECTS -> Limits.PAYLOAD_BYTES_MAX;
           case PULL_OBJECT -> request.getPullObject().getLength();
           default -> 0;
         };
     long answerMax = Math.min(Integer.toUnsignedLong(answer), Limits.PAYLOAD_BYTES_MAX);
     int writes = Math.min(request.getWriteObjects().getPartsCount(), WriteBundle.WRITES_MAX);
+    int reads = Math.min(request.getReadObjects().getReadsCount(), Limits.AHEAD_MAX);
     return new Reservation(
-        Math.max(1, writes),
+        Math.max(1, writes + reads),
         request.getSerializedSize() + (long) payload.sizeBytes() + answerMax,
-        request.hasReadObject() || request.hasReadDirectory());
+        request.hasReadObject()
+            || request.hasReadObjects()
+            || request.hasReadDirectory()
+            || request.hasReadDirectories()
+            || request.hasOpenAhead());
   }
 }

@@ -1,6 +1,8 @@
 package io.lockstep.metadata.server.names;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Limits;
 import io.lockstep.lockd.server.Lockd;
 import io.lockstep.lockd.server.Master;
 import io.lockstep.metadata.catalogue.Catalogue;
@@ -19,11 +21,10 @@ import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.AttributesReply;
 import io.lockstep.wire.message.Delegation;
-import io.lockstep.wire.message.DirectoryEntry;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.GetAttributes;
+import io.lockstep.wire.message.LeaseMode;
 import io.lockstep.wire.message.NamesGrant;
-import io.lockstep.wire.message.ReadDirectoryReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionRecord;
@@ -39,7 +40,6 @@ import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 
 /**
  * Answers queries, each from one pinned state of the store.
@@ -67,6 +67,8 @@ public final class Queries {
   private final AtomicLong applied;
   private final QueryThreads threads;
   private final SnapshotReads snapshots;
+  private final LeasedListings listings;
+  private final OpensAhead opensAhead;
 
   /**
    * @param applied index of the newest state that can be read
@@ -87,6 +89,8 @@ public final class Queries {
     this.applied = applied;
     this.threads = threads;
     this.snapshots = new SnapshotReads(namespace);
+    this.listings = new LeasedListings(this::read, lockd, applied, threads);
+    this.opensAhead = new OpensAhead(log, namespace, openTable, lockd);
   }
 
   /** Called on any thread. */
@@ -104,7 +108,8 @@ public final class Queries {
   /**
    * One query on its way through the pool. Immutable.
    *
-   * @param settled whether the holder of the file has sent its size and times
+   * @param settled whether the holder of the file has sent its size and times; for a listing,
+   *     whether the holders were asked
    */
   private record Work(Request request, Consumer<Reply> then, boolean settled) {
     void fail(ErrorCode code, String message) {
@@ -121,10 +126,22 @@ public final class Queries {
 
   private void answer(Work work) {
     Request request = work.request;
-    if (request.getBodyCase() == Request.BodyCase.OPEN_INODE) {
-      open(work);
+    int ahead =
+        request.getOpenAhead().getFilesCount() + request.getReadDirectories().getInodesCount();
+    if (ahead > Limits.AHEAD_MAX) {
+      work.fail(ErrorCode.BAD_REQUEST, ahead + " inodes; expected up to " + Limits.AHEAD_MAX);
       return;
     }
+    switch (request.getBodyCase()) {
+      case OPEN_INODE -> open(work);
+      case OPEN_AHEAD -> opensAhead.open(request, work.then);
+      case READ_DIRECTORIES -> listings.readAhead(request, work.then);
+      default -> query(work);
+    }
+  }
+
+  private void query(Work work) {
+    Request request = work.request;
     NamesGrant.Builder grant = NamesGrant.newBuilder().setHeldElsewhere(work.settled);
     grant.setAsked(
         lockd.tryGrantNames(request.getSession(), asked(request), request.getNamesLease()));
@@ -139,9 +156,17 @@ public final class Queries {
       return;
     }
     if (reply.hasReadDirectory()) {
-      reply = withoutHeld(request.getSession(), reply);
-      if (applied.get() != before) {
-        reply = withoutChanged(reply, read(request));
+      reply = listings.withoutChanging(request, reply, before);
+      List<Long> written = LeasedListings.undescribed(reply.getReadDirectory());
+      boolean mayCache =
+          request.getReadDirectory().getWithAttributes()
+              && (grant.getAsked() || request.getNamesLease() == 0);
+      if (!written.isEmpty() && !work.settled && mayCache && isAtSecondLevel()) {
+        lockd.releaseClosed(
+            written,
+            Set.of(LeaseMode.EXCLUSIVE),
+            () -> execute(new Work(request, work.then, true)));
+        return;
       }
     }
     reply = withGrant(reply, grant);
@@ -192,30 +217,10 @@ public final class Queries {
     return any ? reply.toBuilder().setNames(grant).build() : reply;
   }
 
-  /** Removes the attributes of files that other sessions are changing from a directory listing. */
-  private Reply withoutHeld(long session, Reply listing) {
-    return withoutAttributes(
-        listing, FileType.REGULAR, file -> lockd.isHeldElsewhere(session, file.getInode()));
-  }
-
-  /** The same for files whose holders have reported and released since the listing was read. */
-  private static Reply withoutChanged(Reply listing, Reply again) {
-    Set<DirectoryEntry> same = Set.copyOf(again.getReadDirectory().getEntriesList());
-    return withoutAttributes(listing, FileType.REGULAR, file -> !same.contains(file));
-  }
-
-  private static Reply withoutAttributes(
-      Reply listing, FileType type, Predicate<DirectoryEntry> of) {
-    ReadDirectoryReply page = listing.getReadDirectory();
-    ReadDirectoryReply.Builder told = null;
-    for (int i = 0; i < page.getEntriesCount(); i++) {
-      DirectoryEntry entry = page.getEntries(i);
-      if (entry.hasAttributes() && entry.getType() == type && of.test(entry)) {
-        told = told == null ? page.toBuilder() : told;
-        told.getEntriesBuilder(i).clearAttributes();
-      }
+  private boolean isAtSecondLevel() {
+    try (KvStore.Snapshot state = log.snapshot()) {
+      return state != null && new Catalogue(state).level() >= FeatureLevel.SECOND;
     }
-    return told == null ? listing : listing.toBuilder().setReadDirectory(told).build();
   }
 
   /** See {@link Master#readForLease}. */
@@ -292,7 +297,7 @@ public final class Queries {
 
   /** Removes the attributes of directories that other sessions hold from a listing. */
   private static Reply withoutDelegated(KvReader state, long session, Reply reply) {
-    return withoutAttributes(
+    return LeasedListings.withoutAttributes(
         reply,
         FileType.DIRECTORY,
         entry -> !Delegations.ofOthers(state, session, Set.of(entry.getInode())).isEmpty());

@@ -1,6 +1,7 @@
 package io.lockstep.metadata.server.names;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
@@ -19,6 +20,7 @@ import io.lockstep.wire.message.ConfirmDead;
 import io.lockstep.wire.message.DeadRecord;
 import io.lockstep.wire.message.DeleteObjects;
 import io.lockstep.wire.message.ForgetTombstones;
+import io.lockstep.wire.message.LeaseMode;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -52,6 +54,7 @@ public final class Reaper {
   private static final int DEAD_AT_ONCE = 1024;
   private static final int WAKE_AT_ONCE = 1000;
   private static final int SETS_AT_ONCE = 16;
+  private static final long PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(20);
   private static final long CONDEMN_NS = TimeUnit.SECONDS.toNanos(15);
 
   private final MasterContext ports;
@@ -133,7 +136,13 @@ public final class Reaper {
     }
     orphanCursor = orphans.get(orphans.size() - 1);
     List<Long> taken = orphans.stream().filter(openTable::tryCondemn).toList();
+    if (taken.size() < orphans.size() && ports.level() >= FeatureLevel.SECOND) {
+      // A mount keeps a file open for as long as it keeps the lease (P20). The next pass takes it.
+      List<Long> open = orphans.stream().filter(inode -> !taken.contains(inode)).toList();
+      lockd.releaseClosed(open, Set.of(LeaseMode.SHARED, LeaseMode.EXCLUSIVE), () -> {});
+    }
     if (taken.isEmpty()) {
+      continueSoon();
       return;
     }
     collecting = true;
@@ -156,6 +165,19 @@ public final class Reaper {
             }
           });
     }
+  }
+
+  private void continueSoon() {
+    long started = run;
+    collecting = true;
+    ports.after(
+        PAUSE_NS,
+        () -> {
+          if (started == run) {
+            collecting = false;
+            tick();
+          }
+        });
   }
 
   /**

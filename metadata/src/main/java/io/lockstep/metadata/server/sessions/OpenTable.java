@@ -18,9 +18,17 @@ import java.util.concurrent.locks.ReentrantLock;
  * <p>Guarded by its own lock.
  */
 public final class OpenTable {
+  /** Unused leases of one mount, and of all. Each takes 3 KiB there, and 1 KiB here. */
+  private static final int MOUNT_LEASES_MAX = 8_192;
+
+  private static final int ALL_LEASES_MAX = 49_152;
+
   private static final class Session {
     final Set<Long> inodes = new HashSet<>();
     boolean complete;
+
+    /** How many of them no program had open at its last renewal (P20). */
+    int kept;
 
     /** What its predecessors had open. These count as open until it has reported all. */
     final Set<Long> inherited = new HashSet<>();
@@ -241,11 +249,33 @@ public final class OpenTable {
     }
   }
 
+  /** How many files each session may keep open and leased without using them (P20). */
+  public int leaseBudget() {
+    lock.lock();
+    try {
+      return Math.min(MOUNT_LEASES_MAX, ALL_LEASES_MAX / Math.max(1, sessions.size()));
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  public void onKept(long id, int count) {
+    lock.lock();
+    try {
+      Session session = sessions.get(id);
+      if (session != null) {
+        session.kept = Math.max(0, count);
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
   public int openCount(long id) {
     lock.lock();
     try {
       Session session = sessions.get(id);
-      return session == null ? 0 : session.inodes.size();
+      return session == null ? 0 : Math.max(0, session.inodes.size() - session.kept);
     } finally {
       lock.unlock();
     }

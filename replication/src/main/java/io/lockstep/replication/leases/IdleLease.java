@@ -1,0 +1,93 @@
+package io.lockstep.replication.leases;
+
+import io.lockstep.core.Agent;
+import io.lockstep.replication.session.MountSession;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides when the lease of one file has been unused for long enough. A reader's lease is then kept
+ * until it is recalled, or until {@link #sweep} ends it (P20).
+ *
+ * <p>Confined to the replication agent, but for what says otherwise.
+ */
+public final class IdleLease {
+  private final MountSession session;
+
+  /** When a caller's thread last read under the lease. The eager lock does not see such reads. */
+  private volatile long lastReadNs;
+
+  private Agent.Timer timer;
+  private BooleanSupplier mayKeep;
+
+  /** Ends the lease; null unless it is kept beyond its time. */
+  private @Nullable Runnable overdue;
+
+  IdleLease(MountSession session) {
+    this.session = session;
+    this.lastReadNs = session.nowNs();
+  }
+
+  /** By any thread. */
+  void onRead() {
+    lastReadNs = session.nowNs();
+  }
+
+  /** The lease has no owner any more. {@code end} runs unless the result is cancelled before. */
+  Agent.Timer begin(BooleanSupplier keeps, Runnable end) {
+    mayKeep = keeps;
+    timer = session.schedule(session.options().leaseIdleNs(), () -> onTimer(end));
+    return () -> {
+      timer.cancel();
+      overdue = null;
+    };
+  }
+
+  private void onTimer(Runnable end) {
+    long leftNs = lastReadNs + session.options().leaseIdleNs() - session.nowNs();
+    if (leftNs > 0) {
+      timer = session.schedule(leftNs, () -> onTimer(end));
+    } else if (session.options().keepsLeases()
+        && session.leaseBudget() > 0
+        && mayKeep.getAsBoolean()) {
+      overdue = end;
+    } else {
+      end.run();
+    }
+  }
+
+  public boolean isKept() {
+    return overdue != null;
+  }
+
+  /**
+   * Ends the kept leases that may no longer stay, and the least recently read ones beyond the
+   * budget.
+   *
+   * @param held all leases of a mount
+   */
+  public static void sweep(List<IdleLease> held, int budget) {
+    record Kept(IdleLease lease, long readNs) {}
+    held.stream()
+        .filter(each -> each.isKept() && !each.mayKeep.getAsBoolean())
+        .forEach(IdleLease::end);
+    if (held.size() > budget) {
+      held.stream()
+          .filter(IdleLease::isKept)
+          .map(each -> new Kept(each, each.lastReadNs))
+          .sorted(Comparator.comparingLong(Kept::readNs))
+          .limit(held.size() - budget)
+          .forEach(oldest -> oldest.lease.end());
+    }
+  }
+
+  private void end() {
+    Runnable end = overdue;
+    overdue = null;
+    if (end != null) {
+      end.run();
+    }
+  }
+}

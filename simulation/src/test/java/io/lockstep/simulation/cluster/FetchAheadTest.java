@@ -1,0 +1,159 @@
+package io.lockstep.simulation.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.fs.vfs.OpenMode;
+import io.lockstep.replication.pages.CoherenceRules;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.Request.BodyCase;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Supplier;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Tests what a walk through a tree costs, and that nothing fetched ahead is stale (P20). */
+class FetchAheadTest extends ReadersCase {
+  private static final int FILES = 3;
+
+  /** The directory and the file that a walk reaches last. */
+  private long last;
+
+  private long lastFile;
+  private String lastName;
+
+  private void makeTree(int directories) {
+    for (int d = 0; d < directories; d++) {
+      ByteString name = BehindCase.name("d" + d);
+      long made = on(writer, () -> writer.vfs().makeDirectory(ROOT, root, name, 0755)).getInode();
+      for (int f = 0; f < FILES; f++) {
+        write(writer, made, "f" + f, "old");
+      }
+    }
+    last = on(writer, () -> lastIn(root));
+    lastFile = on(writer, () -> lastIn(last));
+  }
+
+  private long lastIn(long directory) throws Outcome {
+    List<String> names = BehindCase.list(writer, directory);
+    lastName = names.get(names.size() - 1);
+    return writer.vfs().lookup(directory, BehindCase.name(lastName)).getInode();
+  }
+
+  /** The size and text of each file below a directory. */
+  private List<String> walk(long directory) throws Outcome {
+    List<String> seen = new ArrayList<>();
+    for (String name : BehindCase.list(reader, directory)) {
+      Attributes found = reader.vfs().lookup(directory, BehindCase.name(name));
+      if (found.getType() == FileType.DIRECTORY) {
+        seen.addAll(walk(found.getInode()));
+      } else {
+        seen.add(found.getSize() + " " + cat(found.getInode()));
+      }
+    }
+    return seen;
+  }
+
+  /** Walks until the answer to a request of this kind is under way. */
+  private Supplier<List<String>> walkUntil(BodyCase kind) {
+    pass(7);
+    holding = kind;
+    Supplier<List<String>> walk = begin(reader, () -> walk(root));
+    cluster.await("an answer", 5, () -> !held.isEmpty());
+    return walk;
+  }
+
+  @ParameterizedTest
+  @ValueSource(doubles = {0.2, 8})
+  void treeCostsFewMessages(double ageSeconds) {
+    start();
+    makeTree(30);
+    pass(ageSeconds);
+    assertThat(on(reader, () -> walk(root))).hasSize(30 * FILES).containsOnly("3 old");
+    assertThat(sent.values().stream().mapToInt(count -> count).sum()).as("%s", sent).isLessThan(30);
+  }
+
+  @Test
+  void guessesLeaveAnOpenFileToItsWriter() {
+    start();
+    makeTree(3);
+    on(writer, () -> writer.vfs().files().open(ROOT, lastFile, OpenMode.READ_WRITE));
+    pass(1);
+    on(reader, () -> BehindCase.list(reader, last));
+    assertThat(writer.counters()).containsEntry("leases_released", FILES - 1L);
+  }
+
+  @Test
+  void stoppedWriterDelaysAListingOnlyForAMoment() {
+    start();
+    makeTree(1);
+    pass(3);
+    writer.host().pause(3 * BehindCase.SECOND_NS);
+    long startNs = cluster.time().nowNs();
+    assertThat(on(reader, () -> BehindCase.list(reader, last))).hasSize(FILES);
+    assertThat(cluster.time().nowNs() - startNs).isBetween(200_000_000L, 300_000_000L);
+  }
+
+  @Test
+  void recallThatOvertakesAListingVoidsIt() {
+    start();
+    makeTree(3);
+    Supplier<List<String>> walk = walkUntil(BodyCase.READ_DIRECTORIES);
+    write(writer, last, "added", "new");
+    letGo();
+    assertThat(walk.get()).contains("3 new");
+  }
+
+  @Test
+  void recallThatOvertakesAGrantVoidsIt() {
+    start();
+    makeTree(1);
+    Supplier<List<String>> walk = walkUntil(BodyCase.OPEN_AHEAD);
+    write(writer, last, lastName, "longer");
+    letGo();
+    assertThat(walk.get()).contains("6 longer");
+  }
+
+  @ParameterizedTest(name = "mutant: {0}")
+  @ValueSource(booleans = {false, true})
+  void bytesCountOnlyUnderTheLeaseThatFetchedThem(boolean mutant) {
+    start(
+        !mutant
+            ? CoherenceRules.PRODUCTION
+            : new CoherenceRules() {
+              @Override
+              public boolean mayAnswer(long begun, long now) {
+                return true;
+              }
+            });
+    makeTree(1);
+    Supplier<List<String>> walk = walkUntil(BodyCase.READ_OBJECTS);
+    write(writer, last, lastName, "new");
+    assertThat(walk.get()).contains("3 new");
+    letGo();
+    pass(0.1);
+    pages.clear();
+    assertThat(on(reader, () -> cat(lastFile))).isEqualTo(mutant ? "old" : "new");
+  }
+
+  @Test
+  void failedGuessesFallBackToRealReads() {
+    start();
+    makeTree(3);
+    tamperReply =
+        reply ->
+            reply.hasReadObjects() || reply.hasReadDirectories()
+                ? Replies.failure(ErrorCode.IO_ERROR, "")
+                : reply;
+    assertThat(on(reader, () -> walk(root))).hasSize(3 * FILES).containsOnly("3 old");
+    assertThat(sent)
+        .containsKey(BodyCase.READ_OBJECTS)
+        .containsEntry(BodyCase.READ_OBJECT, 3 * FILES);
+  }
+}
