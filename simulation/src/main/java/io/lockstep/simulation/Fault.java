@@ -19,7 +19,7 @@ public enum Fault {
   STORAGE_KILL,
   /** A storage daemon's machine loses power, also in the middle of a step. */
   STORAGE_POWER,
-  /** All storage daemons lose power. */
+  /** All storage daemons lose power. With MASTER_KILL, the masters may die with them. */
   BLACKOUT,
   /** A process stands still for a while. */
   PAUSE,

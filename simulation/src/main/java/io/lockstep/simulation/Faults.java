@@ -254,6 +254,9 @@ final class Faults {
   private void blackout() {
     time.note("world", "all storage daemons lose power");
     cluster.storages().forEach(node -> node.kill(true));
+    if (kinds.contains(Fault.MASTER_KILL) && random.nextBoolean()) {
+      cluster.masters().nodes().forEach(this::killMaster);
+    }
   }
 
   private void pause(SimHost host) {

@@ -248,6 +248,11 @@ public final class FileLease implements LeaseChannel.Holder {
     return isAsked(lease) && lock.hasWaiting();
   }
 
+  /** Whether a write that began under this lease may still be sent, and count as done. */
+  public boolean mayFinishWrite(long lease) {
+    return hooks.coherence().finishesWrite(modeOf(lease) != null && session.isLeaseValid());
+  }
+
   /** The mode of this lease if it is held and valid, else null. */
   public @Nullable Mode modeOf(long lease) {
     return lock.heldLease() == lease && !lock.isLost() ? lock.held() : null;

@@ -27,6 +27,11 @@ public final class TransactionRunner {
 
     /** Takes the reply of a member. Called several times if the member is asked again. */
     default void onReply(Reply reply) {}
+
+    /** Whether the request needs a lease that has ended. It is then neither sent nor confirmed. */
+    default boolean hasLostItsLease() {
+      return false;
+    }
   }
 
   /**
@@ -114,6 +119,10 @@ public final class TransactionRunner {
   }
 
   private void send(TransactionEffect.Send send) {
+    if (message.hasLostItsLease()) {
+      run(transaction.onLeaseLost());
+      return;
+    }
     bundler.call(
         configs.view(set),
         send.member(),
@@ -127,6 +136,10 @@ public final class TransactionRunner {
     if (reply.hasConfig() && reply.getConfig().getSet() == set) {
       SetView view = configs.learn(reply.getConfig());
       newer = view == null ? null : view.config();
+    }
+    if (message.hasLostItsLease()) {
+      run(transaction.onLeaseLost());
+      return;
     }
     message.onReply(reply);
     run(transaction.onReply(send.round(), send.member(), codeOf(reply), newer));

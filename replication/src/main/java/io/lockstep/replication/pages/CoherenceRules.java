@@ -21,6 +21,14 @@ public class CoherenceRules {
   }
 
   /**
+   * Whether a write under way goes on (P13). The fence does not suffice: a new lockd knows no lease
+   * that expired before it began, and grants a file without dirty marks unsealed, at its old size.
+   */
+  public boolean finishesWrite(boolean leaseValid) {
+    return leaseValid;
+  }
+
+  /**
    * Whether a chunk that the mount has kept is still right: no other mount can have written, since
    * the lease is the same, and this one has not, since the version of its buffer is the same.
    */

@@ -187,6 +187,14 @@ public final class Transaction {
     return take();
   }
 
+  /** The lease under which the change began is no longer valid (P13). */
+  public List<TransactionEffect> onLeaseLost() {
+    if (phase != Phase.DONE) {
+      done(ErrorCode.IO_ERROR, true);
+    }
+    return take();
+  }
+
   public boolean isDone() {
     return phase == Phase.DONE;
   }

@@ -6,6 +6,7 @@ import io.lockstep.replication.eagerlock.LockEffect;
 import io.lockstep.replication.eagerlock.Result;
 import io.lockstep.replication.leases.FileLease;
 import io.lockstep.replication.members.FileId;
+import io.lockstep.replication.members.TransactionRunner;
 import io.lockstep.replication.members.Transactions;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.transaction.TransactionEffect;
@@ -92,7 +93,17 @@ final class WriteCycles {
       Consumer<TransactionEffect.Done> onDone) {
     transactions.run(
         file().set(),
-        (epoch, absent) -> request.apply(context(start.token(), start.cycle(), epoch, absent)),
+        new TransactionRunner.Message() {
+          @Override
+          public Request request(long epoch, List<Integer> absent) {
+            return request.apply(context(start.token(), start.cycle(), epoch, absent));
+          }
+
+          @Override
+          public boolean hasLostItsLease() {
+            return !lease.mayFinishWrite(start.lease());
+          }
+        },
         payload,
         onDone);
   }
