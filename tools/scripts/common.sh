@@ -42,12 +42,24 @@ has_libc_headers() { [[ -e /usr/include/dlfcn.h ]]; }
 any_jdk='openjdk-17-jdk-headless | openjdk-21-jdk-headless | openjdk-25-jdk-headless'
 need_build_tools() { need has_javac "$any_jdk"; need has_mvn maven; }
 need_mount_tools() { need has_libfuse2 libfuse2; need has_fusermount fuse3; }
+need_backup_tools() { need "has restic" restic; need "has setpriv" util-linux; }
 need_test_tools() {
+  need_backup_tools
   need has_fio fio; need has_rsync rsync; need has_sqlite3 sqlite3; need has_setfattr attr; need has_git git
   need has_filefrag e2fsprogs; need has_make make; need "has xz" xz-utils; need "has python3" python3
   need "has setfacl" acl; need has_setcap libcap2-bin
   # Faults of real processes: networks that are cut, disks that lose power, errors of disks by a preloaded shim.
   need has_iptables iptables; need has_tc iproute2; need has_mkfs_xfs xfsprogs; need has_gcc gcc; need has_libc_headers libc6-dev
+}
+
+# Puts SeaweedFS on the path, as an S3 server for the tests of backups. Debian has no package of it.
+install_s3_server() {
+  local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/lockstep/seaweedfs
+  export PATH=$PATH:$prefix/bin
+  ! has weed || return 0
+  has micromamba || die "please install SeaweedFS (weed), or micromamba, which gets it from conda-forge"
+  say "installing from conda-forge into $prefix: seaweedfs"
+  micromamba create -q -y -p "$prefix" -c conda-forge seaweedfs >&2 || die "micromamba could not install seaweedfs"
 }
 
 # Installs the packages in `missing`, and says which. Of "a | b", apt takes the first that it has.

@@ -360,6 +360,11 @@ public final class Mutants {
               "fs/src/test/java/io/lockstep/fs/vfs/SnapshotTreeTest.java",
               "mutantThatDoesNotAskAgainAfterAReadIsCaught"),
           new ByTest(
+              "P24",
+              "a mounted snapshot shows the stored ctime",
+              "fs/src/test/java/io/lockstep/fs/vfs/MountedSnapshotTest.java",
+              "writeUnderAClockThatIsBehindChangesTheCtime"),
+          new ByTest(
               "I12",
               "five decisions on when a map is durable and when a shared block is freed",
               "simulation/src/test/java/io/lockstep/simulation/disk/LayersFuzzTest.java",

@@ -90,7 +90,7 @@ public final class KernelCaches {
 
   /** The number that programs see of an inode. An {@link Answer} has it already. */
   public long shown(long inode) {
-    return shownInodes.of(inode);
+    return vfs.options().isSnapshot() ? ShownInodes.plain(inode) : shownInodes.of(inode);
   }
 
   /** To be called at the start of every request. */
@@ -275,7 +275,7 @@ public final class KernelCaches {
     if (mode.truncate()) {
       sizes.onTold(node, 0);
     }
-    if (looseSeconds > 0) {
+    if (looseSeconds > 0 && !vfs.options().isSnapshot()) {
       // The size that the kernel keeps may be older than a close on another mount.
       kernel.dropAttributes(node);
     }

@@ -23,6 +23,8 @@ final class Timeouts {
    */
   private static final double ROOT_SECONDS = 0.01;
 
+  private static final double LOOSE_ROOT_SECONDS = 1;
+
   /** The timeouts in the answer to a lookup. */
   record Entry(double nameSeconds, double attributeSeconds) {}
 
@@ -54,7 +56,7 @@ final class Timeouts {
 
   double ofStat(long node, Attributes shown) {
     if (looseSeconds > 0) {
-      return looseSeconds;
+      return node == Nodes.ROOT ? Math.min(looseSeconds, LOOSE_ROOT_SECONDS) : looseSeconds;
     }
     double seconds =
         isPlain(node) && !acls.mayHaveOther(node, shown.getAccessAcl())

@@ -12,6 +12,7 @@ import io.lockstep.wire.message.LeaseGrant;
 import io.lockstep.wire.message.LeaseMode;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** Gives access to the bytes of files. Any thread may call. */
@@ -68,6 +69,16 @@ public interface Contents {
       public int readObject(FileId object, long offset, ByteBuffer target) throws Outcome {
         return client.readObject(object, offset, target);
       }
+
+      @Override
+      public long seekObject(FileId object, long offset, boolean hole) throws Outcome {
+        return client.objects().seek(object, offset, hole);
+      }
+
+      @Override
+      public Map<Long, byte[]> readObjects(long set, Map<Long, Integer> sizes) throws Outcome {
+        return hasLeaseBudget() ? client.objects().readAll(set, sizes) : Map.of();
+      }
     };
   }
 
@@ -105,6 +116,18 @@ public interface Contents {
    * @param target gets 1 MiB at most
    */
   int readObject(FileId object, long offset, ByteBuffer target) throws Outcome;
+
+  /** The next data or hole in an object of a snapshot; {@link Long#MAX_VALUE} = there is none. */
+  default long seekObject(FileId object, long offset, boolean hole) throws Outcome {
+    return hole ? Long.MAX_VALUE : offset;
+  }
+
+  /**
+   * Reads whole objects of a snapshot, given with their sizes, in one message. May leave out any.
+   */
+  default Map<Long, byte[]> readObjects(long set, Map<Long, Integer> sizes) throws Outcome {
+    return Map.of();
+  }
 
   /** The attributes with the size and times of this mount, if it holds the file exclusively. */
   Attributes overlay(Attributes fromMaster);

@@ -27,6 +27,11 @@ public final class ShownInodes {
   /** Each region plus one; 0 = free. */
   private final AtomicLongArray regions = new AtomicLongArray(REGIONS);
 
+  /** For the mount of one snapshot: the number that the file has in the volume. */
+  public static long plain(long inode) {
+    return SnapshotTree.plain(inode);
+  }
+
   public long of(long inode) {
     if (!SnapshotTree.contains(inode)) {
       return inode;

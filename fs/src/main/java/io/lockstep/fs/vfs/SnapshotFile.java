@@ -11,6 +11,7 @@ import io.lockstep.wire.message.AttributesReply;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.SetAttributes;
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The bytes of a file as they were at a snapshot. They are in the file itself until somebody may
@@ -24,6 +25,21 @@ final class SnapshotFile implements FileContent {
   /** Asks the master which object has the bytes of the file as of the snapshot. */
   interface Place {
     long now() throws Outcome;
+
+    /** All bytes of the file if they were read together with other files, else null. */
+    default byte @Nullable [] readAhead() throws Outcome {
+      return null;
+    }
+
+    /** Whether the snapshot has a mount of its own. */
+    default boolean isMounted() {
+      return false;
+    }
+  }
+
+  /** A question to the members about an object. */
+  private interface Question {
+    long ask(FileId object) throws Outcome;
   }
 
   private final Place place;
@@ -66,41 +82,51 @@ final class SnapshotFile implements FileContent {
   }
 
   private void readWhole(long offset, ByteBuffer target) throws Outcome {
-    long asked = object;
+    byte[] whole = place.readAhead();
+    if (whole != null) {
+      target.put(whole, (int) offset, target.remaining());
+    } else if (ask(from -> contents.readObject(from, offset, target.duplicate()))
+        < target.remaining()) {
+      // The object had all bytes when the snapshot was made.
+      throw new Outcome(
+          ErrorCode.IO_ERROR, "object " + object + " has lost bytes that a snapshot needs");
+    }
+  }
+
+  /** Repeats the question until the answer is about the bytes of the snapshot. */
+  private long ask(Question question) throws Outcome {
     while (true) {
-      ByteBuffer part = target.duplicate();
-      ErrorCode failure = tryRead(asked, offset, part);
-      // P16: nobody was allowed to write that object before this answer, if it is still the same.
-      long now = place.now();
-      object = now;
-      if (now == asked) {
-        if (!failure.isOk()) {
-          throw new Outcome(failure, "object " + asked + ", which a snapshot needs");
+      long asked = object;
+      long answer;
+      try {
+        answer = question.ask(new FileId(asked, set));
+      } catch (Outcome e) {
+        if (isStillIn(asked)) {
+          throw new Outcome(e.code(), "object " + asked + ", which a snapshot needs");
         }
-        return;
+        continue;
       }
-      asked = now;
+      if (isStillIn(asked)) {
+        return answer;
+      }
     }
   }
 
-  /** A file that was truncated meanwhile gives an error, too. */
-  private ErrorCode tryRead(long from, long offset, ByteBuffer part) {
-    try {
-      contents.readObject(new FileId(from, set), offset, part);
-      // Bytes that are missing were lost: the object had all when the snapshot was made.
-      return part.hasRemaining() ? ErrorCode.IO_ERROR : ErrorCode.OK;
-    } catch (Outcome e) {
-      return e.code();
-    }
+  /** P16: if so, nobody was allowed to write that object before now. */
+  private boolean isStillIn(long asked) throws Outcome {
+    long now = place.now();
+    object = now;
+    return now == asked;
   }
 
-  /** Shows no hole but the end. */
   @Override
   public long seek(long offset, boolean hole) throws Outcome {
-    if (offset >= size) {
+    long found =
+        offset >= size ? size : Math.min(size, ask(in -> contents.seekObject(in, offset, hole)));
+    if (offset >= size || (!hole && found == size)) {
       throw new Outcome(ErrorCode.NO_SUCH_DEVICE_OR_ADDRESS, "the file ends at " + size);
     }
-    return hole ? size : offset;
+    return found;
   }
 
   @Override
@@ -133,6 +159,11 @@ final class SnapshotFile implements FileContent {
 
   private static Outcome readOnly() {
     return new Outcome(ErrorCode.READ_ONLY, "a snapshot cannot be changed");
+  }
+
+  @Override
+  public boolean tryKeepPages(Descriptor descriptor) {
+    return place.isMounted();
   }
 
   @Override

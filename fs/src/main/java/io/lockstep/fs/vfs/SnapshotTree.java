@@ -10,13 +10,23 @@ import io.lockstep.wire.message.DirectoryEntry;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.GetAttributes;
 import io.lockstep.wire.message.ListSnapshots;
+import io.lockstep.wire.message.LocateObjects;
+import io.lockstep.wire.message.LocateObjectsReply;
+import io.lockstep.wire.message.ReadDirectories;
+import io.lockstep.wire.message.ReadDirectoriesReply;
 import io.lockstep.wire.message.ReadDirectory;
 import io.lockstep.wire.message.ReadDirectoryReply;
+import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SnapshotRow;
+import io.lockstep.wire.message.Timestamp;
 import io.lockstep.wire.message.Walk;
 import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Serves {@code .snapshots} in the root of a volume: a directory with one entry for each snapshot,
@@ -31,7 +41,8 @@ import java.util.List;
  * <p>Programs see a shorter one ({@link ShownInodes}). {@code .snapshots} itself has the slot 0 and
  * the inode of the root, whose owner, times and extended attributes it shows.
  *
- * <p>Nothing is cached, and no lease is needed, because a snapshot never changes. Immutable.
+ * <p>No lease is needed, because a snapshot never changes. A mount of one snapshot has such a
+ * number as its root, and no {@code .snapshots}. Only that mount caches. Immutable.
  */
 final class SnapshotTree {
   static final ByteString NAME = ByteString.copyFromUtf8(".snapshots");
@@ -40,6 +51,8 @@ final class SnapshotTree {
   private static final int SLOT_MASK = 0x7FFF;
   private static final long INODE_MASK = (1L << SLOT_SHIFT) - 1;
   private static final int DIRECTORY_MODE = 0555;
+  private static final long CACHE_BYTES_MAX = 96 << 20;
+  private static final int NANOS = 1_000_000_000;
   private static final String READY = "READY";
   private static final ByteString SELF = ByteString.copyFromUtf8(".");
   private static final ByteString PARENT = ByteString.copyFromUtf8("..");
@@ -47,6 +60,8 @@ final class SnapshotTree {
   private final MasterCalls master;
   private final Contents contents;
   private final long root;
+  private final SnapshotCache cache;
+  private final SnapshotReadAhead ahead;
 
   /** The number of {@code .snapshots}. */
   private final long top;
@@ -55,7 +70,9 @@ final class SnapshotTree {
     this.master = master;
     this.contents = contents;
     this.root = root;
-    this.top = number(0, root);
+    this.top = number(0, plain(root));
+    this.cache = new SnapshotCache(contains(root) ? CACHE_BYTES_MAX : 0);
+    this.ahead = new SnapshotReadAhead(master, this::readAll);
   }
 
   // ---- numbers
@@ -83,8 +100,21 @@ final class SnapshotTree {
     return Request.newBuilder().setSnapshot(slot(inode));
   }
 
-  private static Attributes numbered(int slot, Attributes attributes) {
-    return attributes.toBuilder().setInode(number(slot, attributes.getInode())).build();
+  private Attributes numbered(int slot, Attributes attributes) {
+    Attributes.Builder shown = attributes.toBuilder().setInode(number(slot, attributes.getInode()));
+    return (contains(root) ? shown.setCtime(changeStamp(attributes)) : shown).build();
+  }
+
+  /**
+   * Backup programs trust an unchanged ctime, but a write leaves it alone if the writer's clock is
+   * behind. Each write after a snapshot has a new token, so the token goes into the nanoseconds
+   * (P24).
+   */
+  private static Timestamp changeStamp(Attributes file) {
+    long token = file.getSizeToken().getTerm() * 1_000_003 + file.getSizeToken().getSequence();
+    return file.getCtime().toBuilder()
+        .setNanos(Math.floorMod(file.getCtime().getNanos() + token, NANOS))
+        .build();
   }
 
   /** Refuses to change an inode in a snapshot. */
@@ -109,7 +139,14 @@ final class SnapshotTree {
   }
 
   Attributes lookup(long parent, ByteString name) throws Outcome {
+    SnapshotCache.Known known = cache.find(parent, name);
+    if (known != null) {
+      return known.entry().getAttributes();
+    }
     boolean above = name.equals(PARENT);
+    if (above && parent == root) {
+      return attributes(root);
+    }
     if (parent == top && above) {
       return ask(root).getAttributes();
     }
@@ -131,7 +168,17 @@ final class SnapshotTree {
     return numbered(slot(parent), found.get(0));
   }
 
+  /** Whether a listing has said that the inode has no extended attribute. */
+  boolean lacksXattrs(long inode) {
+    SnapshotCache.Known known = contains(inode) ? cache.find(inode) : null;
+    return known != null && known.entry().getLacksXattrs();
+  }
+
   Attributes attributes(long inode) throws Outcome {
+    SnapshotCache.Known known = cache.find(inode);
+    if (known != null) {
+      return known.entry().getAttributes();
+    }
     Attributes found = numbered(slot(inode), ask(inode).getAttributes());
     return inode == top
         ? found.toBuilder()
@@ -171,6 +218,31 @@ final class SnapshotTree {
     if (inode == top) {
       return listAll(cursor);
     }
+    if (cursor == 0 && contents.hasLeaseBudget()) {
+      listAhead(cache.unlistedBeside(inode));
+    }
+    ReadDirectoryReply page = cache.listing(inode, cursor);
+    if (page == null) {
+      page = fetch(inode, cursor, entriesMax);
+      cache.add(inode, cursor, page);
+    }
+    return page;
+  }
+
+  private void listAhead(List<Long> directories) throws Outcome {
+    if (directories.size() < 2) {
+      return;
+    }
+    ReadDirectories.Builder read = ReadDirectories.newBuilder();
+    directories.forEach(directory -> read.addInodes(plain(directory)));
+    Reply reply = master.ask(query(root).setReadDirectories(read).build());
+    for (ReadDirectoriesReply.Item item : reply.getReadDirectories().getLeasedList()) {
+      long directory = number(slot(root), item.getDirectory().getInode());
+      cache.add(directory, 0, shown(directory, item.getPage()));
+    }
+  }
+
+  private ReadDirectoryReply fetch(long inode, long cursor, int entriesMax) throws Outcome {
     ReadDirectory read =
         ReadDirectory.newBuilder()
             .setInode(plain(inode))
@@ -178,8 +250,10 @@ final class SnapshotTree {
             .setEntriesMax(entriesMax)
             .setWithAttributes(true)
             .build();
-    ReadDirectoryReply page =
-        master.ask(query(inode).setReadDirectory(read).build()).getReadDirectory();
+    return shown(inode, master.ask(query(inode).setReadDirectory(read).build()).getReadDirectory());
+  }
+
+  private ReadDirectoryReply shown(long inode, ReadDirectoryReply page) {
     int slot = slot(inode);
     long parent = plain(inode) == root ? top : number(slot, page.getParent());
     ReadDirectoryReply.Builder shown = page.toBuilder().clearEntries().setParent(parent);
@@ -214,11 +288,58 @@ final class SnapshotTree {
 
   /** Opens a regular file of a snapshot. */
   FileContent open(long inode) throws Outcome {
-    AttributesReply file = ask(inode);
+    SnapshotCache.Known known = cache.find(inode);
+    // Most bytes are still in the file itself. The first read finds out if not.
+    AttributesReply file =
+        known == null
+            ? ask(inode)
+            : AttributesReply.newBuilder()
+                .setAttributes(known.entry().getAttributes())
+                .setObject(plain(inode))
+                .build();
     if (file.getAttributes().getType() != FileType.REGULAR) {
       throw new Outcome(
           ErrorCode.INVALID_ARGUMENT, file.getAttributes().getType() + " has no content");
     }
-    return new SnapshotFile(() -> ask(inode).getObject(), contents, inode, file);
+    SnapshotFile.Place place =
+        new SnapshotFile.Place() {
+          @Override
+          public long now() throws Outcome {
+            return ask(inode).getObject();
+          }
+
+          @Override
+          public byte @Nullable [] readAhead() throws Outcome {
+            SnapshotCache.Known listed =
+                SnapshotPage.isSmall(file.getAttributes()) ? cache.find(inode) : null;
+            return listed == null ? null : ahead.read(listed.page(), inode);
+          }
+
+          @Override
+          public boolean isMounted() {
+            return contains(root);
+          }
+        };
+    return new SnapshotFile(place, contents, inode, file);
+  }
+
+  private Map<Long, byte[]> readAll(List<Attributes> files) throws Outcome {
+    Map<Long, Integer> sizes = new LinkedHashMap<>();
+    files.forEach(file -> sizes.put(plain(file.getInode()), (int) file.getSize()));
+    Map<Long, byte[]> read = contents.readObjects(files.get(0).getSet(), sizes);
+    if (read.isEmpty()) {
+      return Map.of();
+    }
+    LocateObjects locate = LocateObjects.newBuilder().addAllInodes(read.keySet()).build();
+    LocateObjectsReply now =
+        master.ask(query(root).setLocateObjects(locate).build()).getLocateObjects();
+    Map<Long, byte[]> unwritten = new HashMap<>();
+    for (int i = 0; i < locate.getInodesCount(); i++) {
+      long inode = locate.getInodes(i);
+      if (now.getObjects(i) == inode) {
+        unwritten.put(number(slot(root), inode), read.get(inode));
+      }
+    }
+    return unwritten;
   }
 }

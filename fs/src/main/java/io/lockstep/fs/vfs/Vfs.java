@@ -28,6 +28,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.LongAdder;
 
 /**
  * The operations on names, attributes and extended attributes of one volume. {@link #files} and
@@ -55,6 +56,7 @@ public final class Vfs implements AutoCloseable {
   private final Locks locks;
   private final KernelLoans loans;
   private final OperationLog operations = new OperationLog();
+  private final LongAdder binaryLinks = new LongAdder();
 
   /** A vfs without a cache of names: every answer comes from the master. */
   public Vfs(
@@ -172,7 +174,16 @@ public final class Vfs implements AutoCloseable {
   public ByteString readLink(long inode) throws Outcome {
     ReadLink read = ReadLink.newBuilder().setInode(SnapshotTree.plain(inode)).build();
     Request.Builder query = SnapshotTree.query(inode).setReadLink(read);
-    return master.ask(query.build()).getReadLink().getTarget();
+    ByteString target = master.ask(query.build()).getReadLink().getTarget();
+    if (!target.isValidUtf8()) {
+      binaryLinks.increment();
+    }
+    return target;
+  }
+
+  /** How often a link's target was read that is not UTF-8. Old versions of restic garble those. */
+  public long binaryLinks() {
+    return binaryLinks.sum();
   }
 
   public StatFilesystemReply statFilesystem() throws Outcome {

@@ -50,4 +50,13 @@ public record VfsOptions(
   public VfsOptions withRelatime(boolean value) {
     return new VfsOptions(volume, root, readOnly, operationNs, handlesMax, process, acls, value);
   }
+
+  /** The root of a vfs that serves a directory as it is in the snapshot with this slot. */
+  public static long rootInSnapshot(int slot, long directory) {
+    return SnapshotTree.number(slot, directory);
+  }
+
+  public boolean isSnapshot() {
+    return SnapshotTree.contains(root);
+  }
 }

@@ -5,6 +5,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.GetXattr;
@@ -77,7 +78,10 @@ final class Xattrs {
 
   List<ByteString> list(Caller caller, long inode) throws Outcome {
     ListXattr list = ListXattr.newBuilder().setInode(SnapshotTree.plain(inode)).build();
-    Reply reply = master.ask(SnapshotTree.query(inode).setListXattr(list).build());
+    Reply reply =
+        lookups.snapshots().lacksXattrs(inode)
+            ? Replies.OK
+            : master.ask(SnapshotTree.query(inode).setListXattr(list).build());
     List<ByteString> names = new ArrayList<>(reply.getListXattr().getNamesList());
     names.removeIf(name -> caller.getUid() != 0 && name.startsWith(TRUSTED));
     Attributes found = lookups.attributes(inode);

@@ -17,6 +17,8 @@ import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
 import io.lockstep.wire.message.TokenMessage;
 import java.nio.ByteBuffer;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
@@ -61,6 +63,16 @@ public final class MemoryContents implements Contents {
   public int readObject(FileId object, long offset, ByteBuffer target) throws Outcome {
     MemoryFile file = files.get(object.inode());
     return file == null ? 0 : file.read(offset, target);
+  }
+
+  @Override
+  public Map<Long, byte[]> readObjects(long set, Map<Long, Integer> sizes) throws Outcome {
+    Map<Long, byte[]> read = new HashMap<>();
+    for (long inode : sizes.keySet()) {
+      read.put(inode, new byte[sizes.get(inode)]);
+      readObject(new FileId(inode, set), 0, ByteBuffer.wrap(read.get(inode)));
+    }
+    return read;
   }
 
   private final class MemoryFile implements FileContent {

@@ -11,6 +11,7 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.AttributesReply;
 import io.lockstep.wire.message.ListSnapshotsReply;
+import io.lockstep.wire.message.LocateObjectsReply;
 import io.lockstep.wire.message.NamesGrant;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -154,6 +155,14 @@ final class MemoryMaster implements MasterPort {
     KvStore.Snapshot state = snapshots.get(request.getSnapshot());
     if (state == null) {
       return Replies.failure(ErrorCode.STALE_HANDLE, "no such snapshot");
+    }
+    if (request.hasLocateObjects()) {
+      LocateObjectsReply.Builder found = LocateObjectsReply.newBuilder();
+      request
+          .getLocateObjects()
+          .getInodesList()
+          .forEach(inode -> found.addObjects(kept.getOrDefault(inode, inode)));
+      return Reply.newBuilder().setLocateObjects(found).build();
     }
     Reply.Builder reply = namespace.query(state, request).toBuilder();
     if (reply.hasAttributes()) {

@@ -52,6 +52,9 @@ final class CloneOperations {
       return Replies.failure(
           ErrorCode.NOT_FOUND, "there is no volume named '" + request.getVolume() + "'");
     }
+    if (BackupOperations.isPartial(origin)) {
+      return BackupOperations.partial(origin);
+    }
     VolumeSnapshotsRecord all = catalogue.snapshots(origin.getVolume());
     for (CloneRecord known : all.getClonesList()) {
       if (known.getRequestId() == request.getRequestId()) {

@@ -132,6 +132,7 @@ public final class MasterState {
       case PUBLISH_VOLUME ->
           volumes.publish(state, operation.getPublishVolume().getVolume(), nowNs);
       case CHANGE_VOLUME -> volumes.change(state, operation.getChangeVolume());
+      case NOTE_BACKUP -> BackupOperations.note(state, operation.getNoteBackup(), nowNs);
       case CONFIGURE_VOLUME -> volumes.configure(state, operation.getConfigureVolume());
       case SET_HEAL_RATE -> {
         long rate = operation.getSetHealRate().getBytesPerSecond();
@@ -234,6 +235,9 @@ public final class MasterState {
     }
     if (Replies.isOk(checked)) {
       checked = VolumeAcls.checkMount(volume, open);
+    }
+    if (Replies.isOk(checked)) {
+      checked = BackupOperations.checkMount(volume, open);
     }
     if (!Replies.isOk(checked)) {
       return checked;

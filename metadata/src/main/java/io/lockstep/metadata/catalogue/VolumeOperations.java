@@ -95,6 +95,10 @@ public final class VolumeOperations {
     if (catalogue.level() >= FeatureLevel.SECOND) {
       volume.getOptionsBuilder().setAcl(true);
     }
+
+    if (add.hasOptions()) {
+      volume.mergeOptions(add.getOptions());
+    }
     if (add.hasRoot()) {
       volume.setRootDirectory(add.getRoot());
     }
@@ -313,6 +317,7 @@ public final class VolumeOperations {
         .addAllSets(catalogue.configs(volume))
         .setState(volume.getState().name())
         .setOptions(volume.getOptions())
+        .addAllBackups(volume.getBackupsList())
         .setCreatedMs(volume.getCreatedNs() / 1_000_000);
   }
 }

@@ -145,7 +145,10 @@ final class NamespaceQueries {
             .setType(dentry.type())
             .setCursor(dentry.position());
     if (withAttributes) {
-      entry.setAttributes(rows.inode(dentry.inode()).attributes());
+      Inode inode = rows.inode(dentry.inode());
+      entry
+          .setAttributes(inode.attributes())
+          .setLacksXattrs(state instanceof SnapshotView && inode.xattrBytes() == 0);
     }
     return entry.build();
   }

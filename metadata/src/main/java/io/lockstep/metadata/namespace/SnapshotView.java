@@ -81,6 +81,11 @@ public final class SnapshotView implements KvReader {
    * the snapshot.
    */
   List<byte[]> changedKeys(byte[] from, int max) {
+    return keptKeys(state, layers, from, max);
+  }
+
+  /** The same of what is kept for these snapshots. */
+  static List<byte[]> keptKeys(KvReader state, List<Long> layers, byte[] from, int max) {
     TreeSet<byte[]> keys = new TreeSet<>(Arrays::compareUnsigned);
     for (long layer : layers) {
       state.scan(

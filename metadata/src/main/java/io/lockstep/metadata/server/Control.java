@@ -295,6 +295,9 @@ final class Control {
         responder.reply(quotas.limit(volume, status.statFilesystem(volume)));
       }
       case GET_QUOTA_ROOM -> responder.reply(quotas.room(request.getSession()));
+      case NOTE_BACKUP ->
+          logFromSecondLevel(
+              LogOperation.newBuilder().setNoteBackup(request.getNoteBackup()), responder::reply);
       case CONFIGURE_VOLUME -> configure(request.getConfigureVolume(), responder);
       case REPORT_MEMBER ->
           reports.onReport(request.getSession(), request.getReportMember(), responder::reply);

@@ -22,6 +22,8 @@ final class MasterRequests {
           BodyCase.OPEN_AHEAD,
           BodyCase.READ_DIRECTORIES,
           BodyCase.LIST_SNAPSHOTS,
+          BodyCase.DIFF_SNAPSHOTS,
+          BodyCase.LOCATE_OBJECTS,
           BodyCase.MEASURE_SNAPSHOT);
 
   static final Set<BodyCase> MUTATIONS =
@@ -51,6 +53,7 @@ final class MasterRequests {
           BodyCase.GET_VOLUME,
           BodyCase.CHANGE_VOLUME,
           BodyCase.CONFIGURE_VOLUME,
+          BodyCase.NOTE_BACKUP,
           BodyCase.GET_QUOTA_ROOM,
           BodyCase.SET_HEAL_RATE,
           BodyCase.RAISE_LEVEL,

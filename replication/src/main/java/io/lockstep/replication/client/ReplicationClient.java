@@ -272,6 +272,11 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     }
   }
 
+  /** Reads objects of snapshots. */
+  public ObjectReads objects() {
+    return objects;
+  }
+
   private InodeContent create(long inode, long set) {
     return engine.open(
         new FileId(inode, set), this::dropPages, quota, rides.base(inode), () -> release(inode));

@@ -6,9 +6,16 @@ import io.lockstep.replication.members.Members;
 import io.lockstep.replication.members.ReadRunner;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.wire.Payload;
+import io.lockstep.wire.ReadBundle;
 import io.lockstep.wire.message.ReadObject;
+import io.lockstep.wire.message.ReadObjects;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SeekObject;
+import io.lockstep.wire.message.SeekObjectReply;
 import java.nio.ByteBuffer;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -67,5 +74,67 @@ public final class ObjectReads {
     } finally {
       bytes.release();
     }
+  }
+
+  /**
+   * The first offset of data, or of a hole, from {@code offset} on; {@link Long#MAX_VALUE} = none.
+   */
+  public long seek(FileId object, long offset, boolean hole) throws Outcome {
+    CompletableFuture<SeekObjectReply> answer = new CompletableFuture<>();
+    SeekObject.Builder seek = SeekObject.newBuilder().setOffset(offset).setHole(hole);
+    ReadRunner runner =
+        new ReadRunner(
+            session,
+            members,
+            object,
+            context -> Request.newBuilder().setSeekObject(seek.setContext(context)).build(),
+            0,
+            (code, reply, payload) -> {
+              payload.release();
+              if (code.isOk()) {
+                answer.complete(reply.getSeekObject());
+              } else {
+                answer.completeExceptionally(new Outcome(code, reply.getMessage()));
+              }
+            });
+    session.run(runner::start);
+    SeekObjectReply found = session.await(answer);
+    return found.hasOffset() ? found.getOffset() : Long.MAX_VALUE;
+  }
+
+  /** Reads whole objects, given with their sizes, in one message. Leaves out those that fail. */
+  public Map<Long, byte[]> readAll(long set, Map<Long, Integer> sizes) throws Outcome {
+    List<Long> inodes = List.copyOf(sizes.keySet());
+    CompletableFuture<Map<Integer, byte[]>> answer = new CompletableFuture<>();
+    ReadRunner runner =
+        new ReadRunner(
+            session,
+            members,
+            new FileId(inodes.get(0), set),
+            context -> {
+              ReadObjects.Builder bundle = ReadObjects.newBuilder();
+              for (long inode : inodes) {
+                bundle
+                    .addReadsBuilder()
+                    .setLength(sizes.get(inode))
+                    .setContext(context)
+                    .getContextBuilder()
+                    .setInode(inode);
+              }
+              return Request.newBuilder().setReadObjects(bundle).build();
+            },
+            0,
+            (code, reply, payload) -> answer.complete(ReadBundle.results(reply, payload)));
+    session.run(runner::start);
+    Map<Long, byte[]> whole = new HashMap<>();
+    session
+        .await(answer)
+        .forEach(
+            (index, bytes) -> {
+              if (bytes.length == sizes.get(inodes.get(index))) {
+                whole.put(inodes.get(index), bytes);
+              }
+            });
+    return whole;
   }
 }

@@ -56,6 +56,7 @@ public final class Main implements Callable<Integer> {
     COMMANDS.put("umount", UmountCommand.class);
     COMMANDS.put("volume", VolumeCommand.class);
     COMMANDS.put("snapshot", SnapshotCommand.class);
+    COMMANDS.put("backup", BackupCommand.class);
     COMMANDS.put("cluster", ClusterCommand.class);
     COMMANDS.put("client", ClientCommand.class);
     COMMANDS.put("join", MachineCommands.Join.class);

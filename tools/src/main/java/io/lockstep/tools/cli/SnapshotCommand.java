@@ -36,13 +36,14 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "snapshot",
     description = {
-      "Snapshots of a volume: create, list, info, delete, revert, clone, schedule.",
+      "Snapshots of a volume: create, list, info, diff, delete, revert, clone, schedule.",
       "Each mount shows them in the directory .snapshots of the volume, which ls does not list."
     },
     subcommands = {
       SnapshotCommand.Create.class,
       SnapshotCommand.ListAll.class,
       SnapshotCommand.Describe.class,
+      SnapshotDiffCommand.class,
       SnapshotCommand.Delete.class,
       SnapshotCommand.Revert.class,
       SnapshotCloneCommand.class,

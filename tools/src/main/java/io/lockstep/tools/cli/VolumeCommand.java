@@ -10,6 +10,7 @@ import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.Table;
 import io.lockstep.tools.cli.output.WideOption;
 import io.lockstep.tools.cli.output.Words;
+import io.lockstep.tools.cli.views.BackupViews;
 import io.lockstep.tools.cli.views.LockViews;
 import io.lockstep.tools.cli.views.VolumeViews;
 import io.lockstep.tools.cli.views.VolumeViews.VolumeView;
@@ -163,6 +164,7 @@ final class VolumeCommand extends CommandGroup {
         VolumeRow row = volume.name().find(connection);
         if (!output.isJson()) {
           VolumeViews.table(List.of(row), wide).print(output.out());
+          row.getBackupsList().forEach(each -> output.out().println(BackupViews.line(each)));
           output.out().println("created " + Words.time(row.getCreatedMs()) + "\n");
         }
         VolumeView view = VolumeView.of(row);

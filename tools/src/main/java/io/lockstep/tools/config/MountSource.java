@@ -7,26 +7,31 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * What to mount: {@code VOLUME[/SUBDIR]}, or as mount(8) and fstab name it, {@code
+ * What to mount: {@code VOLUME[@SNAPSHOT][/SUBDIR]}, or as mount(8) and fstab name it, {@code
  * HOST[:PORT][,...]:[/]VOLUME[/SUBDIR]}. Immutable.
  *
  * @param text as it was given
  * @param masters host:port of each master; none if the text names no host
  * @param volume the volume's name
  * @param directory the names on the way from the volume's root to the directory to mount
+ * @param snapshot its name; empty = the volume as it is
  */
 public record MountSource(
-    String text, List<String> masters, String volume, List<String> directory) {
+    String text, List<String> masters, String volume, List<String> directory, String snapshot) {
 
   public MountSource {
     masters = List.copyOf(masters);
     directory = List.copyOf(directory);
   }
 
+  public MountSource(String text, List<String> masters, String volume, List<String> directory) {
+    this(text, masters, volume, directory, "");
+  }
+
   /** Does not check the name of the volume. */
   public static MountSource parse(String text) throws UserError {
-    // Hosts and directories may have colons, but no host has a slash and no volume a colon.
-    int hostsEnd = text.split("/", -1)[0].lastIndexOf(':');
+    // Only the volume cannot have a colon, and no host has a slash or an @.
+    int hostsEnd = text.split("[/@]", -1)[0].lastIndexOf(':');
     List<String> masters = new ArrayList<>();
     if (hostsEnd >= 0) {
       for (String host : text.substring(0, hostsEnd).split(",", -1)) {
@@ -40,7 +45,12 @@ public record MountSource(
           "\"%s\" names no volume: expected VOLUME[/DIRECTORY] or HOST[,HOST]:/VOLUME[/DIRECTORY]",
           text);
     }
-    return new MountSource(text, masters, names.get(0), names.subList(1, names.size()));
+    String[] first = names.get(0).split("@", 2);
+    String snapshot = first.length == 1 ? "" : first[1];
+    if (first.length == 2 && snapshot.isEmpty()) {
+      throw UserError.misuse("\"%s\" names no snapshot: expected VOLUME@SNAPSHOT", text);
+    }
+    return new MountSource(text, masters, first[0], names.subList(1, names.size()), snapshot);
   }
 
   private static String address(String host) throws UserError {

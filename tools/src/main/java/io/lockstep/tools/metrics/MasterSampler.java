@@ -3,11 +3,13 @@ package io.lockstep.tools.metrics;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Agent;
 import io.lockstep.core.MemberMode;
+import io.lockstep.metadata.catalogue.BackupOperations;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.RequestTallies;
 import io.lockstep.wire.Responder;
+import io.lockstep.wire.message.BackupRow;
 import io.lockstep.wire.message.ClusterStatus;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
@@ -89,6 +91,9 @@ public record MasterSampler(RequestHandler master, RequestTallies requests, Agen
       Labels labels = Labels.of("volume", volume.getName());
       sample.put(Metric.VOLUME_BYTES, labels, volume.getBytes());
       sample.put(Metric.VOLUME_INODES, labels, volume.getInodes());
+      volume
+          .getBackupsList()
+          .forEach(row -> putBackup(sample, labels.add("target", row.getTarget()), row));
       for (SetConfigMessage set : volume.getSetsList()) {
         Labels ofSet = labels.add("set", Long.toString(set.getSet()));
         long inStep =
@@ -99,6 +104,15 @@ public record MasterSampler(RequestHandler master, RequestTallies requests, Agen
         sample.put(Metric.REPLICAS, ofSet, volume.getReplicas());
         sample.put(Metric.REPLICAS_IN_STEP, ofSet, set.getOpen() ? inStep : 0);
       }
+    }
+  }
+
+  private static void putBackup(Sample sample, Labels labels, BackupRow row) {
+    long nowMs = System.currentTimeMillis();
+    sample.put(Metric.BACKUP_FAILED, labels, !row.getFailure().isEmpty());
+    sample.put(Metric.BACKUP_OVERDUE, labels, BackupOperations.isOverdue(row, nowMs));
+    if (row.getSucceededMs() != 0) {
+      sample.put(Metric.BACKUP_AGE_SECONDS, labels, (nowMs - row.getSucceededMs()) / 1000);
     }
   }
 

@@ -28,6 +28,10 @@ enum Metric {
   STORAGE_ALIVE(Type.GAUGE, "1 if the leader hears the storage daemon, else 0."),
   VOLUME_BYTES(Type.GAUGE, "The size of the files of the volume."),
   VOLUME_INODES(Type.GAUGE, "Files and directories of the volume."),
+  BACKUP_AGE_SECONDS(
+      Type.GAUGE, "The time since the last complete backup. Absent before the first."),
+  BACKUP_FAILED(Type.GAUGE, "1 if the last run of this backup has failed, else 0."),
+  BACKUP_OVERDUE(Type.GAUGE, "1 if a scheduled backup is late by half its interval, else 0."),
   REPLICAS(Type.GAUGE, "The replicas that the set should have."),
   REPLICAS_IN_STEP(
       Type.GAUGE, "The replicas of the set that are in step and whose daemon is heard.");

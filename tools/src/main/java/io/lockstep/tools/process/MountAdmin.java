@@ -18,6 +18,7 @@ import io.lockstep.wire.netty.Identity;
 import io.lockstep.wire.netty.NettyServer;
 import io.lockstep.wire.netty.ServerOptions;
 import java.io.IOException;
+import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
@@ -86,7 +87,10 @@ final class MountAdmin implements RequestHandler, AutoCloseable {
           .setAgeMs(Math.max(0, TimeUnit.NANOSECONDS.toMillis(nowNs - operation.startNs())))
           .setPhase(operation.phase());
     }
-    return reply.build();
+    vfs.operations()
+        .totals()
+        .forEach((kind, totals) -> reply.putFailed(kind.toUpperCase(Locale.ROOT), totals.failed()));
+    return reply.setBinaryLinks(vfs.binaryLinks()).build();
   }
 
   private void dumpLocks(Responder responder) {

@@ -6,6 +6,7 @@ import io.lockstep.fs.fuse.MountOptions;
 import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.Entries;
+import io.lockstep.tools.config.MountSettings;
 import io.lockstep.tools.config.Quantity;
 import io.lockstep.wire.HostPort;
 import java.nio.file.Path;
@@ -44,6 +45,9 @@ public record MountFlags(
   /** How late names and attributes may be with cache=loose. open(2) sees changes at once. */
   private static final double LOOSE_SECONDS = 1;
 
+  /** How long the kernel keeps names and attributes of a snapshot, which never change. */
+  private static final double SNAPSHOT_SECONDS = 3600;
+
   private static final Set<String> KERNEL =
       Set.of(
           "noexec", "exec", "nosuid", "suid", "nodev", "dev", "noatime", "atime", "sync",
@@ -75,6 +79,19 @@ public record MountFlags(
           + "lease-idle=TIME, metrics=[HOST:]PORT, "
           + String.join(", ", KERNEL.stream().sorted().toList())
           + ", and those of fstab";
+
+  /** A snapshot is read-only whatever the options say, because mount(8) passes rw by default. */
+  static MountFlags of(MountSettings settings) throws UserError {
+    MountFlags flags = parse(settings.directory(), settings.options());
+    return settings.source().snapshot().isEmpty()
+        ? flags
+        : new MountFlags(
+            flags.mount.withReadOnly(true).withKeepSeconds(SNAPSHOT_SECONDS),
+            flags.client,
+            flags.metrics,
+            flags.handover,
+            false);
+  }
 
   public static MountFlags parse(Path mountPoint, List<String> options) throws UserError {
     MountOptions mount = MountOptions.at(mountPoint);

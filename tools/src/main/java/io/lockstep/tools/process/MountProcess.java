@@ -1,6 +1,5 @@
 package io.lockstep.tools.process;
 
-import com.google.protobuf.ByteString;
 import io.lockstep.core.Agent;
 import io.lockstep.core.AgentThread;
 import io.lockstep.core.ErrorCode;
@@ -33,19 +32,14 @@ import io.lockstep.tools.records.ProcessIdentity;
 import io.lockstep.tools.records.ReadyFile;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerDirectory;
-import io.lockstep.wire.Replies;
 import io.lockstep.wire.SessionEvents;
 import io.lockstep.wire.identity.Role;
-import io.lockstep.wire.message.Attributes;
-import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.GetVolume;
 import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.Push;
-import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SetEpoch;
-import io.lockstep.wire.message.Walk;
 import io.lockstep.wire.netty.ClientLimits;
 import io.lockstep.wire.netty.ClientOptions;
 import io.lockstep.wire.netty.Credentials;
@@ -109,7 +103,7 @@ public final class MountProcess {
    */
   public static void start(MountSettings settings, Path state, MountParts parts, Lifetime lifetime)
       throws IOException, UserError, Outcome {
-    MountFlags flags = MountFlags.parse(settings.directory(), settings.options());
+    MountFlags flags = MountFlags.of(settings);
     new MountProcess(settings, flags, parts, null).run(state, lifetime);
   }
 
@@ -117,7 +111,7 @@ public final class MountProcess {
   public static void takeOver(
       MountSettings settings, Path state, Handover.Descriptors inherited, Lifetime lifetime)
       throws UserError {
-    MountFlags flags = MountFlags.parse(settings.directory(), settings.options());
+    MountFlags flags = MountFlags.of(settings);
     MountProcess process = new MountProcess(settings, flags, MountParts.PRODUCTION, inherited);
     try {
       process.run(state, lifetime);
@@ -257,7 +251,8 @@ public final class MountProcess {
   }
 
   private VfsOptions options(MasterSession session, SessionReply opened) throws UserError, Outcome {
-    long root = inherited == null ? root(session, opened) : handover.root();
+    long root =
+        inherited == null ? MountRoot.find(settings.source(), session, opened) : handover.root();
     VfsOptions options =
         VfsOptions.of(opened.getVolume(), root)
             .withAcls(opened.getAcls())
@@ -312,33 +307,6 @@ public final class MountProcess {
       }
       throw e;
     }
-  }
-
-  /** The inode of the directory to mount. */
-  private long root(MasterSession session, SessionReply opened) throws UserError, Outcome {
-    List<String> names = settings.source().directory();
-    if (names.isEmpty()) {
-      return opened.getRoot();
-    }
-    Walk.Builder walk = Walk.newBuilder().setInode(opened.getRoot());
-    names.forEach(name -> walk.addNames(ByteString.copyFromUtf8(name)));
-    Reply reply =
-        session.askAny(Request.newBuilder().setWalk(walk).build(), Times.DEFAULT.operationNs());
-    if (Replies.code(reply) == ErrorCode.NOT_FOUND
-        || Replies.code(reply) == ErrorCode.NOT_DIRECTORY) {
-      throw noDirectory(names);
-    }
-    Attributes found = Replies.orThrow(reply).getWalk().getFound(names.size() - 1);
-    if (found.getType() != FileType.DIRECTORY) {
-      throw noDirectory(names);
-    }
-    return found.getInode();
-  }
-
-  private UserError noDirectory(List<String> names) {
-    return UserError.failed(
-        "no directory \"%s\" in volume \"%s\"",
-        String.join("/", names), settings.source().volume());
   }
 
   private void mount(Vfs vfs, Lifetime lifetime) throws IOException, UserError {

@@ -40,17 +40,13 @@ public final class BackgroundMount {
     Path mounts = MountRecord.directory(state);
     PrivateDirectory.make(mounts);
     Path log = logFile(settings, mounts);
-    Path errors = log.resolveSibling(log.getFileName() + ".err");
     Path ready =
         settings.readyFile() == null
             ? Files.createTempFile(mounts, "wait", ".ready")
             : settings.readyFile();
     Files.deleteIfExists(ready);
     try {
-      ProcessBuilder builder = new ProcessBuilder(command(launcher, settings, log, ready));
-      leaveWorkingDirectory(builder);
-      Process child = builder.redirectErrorStream(true).redirectOutput(errors.toFile()).start();
-      await(child, ready, errors, settings.waitNs() + READY_SLACK_NS);
+      Process child = launch(launcher, settings, log, ready);
       // If this process ends before, the mount's stdin ends, and the mount with it. Signals alone
       // would not do: Ctrl-C does not reach the mount's session.
       try (OutputStream stdin = child.getOutputStream()) {
@@ -62,6 +58,28 @@ public final class BackgroundMount {
         Files.deleteIfExists(ready);
       }
     }
+  }
+
+  /**
+   * Starts a mount that ends with this process, or when its stdin is closed. Returns when it
+   * answers.
+   *
+   * @param settings with a ready file and a log file
+   */
+  public static Process startTied(Path launcher, MountSettings settings)
+      throws IOException, UserError {
+    Files.deleteIfExists(settings.readyFile());
+    return launch(launcher, settings, settings.logFile(), settings.readyFile());
+  }
+
+  private static Process launch(Path launcher, MountSettings settings, Path log, Path ready)
+      throws IOException, UserError {
+    Path errors = log.resolveSibling(log.getFileName() + ".err");
+    ProcessBuilder builder = new ProcessBuilder(command(launcher, settings, log, ready));
+    leaveWorkingDirectory(builder);
+    Process child = builder.redirectErrorStream(true).redirectOutput(errors.toFile()).start();
+    await(child, ready, errors, settings.waitNs() + READY_SLACK_NS);
+    return child;
   }
 
   /** The mount must not keep the caller's filesystem busy. So it gets only absolute paths. */

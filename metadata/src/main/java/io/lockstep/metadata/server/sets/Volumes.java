@@ -1,6 +1,7 @@
 package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
@@ -100,6 +101,9 @@ public final class Volumes {
     if (bad == null) {
       bad = VolumeOperations.badMinReplicas(replicas, minReplicas);
     }
+    if (request.hasOptions() && ports.level() < FeatureLevel.SECOND) {
+      bad = "options of a volume need feature level 2: run lockstep cluster upgrade";
+    }
     if (bad != null) {
       then.accept(Replies.failure(ErrorCode.INVALID_ARGUMENT, bad));
       return;
@@ -142,6 +146,9 @@ public final class Volumes {
             .setReplicas(replicas)
             .setMinReplicas(minReplicas)
             .setRequestId(requestId);
+    if (request.hasOptions()) {
+      add.setOptions(request.getOptions());
+    }
     if (request.hasRoot()) {
       add.setRoot(request.getRoot());
     }

@@ -1,24 +1,33 @@
 package io.lockstep.metadata.server.snapshots;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.NamedObjects;
 import io.lockstep.metadata.catalogue.SnapshotOperations;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.namespace.Reverting;
+import io.lockstep.metadata.namespace.SnapshotDiff;
 import io.lockstep.metadata.namespace.SnapshotSpace;
 import io.lockstep.metadata.namespace.SnapshotView;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.DiffSnapshots;
 import io.lockstep.wire.message.ListSnapshotsReply;
+import io.lockstep.wire.message.LocateObjectsReply;
 import io.lockstep.wire.message.MeasureSnapshot;
+import io.lockstep.wire.message.ReadDirectoriesReply;
+import io.lockstep.wire.message.ReadDirectory;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeSnapshotsRecord;
+import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Lists and measures snapshots, and answers queries as of one (P16). A session sees only the
@@ -26,6 +35,10 @@ import java.util.List;
  */
 public final class SnapshotReads {
   private static final int FILES_PER_ANSWER = 10_000;
+  private static final int DIFF_KEYS_PER_ANSWER = 1000;
+  private static final int ENTRIES_AHEAD_MAX = 512;
+  private static final Reply GONE =
+      Replies.failure(ErrorCode.STALE_HANDLE, "the snapshot is not there any more");
 
   private final Namespace namespace;
 
@@ -34,13 +47,17 @@ public final class SnapshotReads {
   }
 
   public static boolean serves(Request request) {
-    return request.getSnapshot() != 0 || request.hasListSnapshots() || request.hasMeasureSnapshot();
+    return request.getSnapshot() != 0
+        || request.hasListSnapshots()
+        || request.hasMeasureSnapshot()
+        || request.hasDiffSnapshots();
   }
 
   public Reply read(KvReader state, Request request) {
     return switch (request.getBodyCase()) {
       case LIST_SNAPSHOTS -> list(state, request);
       case MEASURE_SNAPSHOT -> measure(state, request.getMeasureSnapshot());
+      case DIFF_SNAPSHOTS -> diff(state, request.getDiffSnapshots());
       default -> query(state, request);
     };
   }
@@ -87,20 +104,47 @@ public final class SnapshotReads {
     return reply.build();
   }
 
+  private static @Nullable SnapshotRecord readable(List<SnapshotRecord> snapshots, int slot) {
+    return snapshots.stream()
+        .filter(each -> each.getSlot() == slot)
+        .filter(each -> each.getState() == SnapshotRecord.State.READY && !each.getRestored())
+        .findFirst()
+        .orElse(null);
+  }
+
+  private static Reply diff(KvReader state, DiffSnapshots request) {
+    Catalogue catalogue = new Catalogue(state);
+    VolumeRecord volume = catalogue.volume(request.getVolume());
+    if (volume == null || volume.getState() != VolumeRecord.State.LIVE) {
+      return GONE;
+    }
+    VolumeSnapshotsRecord all = catalogue.snapshots(volume.getVolume());
+    SnapshotRecord from = readable(all.getSnapshotsList(), request.getFrom());
+    SnapshotRecord to = readable(all.getSnapshotsList(), request.getTo());
+    if (from == null || (to == null && request.getTo() != 0)) {
+      return GONE;
+    }
+    if (to == null && Reverting.isUnderWay(all.getRevert())) {
+      return Replies.failure(ErrorCode.RESOURCE_BUSY, "the volume is being reverted");
+    }
+    long toId = to == null ? SnapshotDiff.PRESENT : to.getSnapshot();
+    SnapshotDiff diff = new SnapshotDiff(state, all.getSnapshotsList(), from.getSnapshot(), toId);
+    return Reply.newBuilder().setDiffSnapshots(diff.page(request, DIFF_KEYS_PER_ANSWER)).build();
+  }
+
   private Reply query(KvReader state, Request request) {
     Catalogue catalogue = new Catalogue(state);
     long volume = volumeOf(catalogue, request.getSession());
     List<SnapshotRecord> snapshots = catalogue.snapshots(volume).getSnapshotsList();
-    SnapshotRecord snapshot =
-        snapshots.stream()
-            .filter(each -> each.getSlot() == request.getSnapshot())
-            .filter(each -> each.getState() == SnapshotRecord.State.READY && !each.getRestored())
-            .findFirst()
-            .orElse(null);
+    SnapshotRecord snapshot = readable(snapshots, request.getSnapshot());
     NamedObjects named = NamedObjects.of(request);
     if (snapshot == null || named == null) {
-      return Replies.failure(ErrorCode.STALE_HANDLE, "the snapshot is not there any more");
+      return GONE;
     }
+    if (named.inodes().size() > Limits.AHEAD_MAX) {
+      return Replies.failure(ErrorCode.BAD_REQUEST, "more than " + Limits.AHEAD_MAX + " inodes");
+    }
+    List<Attributes> found = new ArrayList<>();
     SnapshotView view = new SnapshotView(state, snapshots, snapshot.getSnapshot());
     for (long inode : named.inodes()) {
       // Rows that have not changed since are not kept apart from those of other volumes.
@@ -109,6 +153,17 @@ public final class SnapshotReads {
         return Replies.failure(
             ErrorCode.STALE_HANDLE, "inode " + inode + " is not in snapshot " + snapshot.getName());
       }
+      found.add(attributes);
+    }
+    if (request.hasReadDirectories()) {
+      return listAll(view, found);
+    }
+    if (request.hasLocateObjects()) {
+      return Reply.newBuilder()
+          .setLocateObjects(
+              LocateObjectsReply.newBuilder()
+                  .addAllObjects(found.stream().map(view::objectOf).toList()))
+          .build();
     }
     Reply reply = namespace.query(view, request);
     if (!reply.hasAttributes()) {
@@ -117,5 +172,30 @@ public final class SnapshotReads {
     Reply.Builder located = reply.toBuilder();
     located.getAttributesBuilder().setObject(view.objectOf(reply.getAttributes().getAttributes()));
     return located.build();
+  }
+
+  /** The first pages of as many of the directories as fit. */
+  private Reply listAll(SnapshotView view, List<Attributes> directories) {
+    ReadDirectoriesReply.Builder all = ReadDirectoriesReply.newBuilder();
+    int entries = 0;
+    int bytes = 0;
+    for (Attributes directory : directories) {
+      ReadDirectory.Builder read =
+          ReadDirectory.newBuilder()
+              .setInode(directory.getInode())
+              .setEntriesMax(ENTRIES_AHEAD_MAX)
+              .setWithAttributes(true);
+      Reply page = namespace.query(view, Request.newBuilder().setReadDirectory(read).build());
+      if (!Replies.isOk(page)) {
+        return page;
+      }
+      all.addLeasedBuilder().setDirectory(directory).setPage(page.getReadDirectory());
+      entries += page.getReadDirectory().getEntriesCount();
+      bytes += page.getSerializedSize() + directory.getSerializedSize();
+      if (entries >= ENTRIES_AHEAD_MAX || bytes >= Limits.HEADER_BYTES_MAX / 4) {
+        break;
+      }
+    }
+    return Reply.newBuilder().setReadDirectories(all).build();
   }
 }

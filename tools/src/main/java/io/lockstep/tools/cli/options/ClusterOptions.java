@@ -54,7 +54,7 @@ public final class ClusterOptions {
   }
 
   /** Fails with the next step if no master answers: soon if none runs, else after a while. */
-  private AdminConnection connect(ClusterAddress address) throws UserError {
+  public AdminConnection connect(ClusterAddress address) throws UserError {
     AdminConnection connection = AdminConnection.open(address);
     ProcessState state = Probe.masters(connection, address.masters(), ASK_NS);
     if (state != ProcessState.RUNNING) {

@@ -21,7 +21,8 @@ public final class MountArguments {
 
   @Parameters(
       paramLabel = "VOLUME[/SUBDIR]",
-      description = "what to mount; in fstab and for mount(8): HOST[,HOST]:/VOLUME[/SUBDIR]",
+      description =
+          "what to mount, or VOLUME@SNAPSHOT[/SUBDIR] to read a snapshot; in fstab and for mount(8): HOST[,HOST]:/VOLUME[/SUBDIR]",
       converter = SourceConverter.class)
   private MountSource source;
 

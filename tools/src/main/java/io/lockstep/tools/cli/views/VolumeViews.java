@@ -47,13 +47,14 @@ public final class VolumeViews {
       long chargedBytes,
       long chargedFiles,
       boolean acl,
+      List<BackupViews.BackupView> backups,
       long createdMs,
       List<SetView> sets) {
     public static VolumeView of(VolumeRow row) {
       return new VolumeView(
           row.getVolume(),
           row.getName(),
-          row.getState(),
+          BackupViews.state(row),
           row.getReplicas(),
           row.getMinReplicas(),
           row.getInodes(),
@@ -63,6 +64,7 @@ public final class VolumeViews {
           row.getChargedBytes(),
           row.getChargedFiles(),
           row.getOptions().getAcl(),
+          row.getBackupsList().stream().map(BackupViews.BackupView::of).toList(),
           row.getCreatedMs(),
           row.getSetsList().stream().map(SetView::of).toList());
     }
@@ -114,7 +116,7 @@ public final class VolumeViews {
           wide.cells(
               List.of(
                   row.getName(),
-                  row.getState(),
+                  BackupViews.state(row),
                   row.getReplicas() + " (min " + row.getMinReplicas() + ")",
                   QuotaViews.files(row),
                   QuotaViews.bytes(row),

@@ -1,0 +1,203 @@
+package io.lockstep.tools.backup;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.lockstep.core.DurableFiles;
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.backup.Restic.Call;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+
+/** The backups in one target. Each method is one command of restic. Confined to the main thread. */
+public final class Repository {
+  /** A newer restic tries a server that is away for 15 minutes. */
+  private static final int LIST_S = 90;
+
+  /** What a new disk has, or a {@code restic init} that was killed. */
+  private static final Set<String> HARMLESS =
+      Set.of("lost+found", "data", "index", "keys", "locks", "snapshots");
+
+  private final Target target;
+  private final Messages messages;
+  private final Restic restic;
+
+  public Repository(Target target, Messages messages) throws UserError, IOException {
+    this.target = target;
+    this.messages = messages;
+    this.restic = new Restic(target, messages.notes());
+  }
+
+  /** Oldest first, also those that are not complete. */
+  public List<StoredBackup> list() throws UserError, IOException {
+    return tryList()
+        .orElseThrow(
+            () ->
+                UserError.failed(
+                    "there are no backups in %s: is the name right, and its disk mounted?",
+                    target.location()));
+  }
+
+  /** Empty if the target has no repository. */
+  Optional<List<StoredBackup>> tryList() throws UserError, IOException {
+    List<StoredBackup> found = new ArrayList<>();
+    Call call =
+        Call.of(
+            List.of("snapshots", "--no-lock", "--json", "--tag", StoredBackup.OURS),
+            line -> Restic.json(line).forEach(each -> StoredBackup.of(each).ifPresent(found::add)));
+    var unused =
+        call.abort().completeOnTimeout("no answer in " + LIST_S + " s", LIST_S, TimeUnit.SECONDS);
+    Restic.Ended ended = restic.tryRun(call);
+    if (ended.exitCode() != 0
+        && ended
+            .errors()
+            .matches(".*unable to open config file.*(no such file|does not exist).*")) {
+      return Optional.empty();
+    }
+    restic.check("snapshots", ended);
+    if (ended.errors().matches("(?i).*(could not load|failed to load|ignoring).*")) {
+      messages.notes().accept("a backup cannot be read: " + ended.errors());
+    }
+    found.sort(Comparator.comparingLong(StoredBackup::createdMs));
+    return Optional.of(found);
+  }
+
+  void init() throws UserError, IOException {
+    Path directory = target.directory().orElse(null);
+    if (directory != null && Files.exists(directory)) {
+      if (!DurableFiles.list(directory).stream()
+          .allMatch(file -> HARMLESS.contains(file.getFileName().toString()))) {
+        throw UserError.failed(
+            "%s has files, but no backups: name a new or empty directory", directory);
+      }
+    } else if (directory != null && !Files.isDirectory(directory.getParent())) {
+      throw UserError.failed(
+          "there is no directory %s: is the name right, and its disk mounted?",
+          directory.getParent());
+    }
+    run(List.of("init"));
+    messages
+        .notes()
+        .accept(
+            "made a repository in "
+                + target.location()
+                + "; keep its password elsewhere, too: nothing can be restored without it");
+  }
+
+  /**
+   * Stores what is mounted, and returns restic's summary. Files that equal those of the parent are
+   * not read.
+   */
+  JsonNode store(PrivateMount mount, List<String> tags, Optional<StoredBackup> parent)
+      throws UserError, IOException {
+    List<String> words =
+        new ArrayList<>(List.of("backup", "--json", "--tag", String.join(",", tags)));
+    words.add(parent.map(each -> "--parent=" + each.id()).orElse("--force"));
+    if (restic.isAtLeast(15)) {
+      words.add("--no-scan");
+    }
+    words.add(mount.directory().getFileName().toString());
+    List<JsonNode> summaries = new ArrayList<>();
+    restic.run(
+        new Call(
+            words,
+            mount.directory().getParent(),
+            mount.ended(),
+            line -> {
+              JsonNode said = Restic.json(line);
+              if (said.has("snapshot_id")) {
+                summaries.add(said);
+              } else if (said.has("files_done")) {
+                messages
+                    .progress()
+                    .accept(
+                        said.path("files_done")
+                            + " files, "
+                            + (said.path("bytes_done").asLong() >> 20)
+                            + " MiB");
+              }
+            }));
+    if (summaries.isEmpty()) {
+      throw UserError.failed("restic backup has ended without a backup");
+    }
+    return summaries.get(0);
+  }
+
+  boolean keepsBinaryLinks() {
+    return restic.isAtLeast(17);
+  }
+
+  /** The backup gets a new id by this. */
+  void markComplete(String id) throws UserError, IOException {
+    run(List.of("tag", "--add", StoredBackup.COMPLETE, id));
+  }
+
+  void forget(List<StoredBackup> backups) throws UserError, IOException {
+    if (!backups.isEmpty()) {
+      run(Stream.concat(Stream.of("forget"), backups.stream().map(StoredBackup::id)).toList());
+    }
+  }
+
+  /**
+   * Removes the complete backups of one volume that the rules do not keep, and frees their space.
+   */
+  void retain(String origin, Map<String, Integer> keep) throws UserError, IOException {
+    List<String> words =
+        new ArrayList<>(
+            List.of(
+                "forget",
+                "--prune",
+                "--group-by=",
+                "--tag",
+                StoredBackup.ORIGIN + origin + "," + StoredBackup.COMPLETE));
+    keep.forEach((rule, count) -> words.add("--" + rule + "=" + count));
+    run(words);
+  }
+
+  /** Checks the structure, and reads one of so many parts of the data. Parts count from 1. */
+  public void check(long part, int parts) throws UserError, IOException {
+    restic.run(
+        Call.of(List.of("check", "--read-data-subset=" + part + "/" + parts), messages.progress()));
+  }
+
+  /**
+   * Writes the backup's directory into {@code into}, and reads it back. Takes no lock, so that a
+   * full or read-only target will do.
+   *
+   * @param paths inside the volume; none = all
+   */
+  void restore(StoredBackup backup, List<Path> paths, Path into, CompletableFuture<String> abort)
+      throws UserError, IOException {
+    List<String> words =
+        new ArrayList<>(
+            List.of("restore", backup.id(), "--no-lock", "--verify", "--target=" + into));
+    if (restic.isAtLeast(15)) {
+      words.add("--sparse");
+    } else {
+      messages
+          .notes()
+          .accept(
+              "this restic fills the holes of sparse files with zeros; restic 0.15 or newer restores holes");
+    }
+    for (Path path : paths) {
+      words.add(
+          "--include=/"
+              + backup.volume()
+              + "/"
+              + path.toString().replaceAll("[\\\\*?\\[]", "\\\\$0"));
+    }
+    restic.run(new Call(words, into, abort, messages.progress()));
+  }
+
+  private void run(List<String> words) throws UserError, IOException {
+    restic.run(Call.of(words, line -> {}));
+  }
+}
