@@ -11,14 +11,16 @@ import org.jspecify.annotations.Nullable;
  * @param dirty the object's dirty mark on the listed member, or null
  * @param missing whether heal has given up on the listed copy (I14)
  * @param missedBy all members that the listed copy has a pending mark about
+ * @param eldest the lowest inode of its family on the listed member; 0 = none
  */
 public record Found(
     long inode,
     long pendingVersion,
     @Nullable DirtyMark dirty,
     boolean missing,
-    Set<Integer> missedBy) {
+    Set<Integer> missedBy,
+    long eldest) {
   public Found(long inode, long pendingVersion, @Nullable DirtyMark dirty) {
-    this(inode, pendingVersion, dirty, false, Set.of());
+    this(inode, pendingVersion, dirty, false, Set.of(), 0);
   }
 }

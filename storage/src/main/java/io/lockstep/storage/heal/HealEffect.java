@@ -55,6 +55,13 @@ public sealed interface HealEffect {
   /** Shares the blocks of a range with the source, another local object: {@code onShared}. */
   record Share(long inode, long task, Range range) implements HealEffect {}
 
+  /** Shares blocks with local relatives, as the object does at the source: {@code onDone}. */
+  record Borrow(long inode, long task, int member, long firstBlock, int blocks)
+      implements HealEffect {
+    /** 64 MiB. */
+    public static final int BLOCKS_MAX = 16_384;
+  }
+
   /** Copies the range from the source, except where the rules forbid it: {@code onDone}. */
   record Copy(long inode, long task, int member, long offset, int length) implements HealEffect {}
 

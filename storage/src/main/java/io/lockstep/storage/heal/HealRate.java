@@ -26,6 +26,18 @@ public final class HealRate {
     bytesPerSecond = newBytesPerSecond <= 0 ? DEFAULT_BYTES_PER_SECOND : newBytesPerSecond;
   }
 
+  long bytesPerSecond() {
+    return bytesPerSecond;
+  }
+
+  /** A rate that begins with the debt of this one. */
+  HealRate copy() {
+    HealRate copy = new HealRate();
+    copy.debtNs = debtNs;
+    copy.countedNs = countedNs;
+    return copy;
+  }
+
   /** Returns how long the next step has to wait; 0 = not at all. */
   public long delayNs(long nowNs) {
     return Math.max(0, owedNs(nowNs) - CREDIT_NS);

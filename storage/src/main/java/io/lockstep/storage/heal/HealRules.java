@@ -70,6 +70,11 @@ public class HealRules {
     return true;
   }
 
+  /** Whether a healed object shares blocks with its relatives, as it does at the source. */
+  public boolean borrowsFromRelatives() {
+    return true;
+  }
+
   /** Whether a repair goes on where the last try stopped. */
   public boolean keepsPosition() {
     return true;

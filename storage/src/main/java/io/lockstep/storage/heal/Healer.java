@@ -29,6 +29,9 @@ import org.jspecify.annotations.Nullable;
  * <p>A comparison of all objects goes on where the last one was interrupted. What this member has
  * missed of the earlier objects since then is marked, as with a replica that was whole.
  *
+ * <p>The objects of a family are repaired one after another, so that each can borrow the blocks
+ * that it shares with those before it.
+ *
  * <p>If only a few objects are left, and a bad copy has failed each of them again and again, the
  * next sweep gives up on them (I14).
  *
@@ -76,6 +79,11 @@ public final class Healer {
     @Nullable DirtyMark sourceDirty;
     final Set<Integer> missedBy = new TreeSet<>();
     int missingSources;
+
+    /** The lowest inode of its family, and a source that says so; 0 = none. */
+    long eldest;
+
+    int sharingSource;
   }
 
   /**
@@ -115,6 +123,9 @@ public final class Healer {
   private final TreeMap<Long, Item> window = new TreeMap<>();
   private final ArrayDeque<Map.Entry<Long, Item>> waiting = new ArrayDeque<>();
   private final Map<Long, ObjectRepair> repairs = new HashMap<>();
+
+  /** The {@link Item#eldest} of each running task that has one. */
+  private final Map<Long, Long> families = new HashMap<>();
 
   private final Map<Long, Failure> failed = new HashMap<>();
 
@@ -168,6 +179,10 @@ public final class Healer {
         if (wanted) {
           Item item = window.computeIfAbsent(found.inode(), i -> new Item());
           item.sourceDirty = DirtyMark.newer(item.sourceDirty, found.dirty());
+          if (found.eldest() != 0) {
+            item.eldest = found.eldest();
+            item.sharingSource = member;
+          }
           item.missedBy.addAll(found.missedBy());
           item.missingSources += found.missing() ? 1 : 0;
           if (found.pendingVersion() != 0) {
@@ -312,7 +327,9 @@ public final class Healer {
   }
 
   private List<HealEffect> fill(List<HealEffect> effects) {
-    while (repairs.size() < PARALLEL_MAX && !waiting.isEmpty()) {
+    while (repairs.size() < PARALLEL_MAX
+        && !waiting.isEmpty()
+        && !families.containsValue(waiting.peek().getValue().eldest)) {
       Map.Entry<Long, Item> next = waiting.poll();
       Item item = next.getValue();
       long task = nextTask++;
@@ -320,11 +337,19 @@ public final class Healer {
           new ObjectRepair(
               next.getKey(),
               task,
-              inOrder(next.getKey()),
+              inOrder(next.getKey(), item),
               item.pendingVersions,
               item.ownDirty,
               item.sourceDirty);
-      if (listsAll || failed.getOrDefault(repair.inode(), Failure.NONE).comparesAll()) {
+      Failure last = failed.getOrDefault(repair.inode(), Failure.NONE);
+      if (item.eldest != 0) {
+        families.put(task, item.eldest);
+        // The bad copy may be that of a relative.
+        if (item.eldest != repair.inode() && last.strikes() == 0) {
+          repair.borrowFirst();
+        }
+      }
+      if (listsAll || last.comparesAll()) {
         repair.compareAll();
       }
       repairs.put(task, repair);
@@ -337,9 +362,12 @@ public final class Healer {
   }
 
   /** The sources, starting with a different one for each inode, so that they share the work. */
-  private List<Integer> inOrder(long inode) {
+  private List<Integer> inOrder(long inode, Item item) {
     List<Integer> order = new ArrayList<>(sources.size());
-    int first = Math.floorMod(Long.hashCode(inode), sources.size());
+    int first =
+        item.eldest != 0
+            ? sources.indexOf(item.sharingSource)
+            : Math.floorMod(Long.hashCode(inode), sources.size());
     for (int i = 0; i < sources.size(); i++) {
       order.add(sources.get((first + i) % sources.size()));
     }
@@ -351,6 +379,7 @@ public final class Healer {
       return List.of(next);
     }
     repairs.remove(repair.task());
+    families.remove(repair.task());
     if (repair.state() == ObjectRepair.State.DONE) {
       objectsDone++;
       failuresInARow = 0;

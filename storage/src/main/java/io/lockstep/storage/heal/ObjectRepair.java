@@ -52,6 +52,8 @@ final class ObjectRepair {
     BEGIN,
     /** Shares the blocks of one range with a local source. */
     SHARE,
+    /** Shares the blocks of one range with local relatives, before they are compared. */
+    BORROW,
     /** Compares one range. */
     COMPARE,
     /** Copies the differing parts of the range. */
@@ -95,6 +97,10 @@ final class ObjectRepair {
   private int blocksAsked;
   private boolean whole;
   private boolean sharing;
+  private boolean borrows;
+
+  /** The blocks before this offset were borrowed. */
+  private long borrowed;
 
   /** False if the object is deleted or missing. */
   private boolean endsWhole = true;
@@ -152,6 +158,11 @@ final class ObjectRepair {
   /** The source is another object of this member, so its blocks are shared where possible. */
   void preferSharing() {
     sharing = offset >= 0 && offset % Limits.BLOCK_BYTES == 0;
+  }
+
+  /** The object shares blocks at the source, with relatives that were healed before. */
+  void borrowFirst() {
+    borrows = true;
   }
 
   long inode() {
@@ -246,7 +257,7 @@ final class ObjectRepair {
   @Nullable HealEffect onDone(ErrorCode code) {
     return switch (state) {
       case BEGIN -> onBegun(code, Regions.ALL);
-      case COPY -> code.isOk() ? copyOrCompare() : nextSource(code);
+      case BORROW, COPY -> code.isOk() ? copyOrCompare() : nextSource(code);
       case SYNC, DELETE, GIVE_UP -> code.isOk() ? beginClearing() : fail(code);
       case CLEAR_PENDING -> code.isOk() ? clearNext() : fail(code);
       case FINISH -> code.isOk() ? end() : fail(code);
@@ -301,12 +312,22 @@ final class ObjectRepair {
     Range region = scope.next(offset);
     offset = Math.max(offset, region == null ? end : region.offset());
     if (offset < end) {
-      state = State.COMPARE;
-      blocksAsked = (int) Math.min(COMPARE_BLOCKS, (region.end() - offset) / Limits.BLOCK_BYTES);
-      return new Compare(inode, task, member(), offset, blocksAsked);
+      return borrowOrCompare((region.end() - offset) / Limits.BLOCK_BYTES);
     }
     state = State.SYNC;
     return new SyncLocal(inode, task);
+  }
+
+  private HealEffect borrowOrCompare(long blocksInRegion) {
+    if (borrows && offset >= borrowed) {
+      state = State.BORROW;
+      int blocks = (int) Math.min(HealEffect.Borrow.BLOCKS_MAX, blocksInRegion);
+      borrowed = offset + (long) blocks * Limits.BLOCK_BYTES;
+      return new HealEffect.Borrow(inode, task, member(), offset / Limits.BLOCK_BYTES, blocks);
+    }
+    state = State.COMPARE;
+    blocksAsked = (int) Math.min(COMPARE_BLOCKS, blocksInRegion);
+    return new Compare(inode, task, member(), offset, blocksAsked);
   }
 
   private @Nullable HealEffect beginClearing() {
@@ -333,6 +354,7 @@ final class ObjectRepair {
       return fail(code);
     }
     differing.clear();
+    borrowed = 0;
     offset = range.offset();
     state = State.STAT;
     return start();

@@ -80,6 +80,7 @@ final class ReplicaRows {
         .setDirty(Math.max(0, replica.dirty.sum()))
         .setPending(Math.max(0, replica.pending.sum()))
         .setBytes(Math.max(0, replica.bytes.sum()))
+        .setAllocatedBytes(replica.allocatedBytes.get())
         .setHealBytes(replica.healedBytes.sum())
         .setSettleLeftBytes(replica.settleLeftBytes.sum())
         .setNote(replica.note())

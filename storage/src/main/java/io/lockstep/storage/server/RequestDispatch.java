@@ -21,7 +21,6 @@ import io.lockstep.wire.message.ClearDirty;
 import io.lockstep.wire.message.ClearPending;
 import io.lockstep.wire.message.DeleteObjects;
 import io.lockstep.wire.message.ListMarks;
-import io.lockstep.wire.message.ListMarksReply;
 import io.lockstep.wire.message.ListObjects;
 import io.lockstep.wire.message.ObjectContext;
 import io.lockstep.wire.message.Reply;
@@ -49,7 +48,7 @@ final class RequestDispatch {
 
   /** Reads one page of a listing. */
   private interface PageSource {
-    ListMarksReply page() throws IOException, Outcome;
+    void fill(Reply.Builder reply) throws IOException, Outcome;
   }
 
   private final DaemonContext context;
@@ -100,6 +99,7 @@ final class RequestDispatch {
       case STAT_OBJECT -> new Scope(r.getStatObject().getSet(), false, 0);
       case LIST_OBJECTS -> new Scope(r.getListObjects().getSet(), false, 0);
       case HASH_OBJECT -> new Scope(r.getHashObject().getSet(), false, 0);
+      case LIST_SHARED_BLOCKS -> new Scope(r.getListSharedBlocks().getSet(), false, 0);
       case PULL_OBJECT -> new Scope(r.getPullObject().getSet(), false, 0);
       case FORGET_TOMBSTONES -> new Scope(r.getForgetTombstones().getSet(), false, 0);
       default -> null;
@@ -139,6 +139,8 @@ final class RequestDispatch {
           settle(r.getCloneObject().getCopy(), r.getCloneObject().getFromSet(), call);
       case LIST_MARKS -> listMarks(r.getListMarks(), call);
       case LIST_OBJECTS -> listObjects(r.getListObjects(), call);
+      case LIST_SHARED_BLOCKS ->
+          page(call, reply -> reply.setListSharedBlocks(listings.shared(r.getListSharedBlocks())));
       default -> runItems(r, call);
     }
   }
@@ -245,18 +247,23 @@ final class RequestDispatch {
   private void listMarks(ListMarks request, Call call) {
     page(
         call,
-        () -> {
+        reply -> {
           call.replica().checkEpoch(request.getEpoch());
-          return listings.marked(
-              request.getSet(),
-              request.getCursor(),
-              request.getForMember(),
-              request.getEntriesMax());
+          reply.setListMarks(
+              listings.marked(
+                  request.getSet(),
+                  request.getCursor(),
+                  request.getForMember(),
+                  request.getEntriesMax()));
         });
   }
 
   private void listObjects(ListObjects request, Call call) {
-    page(call, () -> listings.all(request.getSet(), request.getCursor(), request.getEntriesMax()));
+    page(
+        call,
+        reply ->
+            reply.setListMarks(
+                listings.all(request.getSet(), request.getCursor(), request.getEntriesMax())));
   }
 
   private void page(Call call, PageSource source) {
@@ -269,7 +276,9 @@ final class RequestDispatch {
   private static void answerPage(Call call, PageSource source) {
     Reply reply;
     try {
-      reply = Reply.newBuilder().setListMarks(source.page()).build();
+      Reply.Builder page = Reply.newBuilder();
+      source.fill(page);
+      reply = page.build();
     } catch (IOException e) {
       reply = RequestOperation.failure(call.replica(), ErrorCode.IO_ERROR, e.getMessage());
     } catch (Outcome e) {

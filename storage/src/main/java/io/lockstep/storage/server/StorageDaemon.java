@@ -14,6 +14,7 @@ import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.Listings;
 import io.lockstep.storage.server.objects.RequestOperation;
+import io.lockstep.storage.server.repair.HealPacer;
 import io.lockstep.storage.server.repair.HealRunner;
 import io.lockstep.storage.server.repair.Scrubber;
 import io.lockstep.storage.server.repair.StaleMarks;
@@ -24,6 +25,7 @@ import io.lockstep.storage.server.replicas.LeftoverSweeper;
 import io.lockstep.storage.server.replicas.MasterLink;
 import io.lockstep.storage.server.replicas.QuarantineKeeper;
 import io.lockstep.storage.server.replicas.Registration;
+import io.lockstep.storage.server.replicas.SpaceGauge;
 import io.lockstep.storage.store.BufferPool;
 import io.lockstep.storage.store.DiskSpace;
 import io.lockstep.storage.store.LayerRules;
@@ -94,6 +96,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
   private final Scrubber scrubber;
   private final QuarantineKeeper quarantine;
   private final Census census;
+  private final HealPacer pacer;
   private final LeftoverSweeper leftovers;
   private final Map<Long, HealRunner> heals = new HashMap<>();
   private final Set<Long> inStep = new HashSet<>();
@@ -117,6 +120,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     this.dispatch = new RequestDispatch(context, listings);
     this.staleMarks = new StaleMarks(context);
     this.census = new Census(context);
+    this.pacer = new HealPacer(context);
     this.scrubber = new Scrubber(context, listings);
     context.layers().trash().runOn(context::onIo);
     LayerSweeper sweeper = new LayerSweeper(context);
@@ -306,6 +310,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
             onFatal);
     registration.start();
     leftovers.start();
+    new SpaceGauge(context).start();
     scheduleVerify();
     scheduleQuarantine();
   }
@@ -582,7 +587,8 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     if (all) {
       replicas.onRebuild(replica);
     }
-    HealRunner runner = new HealRunner(context, master, configs, listings, replica, view, compared);
+    HealRunner runner =
+        new HealRunner(context, master, configs, listings, pacer, replica, compared);
     heals.put(set, runner);
     runner.start();
   }

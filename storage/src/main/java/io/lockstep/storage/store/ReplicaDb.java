@@ -123,8 +123,12 @@ public final class ReplicaDb implements AutoCloseable {
 
   /** The objects of a family. */
   List<ObjectKey> relatives(Family family) throws IOException {
+    return relatives(family, Integer.MAX_VALUE);
+  }
+
+  List<ObjectKey> relatives(Family family, int countMax) throws IOException {
     byte[] to = DbKeys.ofRelative(new Family(family.set(), family.id() + 1), 0);
-    return keys(DbKeys.ofRelative(family, 0), to, Integer.MAX_VALUE).stream()
+    return keys(DbKeys.ofRelative(family, 0), to, countMax).stream()
         .map(key -> new ObjectKey(family.set(), DbKeys.relative(key)))
         .toList();
   }

@@ -297,12 +297,12 @@ class MutantsTest {
     }
   }
 
-  private static Request.Builder delete(long epoch) {
+  static Request.Builder delete(long epoch) {
     return Request.newBuilder()
         .setDeleteReplica(DeleteReplica.newBuilder().setSet(TestCluster.SET).setEpoch(epoch));
   }
 
-  private static Request.Builder ensure(TestCluster cluster) {
+  static Request.Builder ensure(TestCluster cluster) {
     return Request.newBuilder()
         .setEnsureReplica(
             EnsureReplica.newBuilder()

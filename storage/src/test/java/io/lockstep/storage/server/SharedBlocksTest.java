@@ -27,7 +27,7 @@ class SharedBlocksTest extends StorageCase {
   private static final long KEPT = 2;
   private static final Token LATER = new Token(5, 3);
 
-  private static void copy(TestCluster cluster, long from, long to, Token token) throws Exception {
+  static void copy(TestCluster cluster, long from, long to, Token token) throws Exception {
     for (int member : cluster.writers()) {
       Request.Builder request = settle(cluster, to, token, member);
       request.getSettleObjectBuilder().setFromInode(from);

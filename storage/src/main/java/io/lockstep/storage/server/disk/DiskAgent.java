@@ -323,6 +323,34 @@ public final class DiskAgent {
     }
   }
 
+  /**
+   * Syncs on this agent, so that no change comes in between. All its objects wait for that, so it
+   * should follow an ordinary sync. No batch may be open.
+   *
+   * @return whether all changes of the object are durable, and none is under way
+   */
+  public boolean tryBringToRest(StoredObject object) throws Outcome {
+    if (isSyncing(object) || object.hasAdmitted()) {
+      return false;
+    }
+    ObjectSync sync = object.beginSync(false);
+    if (sync == null) {
+      return true;
+    }
+    try (DbBatch batch = db().batch()) {
+      sync.run();
+      tools.data().check();
+      object.storeMap(sync, batch);
+      db().commit(batch);
+      object.onSynced(sync, null);
+      return true;
+    } catch (IOException e) {
+      storeLost(object);
+      object.onSynced(sync, e);
+      return false;
+    }
+  }
+
   public boolean isSyncing(StoredObject object) {
     return syncs.containsKey(object);
   }

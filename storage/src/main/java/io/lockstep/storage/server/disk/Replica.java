@@ -16,6 +16,8 @@ import io.lockstep.wire.message.PendingMark;
 import io.lockstep.wire.message.SetConfigMessage;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
@@ -79,6 +81,12 @@ public final class Replica {
 
   /** The total size of the objects, each as of when it was last settled. */
   public final LongAdder bytes = new LongAdder();
+
+  /** What the objects took on the disk when they were last measured; 0 = not known. */
+  public final AtomicLong allocatedBytes = new AtomicLong();
+
+  /** Whether they have to be measured again. */
+  public final AtomicBoolean spaceChanged = new AtomicBoolean(true);
 
   public final LongAdder healedBytes = new LongAdder();
 
@@ -224,6 +232,7 @@ public final class Replica {
     dirty.add((after.isSettled() ? 0 : 1) - (before.isSettled() ? 0 : 1));
     pending.add((after.pending().isEmpty() ? 0 : 1) - (before.pending().isEmpty() ? 0 : 1));
     bytes.add(after.size() - before.size());
+    spaceChanged.lazySet(true);
   }
 
   /** The state of an object as a message. */

@@ -1,14 +1,19 @@
 package io.lockstep.storage.server.objects;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.heal.Found;
+import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.Relatives;
 import io.lockstep.storage.store.ReplicaDb;
 import io.lockstep.storage.store.ReplicaDirectory;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ListMarksReply;
+import io.lockstep.wire.message.ListSharedBlocks;
+import io.lockstep.wire.message.ListSharedBlocksReply;
 import io.lockstep.wire.message.ObjectState;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -46,6 +51,22 @@ public final class Listings {
     return page(set, cursor, false, entriesMax, marks -> true);
   }
 
+  public ListSharedBlocksReply shared(ListSharedBlocks request) throws IOException {
+    ObjectKey key = new ObjectKey(request.getSet(), request.getInode());
+    long from = Integer.toUnsignedLong(request.getFirstBlock());
+    long to =
+        from + Math.min(HealEffect.Borrow.BLOCKS_MAX, Integer.toUnsignedLong(request.getBlocks()));
+    ListSharedBlocksReply.Builder reply = ListSharedBlocksReply.newBuilder();
+    Relatives.sharedBlocks(db, key, from, to)
+        .forEach(
+            (inode, blocks) ->
+                reply
+                    .addRelativesBuilder()
+                    .setInode(inode)
+                    .setBlocks(ByteString.copyFrom(blocks.toByteArray())));
+    return reply.build();
+  }
+
   private ListMarksReply page(
       long set, long cursor, boolean markedOnly, int entriesMax, Predicate<ObjectMarks> wanted)
       throws IOException, Outcome {
@@ -71,24 +92,24 @@ public final class Listings {
           return true;
         });
     for (int i = 0; i < keys.size(); i++) {
-      reply.addObjects(state(keys.get(i), found.get(i)));
+      reply.addObjects(
+          state(keys.get(i), found.get(i)).setEldest(Relatives.eldest(db, keys.get(i))));
     }
     return reply.setEnd(!more[0]).build();
   }
 
-  private ObjectState state(ObjectKey key, ObjectMarks marks) {
+  private ObjectState.Builder state(ObjectKey key, ObjectMarks marks) {
     if (marks.isMissing()) {
-      return Replica.state(key.inode(), marks, false, 0).build();
+      return Replica.state(key.inode(), marks, false, 0);
     }
     try {
       BasicFileAttributes file =
           Files.readAttributes(directories.object(key), BasicFileAttributes.class);
       long modifiedNs = file.lastModifiedTime().to(TimeUnit.NANOSECONDS);
       return Replica.state(key.inode(), marks, true, file.size())
-          .setMtime(Convert.timestamp(modifiedNs))
-          .build();
+          .setMtime(Convert.timestamp(modifiedNs));
     } catch (IOException e) {
-      return Replica.state(key.inode(), marks, false, 0).build();
+      return Replica.state(key.inode(), marks, false, 0);
     }
   }
 

@@ -7,6 +7,7 @@ import io.lockstep.core.Member;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.heal.Found;
 import io.lockstep.storage.heal.HealEffect;
+import io.lockstep.storage.heal.HealTurns;
 import io.lockstep.storage.heal.Healer;
 import io.lockstep.storage.heal.SourceState;
 import io.lockstep.storage.marks.DirtyMark;
@@ -53,6 +54,8 @@ public final class HealRunner implements RepairSteps.Machine {
   private final Replica replica;
   private final Replica.View view;
   private final Healer healer;
+  private final HealPacer pacer;
+  private final HealTurns.Share share;
   private final RepairSteps steps;
   private final long beganNs;
 
@@ -67,25 +70,31 @@ public final class HealRunner implements RepairSteps.Machine {
       MasterLink master,
       ConfigKeeper configs,
       Listings listings,
+      HealPacer pacer,
       Replica replica,
-      Replica.View view,
       long compared) {
     this.context = context;
     this.master = master;
     this.configs = configs;
     this.listings = listings;
     this.replica = replica;
-    this.view = view;
+    this.view = replica.view();
+    this.pacer = pacer;
+    this.share = pacer.join();
     this.beganNs = context.nowNs();
     this.healer =
         new Healer(
             view.config().readers().stream().map(Member::id).toList(),
             compared,
-            () -> context.data().level() >= FeatureLevel.SECOND);
+            this::hasSecondLevel);
     // Addresses may change within an epoch, so they are looked up for each call.
     this.steps =
         new RepairSteps(
             context, replica, view.epoch(), null, member -> replica.view().address(member), this);
+  }
+
+  private boolean hasSecondLevel() {
+    return context.data().level() >= FeatureLevel.SECOND;
   }
 
   public long epoch() {
@@ -116,6 +125,7 @@ public final class HealRunner implements RepairSteps.Machine {
   /** Ends the heal because another epoch was adopted. Answers that still arrive are ignored. */
   public void stop() {
     stopped = true;
+    share.leave();
   }
 
   private void run(List<HealEffect> effects) {
@@ -140,9 +150,9 @@ public final class HealRunner implements RepairSteps.Machine {
                 pause.delayNs(), () -> ifRunning(() -> run(healer.onPauseOver(pause.sweep()))));
       } else if (effect instanceof HealEffect.Compare compare) {
         onReached(compare.inode(), compare.offset());
-        inTurn(effect);
-      } else if (effect instanceof HealEffect.Copy) {
-        inTurn(effect);
+        inTurn(compare.task(), effect);
+      } else if (effect instanceof HealEffect.Copy copy) {
+        inTurn(copy.task(), effect);
       } else {
         if (effect instanceof HealEffect.Finish finish) {
           reached.remove(finish.inode());
@@ -161,14 +171,14 @@ public final class HealRunner implements RepairSteps.Machine {
   }
 
   /** Runs a step that reads or copies bytes when the rate of the daemon allows it. */
-  private void inTurn(HealEffect effect) {
-    long delayNs = context.healRate().delayNs(context.nowNs());
-    Runnable step = () -> steps.run(effect);
-    if (delayNs == 0) {
-      step.run();
-    } else {
-      context.control().schedule(delayNs, () -> ifRunning(step));
-    }
+  private void inTurn(long task, HealEffect effect) {
+    share.add(task, () -> steps.run(effect));
+    pacer.runDue();
+  }
+
+  private void endTurn(long task, long bytes) {
+    share.onStepEnded(task, bytes, context.nowNs());
+    pacer.runDue();
   }
 
   private void onCompared(long inode) {
@@ -230,6 +240,7 @@ public final class HealRunner implements RepairSteps.Machine {
       configs.onEpochHeard(replica.set, reply.getConfig().getEpoch());
     }
     ListMarksReply page = reply.getListMarks();
+    boolean borrows = hasSecondLevel() && context.disks().get(0).healRules().borrowsFromRelatives();
     List<Found> found = new ArrayList<>();
     for (ObjectState object : page.getObjectsList()) {
       found.add(
@@ -238,7 +249,8 @@ public final class HealRunner implements RepairSteps.Machine {
               pendingVersion(object),
               dirty(object),
               object.getMissing(),
-              RepairSteps.missedBy(object)));
+              RepairSteps.missedBy(object),
+              borrows ? object.getEldest() : 0));
     }
     ErrorCode heard = code.isOk() && !reply.hasListMarks() ? ErrorCode.BAD_REQUEST : code;
     ifRunning(
@@ -326,13 +338,14 @@ public final class HealRunner implements RepairSteps.Machine {
 
     // Only the answer says how much there was to read. Copying the same bytes does not count again.
     long blocks = source.length / Integer.BYTES;
-    context.healRate().onUsed(blocks * Limits.BLOCK_BYTES, context.nowNs());
+    endTurn(task, blocks * Limits.BLOCK_BYTES);
     ifRunning(() -> run(healer.onCompared(task, code, source, local)));
   }
 
   @Override
   public void onDone(long task, ErrorCode code) {
 
+    endTurn(task, 0);
     ifRunning(() -> run(healer.onDone(task, code)));
   }
 

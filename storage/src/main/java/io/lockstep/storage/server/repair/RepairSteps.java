@@ -20,6 +20,7 @@ import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ClearPending;
 import io.lockstep.wire.message.HashObject;
+import io.lockstep.wire.message.ListSharedBlocks;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.PendingMark;
 import io.lockstep.wire.message.PullObject;
@@ -119,6 +120,8 @@ final class RepairSteps {
               owner(delete.task()), delete.inode(), delete.token(), done(delete.task())));
     } else if (effect instanceof HealEffect.Compare compare) {
       new Comparison(compare).start();
+    } else if (effect instanceof HealEffect.Borrow borrow) {
+      borrow(borrow);
     } else if (effect instanceof HealEffect.Copy copy) {
       copy(copy);
     } else if (effect instanceof HealEffect.SyncLocal sync) {
@@ -264,6 +267,24 @@ final class RepairSteps {
   private static ErrorCode answered(Reply reply, boolean complete) {
     ErrorCode code = Replies.code(reply);
     return code.isOk() && !complete ? ErrorCode.BAD_REQUEST : code;
+  }
+
+  private void borrow(HealEffect.Borrow effect) {
+    ListSharedBlocks.Builder list =
+        ListSharedBlocks.newBuilder()
+            .setSet(sourceSet)
+            .setInode(effect.inode())
+            .setFirstBlock((int) effect.firstBlock())
+            .setBlocks(effect.blocks());
+    ask(
+        effect.inode(),
+        effect.member(),
+        Request.newBuilder().setListSharedBlocks(list),
+        reply -> {
+          Runnable then = () -> machine.onDone(effect.task(), Replies.code(reply));
+          new Borrowing(context, owner(effect.task()), effect, reply.getListSharedBlocks(), then)
+              .next();
+        });
   }
 
   private void copy(HealEffect.Copy effect) {

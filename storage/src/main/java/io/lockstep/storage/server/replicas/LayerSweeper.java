@@ -2,6 +2,7 @@ package io.lockstep.storage.server.replicas;
 
 import io.lockstep.core.IoReason;
 import io.lockstep.storage.server.disk.DaemonContext;
+import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.store.Family;
 import io.lockstep.storage.store.LayerSweep;
 import io.lockstep.storage.store.Sweep;
@@ -110,6 +111,10 @@ public final class LayerSweeper {
 
   private void onStepped(boolean ended) {
     Sweep sweep = turns.remove();
+    Replica replica = context.replicas().get(sweep.family().set());
+    if (ended && replica != null) {
+      replica.spaceChanged.set(true);
+    }
     if (ended && sweep.hasSpared()) {
       // Nothing tells this family when the other replica deletes its link.
       postpone(sweep.family());

@@ -1,0 +1,46 @@
+package io.lockstep.storage.server.repair;
+
+import io.lockstep.storage.heal.HealTurns;
+import io.lockstep.storage.server.disk.DaemonContext;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Runs the steps of all heals of a daemon when {@link HealTurns} allows them. Confined to the
+ * control agent.
+ */
+public final class HealPacer {
+  /** Well below the credit of the rate, so that no time is lost. */
+  private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(25);
+
+  private final DaemonContext context;
+  private final HealTurns turns;
+  private boolean scheduled;
+
+  public HealPacer(DaemonContext context) {
+    this.context = context;
+    this.turns = new HealTurns(context.healRate());
+  }
+
+  HealTurns.Share join() {
+    return turns.join();
+  }
+
+  void runDue() {
+    for (Runnable step = turns.poll(context.nowNs());
+        step != null;
+        step = turns.poll(context.nowNs())) {
+      step.run();
+    }
+    if (!scheduled && turns.hasWaiting()) {
+      scheduled = true;
+      context
+          .control()
+          .schedule(
+              POLL_NS,
+              () -> {
+                scheduled = false;
+                runDue();
+              });
+    }
+  }
+}
