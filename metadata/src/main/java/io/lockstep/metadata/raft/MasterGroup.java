@@ -4,6 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.metadata.raft.Membership.Master;
 import io.lockstep.wire.Payload;
+import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.Responder;
@@ -241,19 +242,32 @@ public final class MasterGroup implements RequestHandler {
   }
 
   private void transfer(String wanted, Responder responder) throws Outcome {
-    String next =
-        membership().masters().stream()
-            .filter(master -> master.votes() && !master.name().equals(self()))
-            .map(Master::name)
-            .filter(name -> wanted.isEmpty() || name.equals(wanted))
-            .findFirst()
-            .orElseThrow(
-                () ->
-                    new Outcome(
-                        ErrorCode.NOT_FOUND,
-                        wanted.isEmpty()
-                            ? Membership.ONLY_VOTER
-                            : "there is no other master " + wanted + " with a vote"));
+    Map<String, Peer> candidates = new TreeMap<>();
+    membership().masters().stream()
+        .filter(master -> master.votes() && !master.name().equals(self()))
+        .map(Master::name)
+        .filter(name -> wanted.isEmpty() || name.equals(wanted))
+        .forEach(name -> candidates.put(name, transport.peer(name)));
+    if (candidates.isEmpty()) {
+      throw new Outcome(
+          ErrorCode.NOT_FOUND,
+          wanted.isEmpty()
+              ? Membership.ONLY_VOTER
+              : "there is no other master " + wanted + " with a vote");
+    }
+    String unfit =
+        (wanted.isEmpty() ? "each other master" : wanted)
+            + " is still catching up, or does not answer; see: lockstep master list";
+    // The client repeats a request after BUSY, so it waits for that master.
+    Successor.find(
+        candidates,
+        division.getInfo().getLastAppliedIndex(),
+        found ->
+            found.ifPresentOrElse(
+                next -> transferTo(next, responder), () -> responder.fail(ErrorCode.BUSY, unfit)));
+  }
+
+  private void transferTo(String next, Responder responder) {
     answer(
         () ->
             server.transferLeadershipAsync(

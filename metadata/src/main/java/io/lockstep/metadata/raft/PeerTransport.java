@@ -3,6 +3,7 @@ package io.lockstep.metadata.raft;
 import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.wire.Payload;
+import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.RequestHandler;
@@ -153,6 +154,10 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
 
   LeaderLease lease() {
     return lease;
+  }
+
+  Peer peer(String master) {
+    return peers.peer(addressOf(master));
   }
 
   /** This master may have voted, or answered a leader, just before it was started again. */
