@@ -146,13 +146,13 @@ class RegionMutantsTest {
         });
   }
 
-  /** A write begins during a heal. Its end reaches only the source, which fails after the heal. */
+  /** A write begins during a heal. It reaches only the source, which fails after the heal. */
   @Test
   void unmarkingWhatWasHealedFromAWriteUnderWayIsCaught() {
-    MarkRules mutant =
-        new SimMarkRules() {
+    HealRules mutant =
+        new HealRules() {
           @Override
-          protected boolean keepsCopiedDirty() {
+          public boolean takesDirtyMark() {
             return false;
           }
         };
@@ -165,12 +165,7 @@ class RegionMutantsTest {
           image.storage(3).start();
           ImageCase.Held comparison = image.hold(request -> request.hasHashObject());
           StorageNode source = image.storage(comparison.host().equals("storage1") ? 1 : 2);
-          image.dieWriting(
-              0,
-              MIB + BLOCK,
-              (host, part) ->
-                  host.equals(comparison.host())
-                      || (!host.equals("storage3") && part.getOffset() == 0));
+          image.dieWriting(MIB, comparison.host());
           comparison.release().run();
           image.pass(1);
           source.kill(false);

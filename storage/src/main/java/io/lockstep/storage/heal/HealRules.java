@@ -75,6 +75,11 @@ public class HealRules {
     return true;
   }
 
+  /** I13: whether a repair takes over the mark of an unfinished write with its bytes. */
+  public boolean takesDirtyMark() {
+    return true;
+  }
+
   /** Whether a repair goes on where the last try stopped. */
   public boolean keepsPosition() {
     return true;

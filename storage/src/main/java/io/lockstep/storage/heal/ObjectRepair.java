@@ -83,7 +83,7 @@ final class ObjectRepair {
   private final List<Integer> sources;
   private final Map<Integer, Long> pendingVersions;
   private final @Nullable DirtyMark ownDirty;
-  private final @Nullable DirtyMark sourceDirty;
+  private @Nullable DirtyMark sourceDirty;
 
   private State state = State.STAT;
   private int source;
@@ -209,6 +209,7 @@ final class ObjectRepair {
       return new DeleteLocal(inode, task, found.newest());
     }
     sourceSize = found.sizeBytes();
+    sourceDirty = DirtyMark.newer(sourceDirty, found.dirty());
     state = State.BEGIN;
     return new Begin(
         inode, task, whole ? found.withoutRegions() : found, sourceDirty, range.offset() > 0);

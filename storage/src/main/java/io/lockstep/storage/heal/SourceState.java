@@ -1,8 +1,10 @@
 package io.lockstep.storage.heal;
 
 import io.lockstep.core.Token;
+import io.lockstep.storage.marks.DirtyMark;
 import io.lockstep.storage.marks.Regions;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The state of one object at a source. Immutable.
@@ -21,7 +23,8 @@ public record SourceState(
     Set<Integer> missedBy,
     Regions unsettled,
     Regions missed,
-    long stamp) {
+    long stamp,
+    @Nullable DirtyMark dirty) {
   /** Stands for a source that did not answer. */
   public static final SourceState NONE = new SourceState(false, false, 0, Token.NONE, Set.of());
 
@@ -32,7 +35,7 @@ public record SourceState(
   /** A source that may differ anywhere. */
   public SourceState(
       boolean exists, boolean tombstone, long size, Token newest, Set<Integer> missedBy) {
-    this(exists, tombstone, size, newest, missedBy, Regions.ALL, Regions.ALL, 0);
+    this(exists, tombstone, size, newest, missedBy, Regions.ALL, Regions.ALL, 0, null);
   }
 
   SourceState withoutRegions() {

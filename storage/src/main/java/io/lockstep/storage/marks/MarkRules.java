@@ -99,12 +99,15 @@ public class MarkRules {
   /**
    * A heal, or a copy of another object, has ended. Settling keeps its regions, because other
    * members may not have followed yet.
-   *
-   * @param copiedDirty bytes that were dirty at the source. Settling may still undo them there
    */
-  public final ObjectMarks onHealed(ObjectMarks marks, Regions copiedDirty) {
-    ObjectMarks healed = onInStep(maybeClearRegions(marks));
-    return keepsCopiedDirty() ? withRepaired(healed, copiedDirty) : healed;
+  public final ObjectMarks onHealed(ObjectMarks marks) {
+    return onInStep(maybeClearRegions(marks));
+  }
+
+  /** A heal is about to copy bytes that have this mark at their source (I13). */
+  public final ObjectMarks onCopyOfDirty(ObjectMarks marks, DirtyMark mark) {
+    ObjectMarks next = marks.withDirty(DirtyMark.newer(marks.dirty(), mark));
+    return marks.newest().isOlderThan(mark.token()) ? next.withNewest(mark.token()) : next;
   }
 
   private static ObjectMarks maybeClearRegions(ObjectMarks marks) {
@@ -270,11 +273,6 @@ public class MarkRules {
   /** I13: what a repair changes is marked like a write. */
   protected ObjectMarks withRepaired(ObjectMarks marks, Regions scope) {
     return marks.withRegions(marks.regions().onRepair(scope));
-  }
-
-  /** I13: whether bytes stay marked that a heal has copied from a write under way. */
-  protected boolean keepsCopiedDirty() {
-    return true;
   }
 
   /** I13: whether another member still needs to know what it has missed. */

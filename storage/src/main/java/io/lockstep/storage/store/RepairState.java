@@ -3,7 +3,6 @@ package io.lockstep.storage.store;
 import io.lockstep.core.Token;
 import io.lockstep.storage.heal.TakenRanges;
 import io.lockstep.storage.marks.DirtyMark;
-import io.lockstep.storage.marks.Regions;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
@@ -41,7 +40,7 @@ public final class RepairState {
   private boolean stamped;
   private long task;
   private boolean renewed;
-  private Regions copiedDirty = Regions.NONE;
+  private boolean copiedDirty;
 
   /** The newest dirty mark that was cleared in this run, or null. */
   private @Nullable DirtyMark cleared;
@@ -81,16 +80,14 @@ public final class RepairState {
     residue = false;
   }
 
-  /** These bytes were dirty at their source, so other members may never get them. */
-  public void noteCopiedDirty(long offset, long end) {
-    copiedDirty = copiedDirty.union(Regions.of(offset, end));
+  /** Bytes were dirty at their source, so other members may never get them. */
+  public void noteCopiedDirty() {
+    copiedDirty = true;
   }
 
-  /** What was noted since the call before, also by tries that failed. */
-  public Regions takeCopiedDirty() {
-    Regions noted = copiedDirty;
-    copiedDirty = Regions.NONE;
-    return noted;
+  /** Whether this repair has copied such bytes, or a try that it continues. */
+  public boolean hasCopiedDirty() {
+    return copiedDirty;
   }
 
   // ---- position
@@ -103,6 +100,7 @@ public final class RepairState {
   public long resume(@Nullable Basis now, long offsetMax) {
     position = now != null && now.equals(basis) ? Math.min(position, offsetMax) : 0;
     basis = now;
+    copiedDirty &= position > 0;
     return position;
   }
 

@@ -292,7 +292,7 @@ class HealerTest {
     assertThat(healer.onOwnListed(list.sweep(), ErrorCode.OK, List.of(), true))
         .containsExactly(new StatSource(4, 3, 1));
     SourceState unmarked =
-        new SourceState(true, false, 9, TOKEN, Set.of(), Regions.NONE, Regions.NONE, 1);
+        new SourceState(true, false, 9, TOKEN, Set.of(), Regions.NONE, Regions.NONE, 1, null);
     Begin begin = (Begin) healer.onStat(3, ErrorCode.OK, unmarked).get(0);
     assertThat(begin.source().missed()).isEqualTo(Regions.ALL);
   }

@@ -5,6 +5,7 @@ import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
+import io.lockstep.storage.marks.DirtyMark;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.Convert;
@@ -235,11 +236,22 @@ public final class Replica {
     spaceChanged.lazySet(true);
   }
 
+  /** A message with only this mark. */
+  public static ObjectState.Builder state(@Nullable DirtyMark dirty) {
+    ObjectState.Builder state = ObjectState.newBuilder();
+    return dirty == null
+        ? state
+        : state
+            .setDirty(true)
+            .setDirtyToken(Convert.message(dirty.token()))
+            .setDirtyCycle(dirty.cycle());
+  }
+
   /** The state of an object as a message. */
   public static ObjectState.Builder state(
       long inode, ObjectMarks marks, boolean exists, long size) {
     ObjectState.Builder state =
-        ObjectState.newBuilder()
+        state(marks.dirty())
             .setInode(inode)
             .setExists(exists)
             .setTombstone(marks.tombstone())
@@ -247,12 +259,6 @@ public final class Replica {
             .setMissing(marks.isMissing())
             .setSize(size)
             .setNewestToken(Convert.message(marks.newest()));
-    if (marks.dirty() != null) {
-      state
-          .setDirty(true)
-          .setDirtyToken(Convert.message(marks.dirty().token()))
-          .setDirtyCycle(marks.dirty().cycle());
-    }
     marks
         .pending()
         .forEach(

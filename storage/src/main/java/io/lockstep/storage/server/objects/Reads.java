@@ -104,9 +104,11 @@ public final class Reads {
         checkRead(request.getOffset(), request.getLength());
         StoredObject object = object(agent, request.getInode());
         Regions pulled = Regions.of(request.getOffset(), request.getOffset() + request.getLength());
-        boolean dirty = !pulled.narrowedTo(object.marks().regions().unsettled()).isEmpty();
+        boolean unsettled = !pulled.narrowedTo(object.marks().regions().unsettled()).isEmpty();
         reply(
-            Reply.newBuilder().setObjectState(ObjectState.newBuilder().setDirty(dirty)).build(),
+            Reply.newBuilder()
+                .setObjectState(Replica.state(unsettled ? object.marks().dirty() : null))
+                .build(),
             object.read(request.getOffset(), request.getLength()));
         return false;
       }

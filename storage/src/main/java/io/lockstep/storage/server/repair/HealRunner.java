@@ -10,14 +10,12 @@ import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.heal.HealTurns;
 import io.lockstep.storage.heal.Healer;
 import io.lockstep.storage.heal.SourceState;
-import io.lockstep.storage.marks.DirtyMark;
 import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.Listings;
 import io.lockstep.storage.server.replicas.ConfigKeeper;
 import io.lockstep.storage.server.replicas.MasterLink;
-import io.lockstep.wire.Convert;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ListMarks;
@@ -35,7 +33,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -247,7 +244,7 @@ public final class HealRunner implements RepairSteps.Machine {
           new Found(
               object.getInode(),
               pendingVersion(object),
-              dirty(object),
+              RepairSteps.dirty(object),
               object.getMissing(),
               RepairSteps.missedBy(object),
               borrows ? object.getEldest() : 0));
@@ -255,12 +252,6 @@ public final class HealRunner implements RepairSteps.Machine {
     ErrorCode heard = code.isOk() && !reply.hasListMarks() ? ErrorCode.BAD_REQUEST : code;
     ifRunning(
         () -> run(healer.onListed(effect.sweep(), effect.member(), heard, found, page.getEnd())));
-  }
-
-  private static @Nullable DirtyMark dirty(ObjectState object) {
-    return object.getDirty()
-        ? new DirtyMark(Convert.token(object.getDirtyToken()), object.getDirtyCycle(), 0)
-        : null;
   }
 
   private long pendingVersion(ObjectState object) {

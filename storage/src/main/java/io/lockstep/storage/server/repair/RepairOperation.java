@@ -11,7 +11,6 @@ import io.lockstep.storage.marks.Copy;
 import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.marks.DirtyMark;
 import io.lockstep.storage.marks.ObjectMarks;
-import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.DiskOperation;
 import io.lockstep.storage.server.disk.Replica;
@@ -158,6 +157,21 @@ abstract class RepairOperation extends DiskOperation {
     return missing;
   }
 
+  /** Gives this copy a dirty mark of its source. Returns false if that changes nothing. */
+  final boolean tryTakeOver(@Nullable DirtyMark ofSource, DiskAgent agent, DbBatch batch) {
+    DirtyMark dirty = object.repair().uncleared(ofSource);
+    if (dirty == null || object.marks().tombstone()) {
+      return false;
+    }
+    object.repair().noteCopiedDirty();
+    ObjectMarks next = agent.markRules().onCopyOfDirty(object.marks(), dirty);
+    boolean changes = !next.equals(object.marks());
+    if (changes) {
+      agent.putMarks(owner.replica(), object, next, batch, true);
+    }
+    return changes;
+  }
+
   /** Submits this step again after the sync that it waited for. */
   final void onSynced(DiskAgent agent, ErrorCode code, String message) {
     if (code.isOk()) {
@@ -198,7 +212,7 @@ abstract class RepairOperation extends DiskOperation {
       long inode,
       long offset,
       Payload bytes,
-      boolean dirtyAtSource,
+      @Nullable DirtyMark dirtyAtSource,
       Listener listener) {
     Listener releasing =
         (code, sums, object) -> {
@@ -209,13 +223,16 @@ abstract class RepairOperation extends DiskOperation {
       @Override
       boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
         checkOwner();
+        if (tryTakeOver(dirtyAtSource, agent, batch)) {
+          // Mark before data (I5).
+          agent.resume(this);
+          return false;
+        }
         if (!agent.space().tryTake(bytes.sizeBytes(), agent.nowNs())) {
           throw new Outcome(ErrorCode.NO_SPACE, "the disk of this member is full");
         }
         long end = offset + bytes.sizeBytes();
-        if (dirtyAtSource) {
-          object().repair().noteCopiedDirty(offset, end);
-        }
+
         for (Range range : agent.healRules().writable(taken(), offset, end)) {
           object().write(range.offset(), slice(bytes, range.offset() - offset, range.length()));
           owner.replica().healedBytes.add(range.length());
@@ -287,9 +304,9 @@ abstract class RepairOperation extends DiskOperation {
           return false;
         }
         ObjectMarks next = admit.marks();
-        Regions copiedDirty = object().repair().takeCopiedDirty();
+
         if (copy || !owner.settling()) {
-          next = agent.markRules().onHealed(next, copy ? Regions.NONE : copiedDirty);
+          next = agent.markRules().onHealed(next);
           object().repair().forgetResidue();
         }
         if (!next.equals(marks)) {
@@ -305,7 +322,8 @@ abstract class RepairOperation extends DiskOperation {
           return null;
         }
         // If this cycle or a later one was cleared already, no other clear will remove the mark.
-        if (keepsDirty && object().repair().uncleared(dirty) != null) {
+        if ((keepsDirty || object().repair().hasCopiedDirty())
+            && object().repair().uncleared(dirty) != null) {
           return null;
         }
         if (object().repair().hasResidue() && object().repair().uncleared(dirty) == null) {

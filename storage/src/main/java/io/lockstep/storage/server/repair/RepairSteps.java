@@ -8,6 +8,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Token;
 import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.heal.SourceState;
+import io.lockstep.storage.marks.DirtyMark;
 import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskOperation;
@@ -246,8 +247,19 @@ final class RepairSteps {
                   missedBy(state),
                   regions(state.getUnsettledRegions()),
                   regions(state.getMissedRegions()),
-                  state.getStamp()));
+                  state.getStamp(),
+                  takenOver(state)));
         });
+  }
+
+  static @Nullable DirtyMark dirty(ObjectState object) {
+    return object.getDirty()
+        ? new DirtyMark(Convert.token(object.getDirtyToken()), object.getDirtyCycle(), 0)
+        : null;
+  }
+
+  private @Nullable DirtyMark takenOver(ObjectState state) {
+    return context.disks().get(0).healRules().takesDirtyMark() ? dirty(state) : null;
   }
 
   static Set<Integer> missedBy(ObjectState state) {
@@ -313,7 +325,9 @@ final class RepairSteps {
                   effect.inode(),
                   effect.offset(),
                   payload,
-                  reply.getObjectState().getDirty(),
+
+                  // The source of a settling is sealed, and that of a copy is another object.
+                  seal == null ? takenOver(reply.getObjectState()) : null,
                   done(effect.task())));
         });
   }
