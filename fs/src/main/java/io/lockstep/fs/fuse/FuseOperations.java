@@ -256,6 +256,7 @@ final class FuseOperations {
           if (t.memory().openKillsPrivileges()) {
             vfs.dropPrivileges(inode(node));
           }
+          maybeMarkRead(node, fileInfo);
           long handle = caches.open(t.caller(), node, LinuxFlags.mode(flags));
           journal.onOpened(handle);
           int keep = vfs.files().tryKeepPages(handle) ? LinuxFlags.FOPEN_KEEP_CACHE : 0;
@@ -271,6 +272,7 @@ final class FuseOperations {
         request,
         node,
         t -> {
+          maybeMarkRead(node, fileInfo);
           ByteBuffer target = t.memory().data((int) size);
           int count =
               caches.read(
@@ -278,6 +280,12 @@ final class FuseOperations {
           t.replied(fuse.fuse_reply_buf(request, t.memory().dataAddress(), count));
           vfs.operations().onRead(count);
         });
+  }
+
+  private void maybeMarkRead(long node, long fileInfo) {
+    if (LinuxFlags.movesAtime(FuseRequest.flags(fileInfo))) {
+      vfs.markRead(inode(node));
+    }
   }
 
   void write(long request, long node, long buffer, long size, long offset, long fileInfo) {
@@ -393,6 +401,7 @@ final class FuseOperations {
         request,
         node,
         t -> {
+          maybeMarkRead(node, fileInfo);
           long handle = vfs.directories().open(inode(node));
           journal.onDirectoryOpened(handle, inode(node));
           if (replyOpened(t, handle, 0) == -ENOENT) {

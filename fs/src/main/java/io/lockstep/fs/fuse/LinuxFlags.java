@@ -14,6 +14,7 @@ public final class LinuxFlags {
   private static final int O_TRUNC = 01000;
   private static final int O_APPEND = 02000;
   private static final int O_DSYNC = 010000;
+  private static final int O_NOATIME = 01000000;
   private static final int O_DIRECT =
       "aarch64".equals(System.getProperty("os.arch")) ? 0200000 : 040000;
 
@@ -109,6 +110,14 @@ public final class LinuxFlags {
   static int openReply(int flags) {
     return (bypassesPages(flags) ? FOPEN_DIRECT_IO : 0)
         | (isDirect(flags) ? FOPEN_PARALLEL_DIRECT_WRITES : 0);
+  }
+
+  /**
+   * Whether using the descriptor counts as a read. Its open must, because the kernel may answer all
+   * reads from its pages.
+   */
+  static boolean movesAtime(int flags) {
+    return (flags & O_ACCMODE) != O_WRONLY && (flags & O_NOATIME) == 0;
   }
 
   static boolean isAppend(int flags) {

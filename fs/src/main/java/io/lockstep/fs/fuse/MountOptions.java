@@ -102,6 +102,11 @@ public record MountOptions(
         kernel);
   }
 
+  /** Whether the mount table says relatime, which libfuse 2 calls {@code atime}. */
+  public boolean relatime() {
+    return kernelOptions.lastIndexOf("atime") > kernelOptions.lastIndexOf("noatime");
+  }
+
   /** The options that libfuse passes to mount(2) or to fusermount. */
   String optionText() {
     List<String> all = new ArrayList<>();
@@ -115,6 +120,7 @@ public record MountOptions(
     if (nonEmpty) {
       all.add("nonempty");
     }
+    all.add("noatime");
     all.addAll(kernelOptions);
     return all.stream()
         .map(option -> option.replace("\\", "\\\\").replace(",", "\\,"))

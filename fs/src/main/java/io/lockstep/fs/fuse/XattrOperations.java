@@ -53,6 +53,9 @@ final class XattrOperations {
           InlineXattr inline = InlineXattr.named(t.name(name));
           if (size == 0 && inline == InlineXattr.CAPABILITY) {
             caches.onChangeAnnounced(t.pid(), node);
+            if (vfs.files().awaitsLeaseWithoutCapability(frame.inode(node))) {
+              throw new Outcome(ErrorCode.NO_ATTRIBUTE, "the file has no capabilities");
+            }
           }
           if (inline == InlineXattr.ACCESS_ACL && vfs.options().acls()) {
             acl(t, caches.accessAcl(node), size);

@@ -176,7 +176,9 @@ final class MutationResults {
 
   void onChanged(PendingMutation change) {
     close(change);
-    touch(change.inodes[0]);
+    for (long inode : change.inodes) {
+      touch(inode);
+    }
   }
 
   /** Ends a change. True if no other change of its inodes was under way meanwhile. */

@@ -177,6 +177,22 @@ public final class Files {
     return handles.all().stream().anyMatch(file -> file.inode() == inode && file.mode().write());
   }
 
+  /**
+   * Whether the file is open to write, has lost its lease, and had no capabilities under it. The
+   * kernel's question before a write then need not wait for the master: the write fetches a lease,
+   * and removes the capabilities that it shows.
+   */
+  public boolean awaitsLeaseWithoutCapability(long inode) {
+    return contents.mayHaveSetuid(inode)
+        && names.attributes(inode) == null
+        && handles.all().stream()
+            .anyMatch(
+                file ->
+                    file.inode() == inode
+                        && file.mode().write()
+                        && !file.content().hadCapability());
+  }
+
   /** Whether any handle of this mount may both read and write the file. */
   public boolean isOpenToReadAndWrite(long inode) {
     return handles.all().stream()

@@ -102,6 +102,8 @@ final class NameChanges {
       case LINK_INODE ->
           new long[] {request.getLinkInode().getNewParent(), request.getLinkInode().getInode()};
       case SET_ATTRIBUTES -> new long[] {request.getSetAttributes().getInode()};
+      case MARK_READ ->
+          request.getMarkRead().getInodesList().stream().mapToLong(Long::longValue).toArray();
       case SET_XATTR -> new long[] {request.getSetXattr().getInode()};
       case REMOVE_XATTR -> new long[] {request.getRemoveXattr().getInode()};
       default -> throw Check.unreachable("%s is no change of names", request.getBodyCase());
@@ -159,7 +161,7 @@ final class NameChanges {
         cache.onMade(pending, asked.getNewParent(), asked.getNewName(), linked, grant);
       }
       case SET_ATTRIBUTES -> cache.onChanged(pending, reply.getAttributes().getAttributes(), grant);
-      case SET_XATTR, REMOVE_XATTR -> cache.onChanged(pending);
+      case SET_XATTR, REMOVE_XATTR, MARK_READ -> cache.onChanged(pending);
       default -> throw Check.unreachable("%s is no change of names", request.getBodyCase());
     }
   }

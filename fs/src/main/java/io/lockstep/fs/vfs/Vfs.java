@@ -53,6 +53,7 @@ public final class Vfs implements AutoCloseable {
   private final NameChanges changes;
   private final WriteBehind behind;
   private final Xattrs xattrs;
+  private final AccessTimes accessTimes;
   private final Locks locks;
   private final KernelLoans loans;
   private final OperationLog operations = new OperationLog();
@@ -91,6 +92,8 @@ public final class Vfs implements AutoCloseable {
         new Xattrs(this.master, lookups, changes, contents, this::setAttributes, options.acls());
     this.locks = new Locks(fileLocks, files, this.master);
     this.loans = new KernelLoans(names, lookups, contents, threads, options.process() == 0);
+    this.accessTimes = new AccessTimes(this.master, lookups, changes, options);
+    accessTimes.start();
     closer.start();
   }
 
@@ -215,6 +218,11 @@ public final class Vfs implements AutoCloseable {
   }
 
   // ---- changes
+
+  /** A program reads this file or directory. With relatime, its access time moves soon. */
+  public void markRead(long inode) {
+    accessTimes.onRead(inode);
+  }
 
   public Attributes makeDirectory(Caller caller, long parent, ByteString name, int mode)
       throws Outcome {
@@ -388,6 +396,9 @@ public final class Vfs implements AutoCloseable {
       return attributes(inode);
     }
     SetAttributes.Builder set = change.message(inode).setCaller(caller);
+    if (set.hasAtime()) {
+      accessTimes.onSet(inode);
+    }
     if (change.belongsToHolder() || change.setsPrivileges(known)) {
       Attributes now = attributes(inode);
       if (now.getType() == FileType.REGULAR) {
@@ -497,6 +508,7 @@ public final class Vfs implements AutoCloseable {
   @Override
   public void close() {
     files.releaseAll(master.deadlineNs());
+    accessTimes.close();
     closer.close();
   }
 

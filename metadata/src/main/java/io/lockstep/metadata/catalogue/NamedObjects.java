@@ -54,6 +54,7 @@ public record NamedObjects(List<Long> inodes, List<Long> sets, long volume) {
               r.getRefreshInodes().getUpdatesList().stream()
                   .map(RefreshInodes.Update::getInode)
                   .toList());
+      case MARK_READ -> inodes(r.getMarkRead().getInodesList());
       case SET_XATTR -> inode(r.getSetXattr().getInode());
       case DELEGATE -> inodes(Delegations.directories(r.getDelegate()));
       case REMOVE_XATTR -> inode(r.getRemoveXattr().getInode());

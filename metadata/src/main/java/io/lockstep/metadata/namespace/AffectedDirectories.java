@@ -60,6 +60,8 @@ final class AffectedDirectories {
       case RENAME_ENTRY -> rename(mutation.getRenameEntry(), reply.getRenameEntry());
       case LINK_INODE -> link(mutation.getLinkInode(), reply.getAttributes().getAttributes());
       case SET_ATTRIBUTES -> attributes(rows.inode(mutation.getSetAttributes().getInode()));
+      case MARK_READ ->
+          mutation.getMarkRead().getInodesList().forEach(id -> attributes(rows.inode(id)));
       case SET_XATTR -> attributes(rows.inode(mutation.getSetXattr().getInode()));
       case REMOVE_XATTR -> attributes(rows.inode(mutation.getRemoveXattr().getInode()));
       default -> {

@@ -5,6 +5,8 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AdoptObjects;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.CloneRecord;
@@ -63,6 +65,7 @@ public final class Namespace {
           Request.BodyCase.LINK_INODE,
           Request.BodyCase.SET_ATTRIBUTES,
           Request.BodyCase.REFRESH_INODES,
+          Request.BodyCase.MARK_READ,
           Request.BodyCase.SET_XATTR,
           Request.BodyCase.REMOVE_XATTR);
 
@@ -119,6 +122,7 @@ public final class Namespace {
       case RENAME_ENTRY -> new Renaming(change, request.getRenameEntry()).rename();
       case SET_ATTRIBUTES -> setAttributes(change, request.getSetAttributes());
       case REFRESH_INODES -> Refresh.refresh(change, request.getRefreshInodes());
+      case MARK_READ -> markRead(change, request.getMarkRead().getInodesList());
       case SET_XATTR -> Xattrs.set(change, request.getSetXattr());
       case REMOVE_XATTR -> Xattrs.remove(change, request.getRemoveXattr());
       default -> notServed(request);
@@ -129,6 +133,16 @@ public final class Namespace {
     Inode inode = change.inode(asked.getInode());
     ErrorCode code = inode == null ? ErrorCode.NOT_FOUND : inode.update(asked, change.now());
     return code.isOk() ? CommonReplies.attributes(inode) : CommonReplies.refused(code);
+  }
+
+  private static Reply markRead(Change change, List<Long> inodes) {
+    for (long id : inodes) {
+      Inode inode = change.inode(id);
+      if (inode != null && Inodes.isAtimeDue(inode.attributes(), Convert.nanos(change.now()))) {
+        inode.change().setAtime(change.now());
+      }
+    }
+    return Replies.OK;
   }
 
   private static Reply notServed(Request request) {

@@ -40,6 +40,11 @@ public record Touched(Set<Long> directories, long removed) {
       case SET_ATTRIBUTES ->
           directories.addAll(
               AffectedDirectories.covering(before, mutation.getSetAttributes().getInode()));
+      case MARK_READ -> {
+        for (long inode : mutation.getMarkRead().getInodesList()) {
+          directories.addAll(AffectedDirectories.covering(before, inode));
+        }
+      }
       case SET_XATTR ->
           directories.addAll(
               AffectedDirectories.covering(before, mutation.getSetXattr().getInode()));

@@ -35,6 +35,7 @@ final class MasterRequests {
           BodyCase.SET_ATTRIBUTES,
           BodyCase.REFRESH_INODES,
           BodyCase.SET_XATTR,
+          BodyCase.MARK_READ,
           BodyCase.REMOVE_XATTR,
           BodyCase.DELEGATE,
           BodyCase.APPLY_CHANGES);

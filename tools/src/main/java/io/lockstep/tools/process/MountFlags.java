@@ -63,7 +63,7 @@ public record MountFlags(
   private static final Pattern NEEDLESS =
       Pattern.compile(
           "|defaults|nofail|_netdev|async|silent|loud|symfollow|sloppy|no(users?|owner|group)"
-              + "|(no)?(auto|relatime|strictatime|diratime|lazytime|iversion|mand)"
+              + "|no(rel|strict)atime|(no)?(auto|diratime|lazytime|iversion|mand)"
               + "|(?i:x-|comment=|user=|u?helper=).*");
 
   /** mount(8) decides who may mount; these are the kernel options that follow from each choice. */
@@ -76,7 +76,7 @@ public record MountFlags(
 
   private static final String KNOWN =
       "ro, rw, allow_other, nonempty, handover, cache=coherent|loose, writeback=on|off, names=behind|sync, "
-          + "lease-idle=TIME, metrics=[HOST:]PORT, "
+          + "lease-idle=TIME, metrics=[HOST:]PORT, relatime, "
           + String.join(", ", KERNEL.stream().sorted().toList())
           + ", and those of fstab";
 
@@ -105,6 +105,7 @@ public record MountFlags(
         case "rw" -> mount = mount.withReadOnly(false);
         case "allow_other" -> mount = mount.withAllowOther(true);
         case "nonempty" -> mount = mount.withNonEmpty(true);
+        case "relatime", "strictatime" -> kernel.add("atime");
         case "handover" -> handover = true;
         case "cache=coherent" -> mount = mount.withKeepSeconds(0);
         case "cache=loose" -> mount = mount.withKeepSeconds(LOOSE_SECONDS);

@@ -3,6 +3,7 @@ package io.lockstep.tools.process;
 import io.lockstep.core.Agent;
 import io.lockstep.core.AgentThread;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Shell;
 import io.lockstep.core.SystemClock;
@@ -256,6 +257,7 @@ public final class MountProcess {
     VfsOptions options =
         VfsOptions.of(opened.getVolume(), root)
             .withAcls(opened.getAcls())
+            .withRelatime(flags.mount().relatime() && session.level() >= FeatureLevel.SECOND)
             .withReadOnly(flags.mount().readOnly());
     return handover == null ? options : handover.options(options);
   }
@@ -311,6 +313,12 @@ public final class MountProcess {
 
   private void mount(Vfs vfs, Lifetime lifetime) throws IOException, UserError {
     MountOptions options = flags.mount().withSource(settings.source().device());
+    if (options.relatime() && !vfs.options().relatime()) {
+      LOG.warn("relatime needs feature level {}: this mount has noatime", FeatureLevel.SECOND);
+      options =
+          options.withKernelOptions(
+              options.kernelOptions().stream().filter(each -> !each.equals("atime")).toList());
+    }
     try {
       if (handover == null) {
         mount = lifetime.closes(parts.mount(options, vfs));

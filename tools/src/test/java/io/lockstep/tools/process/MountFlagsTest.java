@@ -49,8 +49,8 @@ class MountFlagsTest {
   @Test
   void optionsOfFstabAreTaken() throws UserError {
     String fstab =
-        "defaults,rw,auto,noauto,nofail,_netdev,async,relatime,x-systemd.automount,comment=a"
-            + ",,nodiratime,lazytime,strictatime,norelatime,iversion,nomand,nousers,user=ann";
+        "defaults,rw,auto,noauto,nofail,_netdev,async,x-systemd.automount,comment=a"
+            + ",,nodiratime,lazytime,norelatime,iversion,nomand,nousers,user=ann";
     assertThat(parse(fstab.split(",")).mount().kernelOptions()).isEmpty();
     assertThat(parse("user", "exec", "noatime").mount().kernelOptions())
         .containsExactly("noexec", "nosuid", "nodev", "exec", "noatime");
@@ -77,5 +77,12 @@ class MountFlagsTest {
         .containsExactly("nodev", "context=a:b");
     assertThatThrownBy(() -> parse("sloppy", "nosymfollow"))
         .hasMessageContaining("mount -t lockstep");
+  }
+
+  @Test
+  void lastOptionAboutAccessTimesCounts() throws UserError {
+    assertThat(parse("defaults").mount().relatime()).isFalse();
+    assertThat(parse("noatime", "relatime").mount().relatime()).isTrue();
+    assertThat(parse("relatime", "noatime").mount().relatime()).isFalse();
   }
 }

@@ -52,6 +52,7 @@ public final class Permissions {
           SET_ATTRIBUTES,
           REFRESH_INODES,
           SET_XATTR,
+          MARK_READ,
           REMOVE_XATTR,
           DELEGATE,
           APPLY_CHANGES,

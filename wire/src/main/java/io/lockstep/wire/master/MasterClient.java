@@ -58,6 +58,7 @@ public final class MasterClient implements Peer, AutoCloseable {
           BodyCase.SET_ATTRIBUTES,
           BodyCase.REFRESH_INODES,
           BodyCase.SET_XATTR,
+          BodyCase.MARK_READ,
           BodyCase.REMOVE_XATTR,
           BodyCase.DELEGATE,
           BodyCase.APPLY_CHANGES);

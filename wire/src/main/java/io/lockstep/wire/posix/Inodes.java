@@ -24,6 +24,7 @@ public final class Inodes {
   private static final int DIRECTORY_MODE_MASK = 01777;
 
   private static final int SYMLINK_MODE = 0777;
+  private static final long DAY_NS = 86_400_000_000_000L;
 
   private Inodes() {}
 
@@ -115,6 +116,12 @@ public final class Inodes {
   public static void changedAt(Attributes.Builder inode, Timestamp now) {
     long before = Convert.nanos(inode.getCtime());
     inode.setCtime(Convert.nanos(now) >= before ? now : Convert.timestamp(before + 1));
+  }
+
+  /** The rule of relatime: a read counts if it is the first since a change, or within a day. */
+  public static boolean isAtimeDue(AttributesOrBuilder inode, long wallTimeNs) {
+    long changedNs = Math.max(Convert.nanos(inode.getMtime()), Convert.nanos(inode.getCtime()));
+    return Convert.nanos(inode.getAtime()) <= Math.max(changedNs, wallTimeNs - DAY_NS);
   }
 
   /** Clears setuid, and setgid if the group may execute: due on a write, a truncate or a chown. */

@@ -1,0 +1,65 @@
+package io.lockstep.fs.vfs;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.Outcome;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.Request.BodyCase;
+import io.lockstep.wire.message.Timestamp;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+class AccessTimesTest {
+  private static final Caller ROOT = Caller.getDefaultInstance();
+
+  private final MemoryVfs memory = new MemoryVfs();
+  private final Vfs plain = memory.vfs();
+
+  @AfterEach
+  void close() {
+    memory.close();
+  }
+
+  private Vfs withRelatime() {
+    return new Vfs(
+        memory.master,
+        new MemoryContents(memory.master),
+        memory.locks(),
+        plain.options().withRelatime(true),
+        plain.clock());
+  }
+
+  private Attributes make(String name) throws Outcome {
+    return plain.makeDirectory(ROOT, memory.master.root(), ByteString.copyFromUtf8(name), 0755);
+  }
+
+  @Test
+  void firstReadsShareOneMessageAndLaterOnesNeedNone() throws Outcome {
+    List<Attributes> made = List.of(make("a"), make("b"));
+    for (int i = 0; i < 2; i++) {
+      try (Vfs vfs = withRelatime()) {
+        made.forEach(each -> vfs.markRead(each.getInode()));
+        vfs.markRead(999_999);
+      }
+    }
+    assertThat(memory.master.asked(BodyCase.MARK_READ)).isOne();
+    for (Attributes before : made) {
+      Attributes after = plain.attributes(before.getInode());
+      assertThat(after.getAtime()).isNotEqualTo(before.getAtime());
+      assertThat(after.getCtime()).isEqualTo(before.getCtime());
+    }
+  }
+
+  @Test
+  void timeThatIsSetAfterAReadStays() throws Outcome {
+    long inode = make("a").getInode();
+    try (Vfs vfs = withRelatime()) {
+      vfs.markRead(inode);
+      vfs.setAttributes(ROOT, inode, new AttributeChange().atime(Timestamp.getDefaultInstance()));
+    }
+    assertThat(plain.attributes(inode).getAtime().getSeconds()).isZero();
+  }
+}
