@@ -207,10 +207,11 @@ public final class AttributeUpdate {
     }
   }
 
-  private void setCapability() {
+  /** The kernel removes them itself before a chown, unless overlayfs is copying the file. */
+private void setCapability() {
     if (asked.hasCapability()) {
       inode.setCapability(asked.getCapability());
-    } else if (asked.hasSize() || (changesOwner() && inode.getType() != FileType.DIRECTORY)) {
+    } else if (asked.hasSize()) {
       inode.clearCapability();
     }
   }
