@@ -52,7 +52,7 @@ public final class Vfs implements AutoCloseable {
   private final Lookups lookups;
   private final NameChanges changes;
   private final WriteBehind behind;
-  private final Xattrs xattrs;
+  private final XattrCalls xattrs;
   private final AccessTimes accessTimes;
   private final Locks locks;
   private final KernelLoans loans;
@@ -89,7 +89,8 @@ public final class Vfs implements AutoCloseable {
     this.files = new Files(this.master, contents, lookups, names, openInodes, options);
     this.directories = new Directories(lookups, contents, options);
     this.xattrs =
-        new Xattrs(this.master, lookups, changes, contents, this::setAttributes, options.acls());
+        new XattrCalls(
+            this.master, lookups, changes, contents, this::setAttributes, options.acls());
     this.locks = new Locks(fileLocks, files, this.master);
     this.loans = new KernelLoans(names, lookups, contents, threads, options.process() == 0);
     this.accessTimes = new AccessTimes(this.master, lookups, changes, options);

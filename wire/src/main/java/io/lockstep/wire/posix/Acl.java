@@ -2,12 +2,11 @@ package io.lockstep.wire.posix;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.wire.message.AttributesOrBuilder;
-import io.lockstep.wire.message.Caller;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.IntPredicate;
 
 /**
  * A POSIX access control list, as in acl(5). Three of its entries are also the permission bits of
@@ -114,16 +113,16 @@ final class Acl {
   }
 
   /** Whether a caller other than the owner has all these rights. Those of groups do not add up. */
-  boolean grants(Caller caller, AttributesOrBuilder inode, int wanted) {
+  boolean grants(int uid, IntPredicate inGroup, int owningGroup, int wanted) {
     int mask = mode() >> 3;
     boolean member = false;
     for (Entry entry : entries) {
       boolean enough = (entry.rights & mask & wanted) == wanted;
-      if (entry.tag == USER && entry.id == caller.getUid()) {
+      if (entry.tag == USER && entry.id == uid) {
         return enough;
       }
       if ((entry.tag == GROUP || entry.tag == OWNING_GROUP)
-          && Rights.isInGroup(caller, entry.tag == GROUP ? entry.id : inode.getGid())) {
+          && inGroup.test(entry.tag == GROUP ? entry.id : owningGroup)) {
         if (enough) {
           return true;
         }

@@ -208,7 +208,7 @@ public final class AttributeUpdate {
   }
 
   /** The kernel removes them itself before a chown, unless overlayfs is copying the file. */
-private void setCapability() {
+  private void setCapability() {
     if (asked.hasCapability()) {
       inode.setCapability(asked.getCapability());
     } else if (asked.hasSize()) {

@@ -44,7 +44,8 @@ public final class Rights {
       granted = mode >> 6;
     } else if (!inode.getAccessAcl().isEmpty() && (mode & 070) != 0) {
       // Linux ignores a list whose mask is empty.
-      return new Acl(inode.getAccessAcl()).grants(caller, inode, wanted);
+      return new Acl(inode.getAccessAcl())
+          .grants(caller.getUid(), gid -> isInGroup(caller, gid), inode.getGid(), wanted);
     } else {
       granted = isInGroup(caller, inode.getGid()) ? mode >> 3 : mode;
     }

@@ -23,11 +23,11 @@ import org.jspecify.annotations.Nullable;
  * and each {@link InlineXattr} like any attribute. Other names fail with NOT_SUPPORTED, without a
  * message. Immutable.
  */
-final class Xattrs {
+final class XattrCalls {
   private static final ByteString USER = ByteString.copyFromUtf8("user.");
   private static final ByteString TRUSTED = ByteString.copyFromUtf8("trusted.");
 
-  /** As {@link Vfs#setAttributes}. */
+  /** As {@code Vfs.setAttributes}. */
   interface Setter {
     void set(Caller caller, long inode, AttributeChange change) throws Outcome;
   }
@@ -39,7 +39,7 @@ final class Xattrs {
   private final Setter attributes;
   private final boolean acls;
 
-  Xattrs(
+  XattrCalls(
       MasterCalls master,
       Lookups lookups,
       NameChanges changes,
