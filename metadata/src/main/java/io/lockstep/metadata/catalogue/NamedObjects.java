@@ -1,5 +1,6 @@
 package io.lockstep.metadata.catalogue;
 
+import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.OpenAhead;
 import io.lockstep.wire.message.ReclaimLeases;
 import io.lockstep.wire.message.RefreshInodes;
@@ -69,6 +70,15 @@ public record NamedObjects(List<Long> inodes, List<Long> sets, long volume) {
           inodes(r.getReclaimLocks().getLocksList().stream().map(SetLock::getInode).toList());
 
       case GET_SET_CONFIGS -> new NamedObjects(List.of(), r.getGetSetConfigs().getSetsList(), 0);
+      case APPLY_CHANGES ->
+          new NamedObjects(
+              List.of(),
+              r.getApplyChanges().getChangesList().stream()
+                  .map(ApplyChanges.Change::getSet)
+                  .filter(set -> set != 0)
+                  .distinct()
+                  .toList(),
+              0);
       case REPORT_MEMBER -> new NamedObjects(List.of(), List.of(r.getReportMember().getSet()), 0);
       case STAT_FILESYSTEM ->
           new NamedObjects(List.of(), List.of(), r.getStatFilesystem().getVolume());
@@ -78,7 +88,6 @@ public record NamedObjects(List<Long> inodes, List<Long> sets, long volume) {
       case CLOSE_SESSION,
           CLOSE_INODES,
           GET_QUOTA_ROOM,
-          APPLY_CHANGES,
           RELEASE_LEASE,
           RELEASE_LEASES,
           RECALL_NOT_MINE,

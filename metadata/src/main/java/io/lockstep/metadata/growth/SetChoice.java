@@ -15,7 +15,7 @@ import java.util.stream.Collectors;
  * are kept small so that they can move; a file still grows in the set where it was made. Immutable.
  */
 public final class SetChoice {
-  /** The configurations of all sets of a volume travel in one message. */
+  /** The volume's record lists all its sets, and each tick ranks them. */
   public static final int SETS_MAX = 4000;
 
   private static final long TARGET_BYTES_MIN = 8L << 20;
@@ -34,8 +34,12 @@ public final class SetChoice {
   /** A disk with less counts as full. */
   private static final long FULL_BYTES = 1L << 20;
 
-  /** A set, with the most that one of its members holds. */
-  public record Filled(SetConfig config, long bytes, long objects) {}
+  /**
+   * A set, with the most that one of its members holds.
+   *
+   * @param stuck it has taken no writes for long
+   */
+  public record Filled(SetConfig config, long bytes, long objects, boolean stuck) {}
 
   /** How well a set would take a new file, the best first. */
   private enum Grade {
@@ -43,6 +47,8 @@ public final class SetChoice {
     ROOMY,
     /** It takes writes, but other disks have much more room. */
     CROWDED,
+    /** It takes no writes, but its disks are heard and have room, so it soon will. */
+    RETURNING,
     /** Writes wait until its members are back. */
     AWAY,
     /** A member has no room left. */
@@ -114,7 +120,7 @@ public final class SetChoice {
   public Set<UUID> wanted(int mounts) {
     Set<Disk> ready =
         sets.stream()
-            .filter(this::isSpare)
+            .filter(SetChoice::isSpare)
             .flatMap(set -> set.disks().stream())
             .collect(Collectors.toSet());
     if (ready.size() > (mounts - 1) * replicas || sets.size() >= SETS_MAX) {
@@ -132,13 +138,9 @@ public final class SetChoice {
         : idle.stream().map(Disk::daemon).collect(Collectors.toSet());
   }
 
-  /** A set that is closed while all its daemons are heard is about to open. */
-  private boolean isSpare(Rated set) {
-    boolean returns =
-        heard(set.disks()) == set.config().members().size()
-            && set.disks().stream().allMatch(this::isRoomy);
+  private static boolean isSpare(Rated set) {
     return set.size() < SPARE_FROM
-        && (set.grade() == Grade.ROOMY || (set.grade() == Grade.AWAY && returns));
+        && (set.grade() == Grade.ROOMY || set.grade() == Grade.RETURNING);
   }
 
   private Rated rate(Filled set, long targetObjects) {
@@ -151,13 +153,15 @@ public final class SetChoice {
         Math.max((double) set.bytes() / targetBytes, (double) set.objects() / targetObjects);
     long free = disks.stream().mapToLong(SetChoice::freeBytes).min().orElse(Long.MAX_VALUE);
     long inStep = heard(pool.of(config.readers()));
+    boolean roomy = disks.stream().allMatch(this::isRoomy);
     Grade grade;
     if (free < FULL_BYTES) {
       grade = Grade.FULL;
     } else if (!config.open() || inStep < config.minReplicas()) {
-      grade = Grade.AWAY;
+      boolean returns = roomy && !set.stuck() && heard(disks) == config.members().size();
+      grade = returns ? Grade.RETURNING : Grade.AWAY;
     } else {
-      grade = disks.stream().allMatch(this::isRoomy) ? Grade.ROOMY : Grade.CROWDED;
+      grade = roomy ? Grade.ROOMY : Grade.CROWDED;
     }
     return new Rated(config, disks, grade, size, inStep < replicas, free);
   }

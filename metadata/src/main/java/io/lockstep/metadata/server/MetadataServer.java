@@ -99,6 +99,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
 
   private static final long WATCH_NS = TimeUnit.MILLISECONDS.toNanos(500);
   private static final long STALL_NS = TimeUnit.SECONDS.toNanos(2);
+  private static final int SESSION_SETS_MAX = 256;
 
   private final MetadataServerOptions options;
   private final Build build;
@@ -433,6 +434,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
           if (Replies.isOk(reply)) {
             SessionReply.Builder session =
                 reply.getSession().toBuilder().setCluster(cluster()).setLevel(raft.level());
+            session.clearSets().addAllSets(newest(reply.getSession().getSetsList()));
             lockdHost.onSessionOpened(
                 reply.getSession(),
                 () -> responder.reply(reply.toBuilder().setSession(session).build()));
@@ -440,6 +442,11 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
             responder.reply(reply);
           }
         });
+  }
+
+  /** All sets of a volume may not fit in a message. A mount asks for those that it lacks. */
+  private static List<SetConfigMessage> newest(List<SetConfigMessage> sets) {
+    return sets.subList(Math.max(0, sets.size() - SESSION_SETS_MAX), sets.size());
   }
 
   /** What the certificate of the sender allows it to mount; nothing if it has none. */

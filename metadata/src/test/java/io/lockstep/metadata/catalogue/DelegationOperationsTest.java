@@ -145,6 +145,21 @@ class DelegationOperationsTest {
     assertThat(Replies.code(apply(create))).isEqualTo(ErrorCode.EXISTS);
   }
 
+  @Test
+  void changeMayNameOnlyASetOfItsVolume() {
+    AddVolume.Builder add = AddVolume.newBuilder().setName("w").setReplicas(1).setMinReplicas(1);
+    add.addMembersBuilder().setId(1).setMode(1).setDaemon(Convert.message(new UUID(0, 1)));
+    long foreign =
+        apply(LogOperation.newBuilder().setAddVolume(add))
+            .getVolume()
+            .getVolume()
+            .getSets(0)
+            .getSet();
+    assertThat(send(holder, made("x", 0).setSet(foreign))).isEqualTo(ErrorCode.BAD_REQUEST);
+    assertThat(send(holder, made("x", 0).setSet(foreign + 1))).isEqualTo(ErrorCode.BAD_REQUEST);
+    assertThat(exists(0)).isFalse();
+  }
+
   private void mutate(DelegationRules mutant) {
     state =
         new MasterState(

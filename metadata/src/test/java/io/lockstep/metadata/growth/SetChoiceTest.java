@@ -55,6 +55,15 @@ class SetChoiceTest {
   }
 
   @Test
+  void closedSetGetsASuccessorOnlyIfItStaysClosed() {
+    SetConfig closed = new SetConfig(1, 2, 2, false, add(0, 0, 1, 2).members());
+    sets.set(0, new SetChoice.Filled(closed, 0, 0, false));
+    assertThat(with(200, 200, 200).wanted(1)).isEmpty();
+    sets.set(0, new SetChoice.Filled(closed, 0, 0, true));
+    assertThat(with(200, 200, 200).wanted(1)).hasSize(3);
+  }
+
+  @Test
   void mountsSpreadOverIdleDisksAndStayThere() {
     long[] six = {200, 200, 200, 200, 200, 200};
     SetConfig one = add(0, 0, 1, 2);
@@ -77,7 +86,7 @@ class SetChoiceTest {
     List<Member> members =
         Arrays.stream(daemons).mapToObj(i -> new Member(i + 1, id(i), MemberMode.RW, 1)).toList();
     SetConfig config = new SetConfig(sets.size() + 1L, 1, 2, true, members);
-    sets.add(new SetChoice.Filled(config, gibibytes * GIB, 1));
+    sets.add(new SetChoice.Filled(config, gibibytes * GIB, 1, false));
     return config;
   }
 

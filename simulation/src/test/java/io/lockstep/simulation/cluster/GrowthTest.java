@@ -231,6 +231,34 @@ class GrowthTest {
   }
 
   @Test
+  void mountAsksForSetsOfWhichItWasNotTold() {
+    start(
+        3,
+        tiny()
+            .withPushes(push -> !push.hasSetConfig())
+            .withPeers((role, peers) -> address -> withoutEpochs(peers.peer(address))));
+    fillSets();
+    ask(snapshot());
+    assertThat(read(second, ".snapshots", "s", "f5")).isEqualTo("f5");
+    assertAllReadable();
+  }
+
+  private static Peer withoutEpochs(Peer peer) {
+    return (request, payload, timeoutNs, onReply) ->
+        peer.call(
+            request,
+            payload,
+            timeoutNs,
+            (reply, bytes) -> {
+              Reply.Builder heard = reply.toBuilder();
+              if (reply.hasRenewSession()) {
+                heard.getRenewSessionBuilder().clearEpochs();
+              }
+              onReply.onReply(heard.build(), bytes);
+            });
+  }
+
+  @Test
   void newFilesLeaveAFullDisk() {
     start(4, Variants.production());
     write(first, "a");

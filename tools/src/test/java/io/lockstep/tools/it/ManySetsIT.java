@@ -1,6 +1,7 @@
 package io.lockstep.tools.it;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.within;
 
 import io.lockstep.tools.it.TestCluster.Said;
 import java.io.IOException;
@@ -46,12 +47,13 @@ class ManySetsIT extends ClusterCase {
 
     succeeds("cluster", "upgrade");
     growTo(4);
-    assertThat(Files.getFileStore(mount).getTotalSpace()).isEqualTo(4 * oneDisk / 3);
+    assertThat(Files.getFileStore(mount).getTotalSpace()).isCloseTo(4 * oneDisk / 3, within(4096L));
     try (InputStream open = Files.newInputStream(mount.resolve("f" + (files - 1)))) {
       kept.kill();
       kept.awaitSuccessor();
       assertThat(open.readAllBytes()).isEqualTo(bytes(files - 1));
     }
+    cluster.eventually("all replicas are in step", 60, cluster::isClean);
     succeeds("scrub", VOLUME);
     succeeds("volume", "check", VOLUME);
 

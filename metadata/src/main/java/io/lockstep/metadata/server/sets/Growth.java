@@ -38,6 +38,10 @@ public final class Growth {
   private final Sessions sessions;
   private final ReplicaSets board;
   private final NewSets newSets;
+
+  /** Since when each of these sets has taken no writes. */
+  private final Map<Long, Long> unwritableNs = new HashMap<>();
+
   private long beganNs;
 
   public Growth(
@@ -58,6 +62,7 @@ public final class Growth {
   /** Called when this master begins to lead. */
   public void begin() {
     beganNs = ports.nowNs();
+    unwritableNs.clear();
     newSets.begin();
     tick();
   }
@@ -73,6 +78,9 @@ public final class Growth {
     open.stream()
         .filter(session -> !session.getReadOnly())
         .forEach(session -> mounts.merge(session.getVolume(), 1, Integer::sum));
+    unwritableNs
+        .keySet()
+        .removeIf(set -> board.config(set) == null || board.config(set).isWritable());
     boolean heardAll = ports.nowNs() - beganNs >= keeping.times().heardNs();
     DiskPool pool = pool();
     Map<Long, List<SetConfig>> offers = new HashMap<>();
@@ -140,7 +148,11 @@ public final class Growth {
         objects = Math.max(objects, row.getObjects());
       }
     }
-    return new SetChoice.Filled(config, bytes, objects);
+    long nowNs = ports.nowNs();
+    long sinceNs =
+        config.isWritable() ? nowNs : unwritableNs.computeIfAbsent(config.set(), set -> nowNs);
+    return new SetChoice.Filled(
+        config, bytes, objects, nowNs - sinceNs > ports.times().operationNs());
   }
 
   private DiskPool pool() {
