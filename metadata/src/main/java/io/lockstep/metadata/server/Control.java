@@ -510,6 +510,8 @@ final class Control {
       reply.setRegister(true);
     } else if (Replies.isOk(outcome)) {
       daemons.onHeartbeat(said, ports.nowNs());
+      // A daemon that has run since before the backup does not register with a restored master.
+      upgrades.raise(said.getLevel(), raised -> {});
       settler.maybeFetchMissing(said.getReplicasList());
       said.getReplicasList().stream()
           .filter(replica -> board.epoch(replica.getSet()) == 0)

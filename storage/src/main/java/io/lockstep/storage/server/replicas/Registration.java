@@ -246,6 +246,7 @@ public final class Registration {
                     .setUsedBytes(context.space().usedBytes())
                     .setDiskError(context.counters().objects.takeDiskError())
                     .setZone(context.options().zone())
+                    .setLevel(context.data().level())
                     .setClockMs(context.control().clock().wallTimeNs() / 1_000_000)
                     .addAllReplicas(rows.get()))
             .build(),
