@@ -22,6 +22,7 @@
     <module>tools</module>
     <module>simulation</module>
     <module>repro</module>
+    <module>console</module>
   </modules>
 
   <properties>

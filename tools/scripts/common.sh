@@ -43,8 +43,9 @@ any_jdk='openjdk-17-jdk-headless | openjdk-21-jdk-headless | openjdk-25-jdk-head
 need_build_tools() { need has_javac "$any_jdk"; need has_mvn maven; }
 need_mount_tools() { need has_libfuse2 libfuse2; need has_fusermount fuse3; }
 need_backup_tools() { need "has restic" restic; need "has setpriv" util-linux; }
+need_browser() { need "has chromium" chromium; need "has npm" npm; }
 need_test_tools() {
-  need_backup_tools
+  need_backup_tools; need_browser
   need has_fio fio; need has_rsync rsync; need has_sqlite3 sqlite3; need has_setfattr attr; need has_git git
   need has_filefrag e2fsprogs; need has_make make; need "has xz" xz-utils; need "has python3" python3
   need "has setfacl" acl; need has_setcap libcap2-bin
@@ -74,6 +75,14 @@ install_missing() {
   missing=()
   hash -r
 }
+
+# Installs what checks and tests the page of the console, in the versions of its lock file.
+install_page_tools() (
+  cd "$top/console" && exec 5<package.json && flock 5 || exit
+  ! cmp -s package-lock.json node_modules/.installed || exit 0
+  say "installing with npm into console/node_modules"
+  npm ci --no-audit --no-fund >&2 && cp package-lock.json node_modules/.installed
+)
 
 # The Java to run with, in `java`, and its major version, in `java_major`: LOCKSTEP_JAVA, JAVA_HOME, the path, /usr/lib/jvm.
 find_java() {
@@ -107,7 +116,7 @@ maven_build() {
   mkdir -p "$top/target"
   for mode in -o ""; do
     [[ -n $mode ]] || say "fetching libraries (the first build takes a few minutes)"
-    if (cd "$top" && mvn -B $mode -Pfast -pl repro -am package -DskipTests) > >(tee "$log" | build_progress) 2>&1; then return 0; fi
+    if (cd "$top" && mvn -B $mode -Pfast -pl repro,console -am package -DskipTests) > >(tee "$log" | build_progress) 2>&1; then return 0; fi
     grep -qE 'offline mode|has not been downloaded|was not found in .* during a previous attempt' "$log" || break
   done
   grep -E '^\[ERROR\]' "$log" | head -20 >&2
@@ -133,10 +142,11 @@ build_stamp() (
   echo "$(date -ud "@$seconds" +%Y%m%d.%H%M%S).${digest:0:8}"
 )
 
-# The jars that Maven packaged last, in `packaged`. A build for the tests of one module may have left out the reproductions.
+# The jars that Maven packaged last, in `packaged`. A build for the tests of one module may have left out the last two.
 find_packaged() {
   packaged=("$top"/tools/target/lib/*.jar "$top"/tools/target/lockstep.jar)
   [[ ! -e $top/repro/target/lockstep-repro.jar ]] || packaged+=("$top/repro/target/lockstep-repro.jar")
+  [[ ! -e $top/console/target/lockstep-console.jar ]] || packaged+=("$top/console/target/lockstep-console.jar")
 }
 
 # Puts what was built into a directory of its own, so that running processes keep the jars that they started with.
@@ -219,6 +229,7 @@ unpack_native() {
 
 is_built() {
   [[ -e $top/tools/target/dist/complete && -e $top/tools/target/dist/lib/lockstep-repro.jar ]] || return 1
+  [[ -e $top/tools/target/dist/lib/lockstep-console.jar ]] || return 1
   [[ -e $top/pom.xml ]] || return 0
   local newer
   newer=$(cd "$top" && find pom.xml ./*/pom.xml ./*/src/main -newer tools/target/dist/complete -print -quit 2>/dev/null)

@@ -51,6 +51,21 @@ public final class ScrubRun {
 
   /** Scrubs all replicas of a volume that can be reached, on all daemons at once. */
   public List<Result> volume(VolumeRow volume) throws Outcome {
+    return run(targets(volume));
+  }
+
+  /** The same, but returns when the scrubs have begun. */
+  public void begin(VolumeRow volume) throws Outcome {
+    begin(targets(volume));
+  }
+
+  private void begin(List<Target> targets) throws Outcome {
+    for (Target target : targets) {
+      ask(target.address(), target.before().getSet(), true);
+    }
+  }
+
+  private List<Target> targets(VolumeRow volume) throws Outcome {
     List<Target> targets = new ArrayList<>();
     for (SetConfigMessage set : volume.getSetsList()) {
       for (MemberMessage member : VolumeCheck.needed(set, volume.getReplicas())) {
@@ -59,7 +74,7 @@ public final class ScrubRun {
         }
       }
     }
-    return run(targets);
+    return targets;
   }
 
   /** Scrubs all replicas of one daemon. */
@@ -92,9 +107,7 @@ public final class ScrubRun {
   }
 
   private List<Result> run(List<Target> targets) throws Outcome {
-    for (Target target : targets) {
-      ask(target.address(), target.before().getSet(), true);
-    }
+    begin(targets);
     List<Result> results = new ArrayList<>();
     for (Target target : targets) {
       await(target).ifPresent(results::add);

@@ -20,6 +20,7 @@ import io.lockstep.tools.cli.views.LockViews;
 import io.lockstep.tools.cli.views.MountViews.MountView;
 import io.lockstep.tools.cli.views.VolumeViews;
 import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.process.MountProbe;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.ForeignDaemonRow;
@@ -71,7 +72,7 @@ final class ClusterCommand extends CommandGroup {
     public Integer call() throws UserError, Outcome, IOException {
       try (AdminConnection connection = cluster.connect()) {
         ClusterStatusReply status = connection.status(ClusterOptions.ASK_NS);
-        StatusView view = ClusterViews.view(connection, status);
+        StatusView view = ClusterViews.view(connection, status, MountProbe.OPEN);
         if (!output.isJson()) {
           print(output.out(), status);
         }

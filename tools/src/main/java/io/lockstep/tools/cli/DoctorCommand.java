@@ -11,6 +11,7 @@ import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
+import io.lockstep.tools.process.MountProbe;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.util.ArrayList;
@@ -78,7 +79,7 @@ final class DoctorCommand implements Callable<Integer> {
 
   private void examine(ClusterAddress address) throws UserError, Outcome, IOException {
     try (AdminConnection connection = AdminConnection.open(address)) {
-      Examination examination = Examination.of(cluster, address, connection);
+      Examination examination = Examination.of(cluster, address, connection, MountProbe.OPEN);
       found.addAll(examination.findings());
       examination
           .answers()

@@ -127,7 +127,8 @@ final class QuickstartCommand implements Callable<Integer> {
     String at = usual ? "" : " --dir " + Shell.quote(directory.top());
     LocalProcesses.Row victim = rows.get(rows.size() - 3);
     out.println();
-    new Table("Four things to try:", "")
+    new Table("Things to try:", "")
+        .row("  " + lockstep + " console" + at, "# shows the cluster in a browser")
         .row(
             "  cp -r /usr/share/common-licenses " + Shell.quote(mount), "# files on three replicas")
         .row("  kill -9 " + victim.pid(), "# " + victim.role() + ": work goes on with the others")

@@ -13,14 +13,13 @@ import io.lockstep.tools.cli.output.WideOption;
 import io.lockstep.tools.cli.views.VolumeViews;
 import io.lockstep.tools.cli.views.VolumeViews.VolumeView;
 import io.lockstep.tools.cluster.AdminConnection;
-import io.lockstep.tools.config.Quantity;
+import io.lockstep.tools.config.QuotaText;
 import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.ConfigureVolume;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.VolumeOptions;
 import io.lockstep.wire.message.VolumeRow;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -37,8 +36,6 @@ import picocli.CommandLine.Option;
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep volume set photos --quota 500GiB --max-files 1000000"})
 final class VolumeSetCommand implements Callable<Integer> {
-  private static final Quantity QUOTA = Quantity.bytes("4KiB", "1000000TiB");
-  private static final Set<String> NO_LIMIT = Set.of("none", "0");
 
   @Mixin private ClusterOptions cluster;
   @Mixin private OutputOptions output;
@@ -105,14 +102,10 @@ final class VolumeSetCommand implements Callable<Integer> {
   private VolumeOptions options() throws UserError {
     VolumeOptions.Builder options = VolumeOptions.newBuilder();
     if (quota != null) {
-      options.setQuotaBytes(NO_LIMIT.contains(quota) ? 0 : QUOTA.parse("--quota", quota));
+      options.setQuotaBytes(QuotaText.bytes("--quota", quota));
     }
     if (maxFiles != null) {
-      if (!maxFiles.matches("none|[0-9]{1,18}")) {
-        throw UserError.misuse(
-            "--max-files is \"%s\", expected a number like 1000000, or none", maxFiles);
-      }
-      options.setFilesMax(NO_LIMIT.contains(maxFiles) ? 0 : Long.parseLong(maxFiles));
+      options.setFilesMax(QuotaText.files("--max-files", maxFiles));
     }
     if (acls != null) {
       if (!acls.matches("on|off")) {

@@ -10,8 +10,8 @@ import org.slf4j.LoggerFactory;
  * Stops the process at once after a bug of its own or a failed store, because nothing that it does
  * afterwards can be trusted (I11). Immutable.
  */
-final class Fatal implements AgentThread.FailureHandler {
-  static final Fatal INSTANCE = new Fatal();
+public final class Fatal implements AgentThread.FailureHandler {
+  public static final Fatal INSTANCE = new Fatal();
 
   private static final Logger LOG = LoggerFactory.getLogger(Fatal.class);
   private static final int EXIT_CODE = 70;

@@ -8,6 +8,7 @@ import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.Probe;
 import io.lockstep.tools.process.MountPoint;
+import io.lockstep.tools.process.MountProbe;
 import io.lockstep.tools.process.MountUsers;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.ProcessIdentity;
@@ -56,34 +57,42 @@ public final class LocalProcesses {
 
   /** The state of each process, in the order of starting. All are probed at the same time. */
   public List<Row> status() throws IOException, UserError {
-    Map<String, ProcessIdentity> known = directory.records().processes();
     ClusterAddress address =
         new ClusterAddress(List.of(directory.masterAddress().split(",")), directory.knownSecret());
-    List<Row> rows = new ArrayList<>();
     try (AdminConnection connection = AdminConnection.open(address)) {
-      Map<String, Supplier<ProcessState>> states = new LinkedHashMap<>();
-      for (String role : directory.roles()) {
-        states.put(
-            role, known.containsKey(role) ? state(role, connection) : () -> ProcessState.STOPPED);
-      }
-      for (Map.Entry<String, Supplier<ProcessState>> each : states.entrySet()) {
-        String role = each.getKey();
-        ProcessState state = each.getValue().get();
-        Optional<ProcessIdentity> live = cluster.live(role);
-        rows.add(
-            new Row(
-                role,
-                live.map(ProcessIdentity::pid).orElse(null),
-                cluster.ready(role).map(ReadyFile::address).orElse("-"),
-                state,
-                next(role, state, live, rows)));
-      }
+      return status(connection, MountProbe.OPEN);
+    }
+  }
+
+  /** The same, on a connection that the caller has. */
+  public List<Row> status(AdminConnection connection, MountProbe mounts)
+      throws IOException, UserError {
+    Map<String, ProcessIdentity> known = directory.records().processes();
+    List<Row> rows = new ArrayList<>();
+    Map<String, Supplier<ProcessState>> states = new LinkedHashMap<>();
+    for (String role : directory.roles()) {
+      states.put(
+          role,
+          known.containsKey(role) ? state(role, connection, mounts) : () -> ProcessState.STOPPED);
+    }
+    for (Map.Entry<String, Supplier<ProcessState>> each : states.entrySet()) {
+      String role = each.getKey();
+      ProcessState state = each.getValue().get();
+      Optional<ProcessIdentity> live = cluster.live(role);
+      rows.add(
+          new Row(
+              role,
+              live.map(ProcessIdentity::pid).orElse(null),
+              cluster.ready(role).map(ReadyFile::address).orElse("-"),
+              state,
+              next(role, state, live, rows)));
     }
     return rows;
   }
 
   /** Starts a probe of one process. The result waits for its answer or its deadline. */
-  private Supplier<ProcessState> state(String role, AdminConnection connection) throws IOException {
+  private Supplier<ProcessState> state(String role, AdminConnection connection, MountProbe mounts)
+      throws IOException {
     Optional<ProcessIdentity> live = cluster.live(role);
     if (live.isEmpty()) {
       return () -> ProcessState.DEAD;
@@ -97,7 +106,7 @@ public final class LocalProcesses {
     }
     String address = ready.get().address();
     if (role.equals(ClusterDirectory.MOUNT)) {
-      return new MountPoint(Path.of(address)).state(Probe.ANSWER_NS)::join;
+      return mounts.state(Path.of(address))::join;
     }
     Probe probe =
         directory.masters().contains(role)

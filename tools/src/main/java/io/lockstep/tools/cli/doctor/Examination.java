@@ -14,6 +14,7 @@ import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.FileNames;
 import io.lockstep.tools.cluster.Probe;
 import io.lockstep.tools.cluster.Rebuild;
+import io.lockstep.tools.process.MountProbe;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.ProcessState;
 import io.lockstep.tools.records.ReadyFile;
@@ -42,20 +43,25 @@ import java.util.stream.Stream;
 public final class Examination {
   /** What the leading master has said. */
   public record Answers(
-      ClusterStatusReply status, ClusterViews.StatusView view, ListLeasesReply lockd) {}
+      ClusterStatusReply status,
+      ClusterViews.StatusView view,
+      ListMovesReply moves,
+      ListLeasesReply lockd) {}
 
   private final ClusterOptions cluster;
+  private final MountProbe probe;
   private final List<Finding> found = new ArrayList<>();
   private Answers answers;
 
-  private Examination(ClusterOptions cluster) {
+  private Examination(ClusterOptions cluster, MountProbe probe) {
+    this.probe = probe;
     this.cluster = cluster;
   }
 
   public static Examination of(
-      ClusterOptions cluster, ClusterAddress address, AdminConnection connection)
+      ClusterOptions cluster, ClusterAddress address, AdminConnection connection, MountProbe probe)
       throws UserError, Outcome, IOException {
-    Examination examination = new Examination(cluster);
+    Examination examination = new Examination(cluster, probe);
     examination.examine(address, connection);
     return examination;
   }
@@ -80,12 +86,13 @@ public final class Examination {
     } catch (Outcome e) {
       refusal.add(Diagnosis.refusal(e, address.secretFile(), silent(connection, address)));
     }
-    ClusterViews.StatusView view = status == null ? null : ClusterViews.view(connection, status);
+    ClusterViews.StatusView view =
+        status == null ? null : ClusterViews.view(connection, status, probe);
     Optional<ClusterDirectory> local = cluster.local(address);
     if (local.isPresent()) {
       LocalDiagnosis.lostMaster(local.get(), view == null ? null : view.masters())
           .ifPresent(found::add);
-      LocalDiagnosis.processes(local.get(), status == null).forEach(this::add);
+      LocalDiagnosis.processes(local.get(), status == null, connection, probe).forEach(this::add);
     }
     if (status != null) {
 
@@ -146,7 +153,7 @@ public final class Examination {
     VersionGaps.of(status, view.masters()).forEach(this::add);
     Request list = Request.newBuilder().setListLeases(ListLeases.getDefaultInstance()).build();
     ListLeasesReply lockd = connection.ask(list, ClusterOptions.ASK_NS).getListLeases();
-    answers = new Answers(status, view, lockd);
+    answers = new Answers(status, view, moves, lockd);
     Stream<Long> locked =
         lockd.getLocksList().stream().filter(FileLockRow::getWaiting).map(FileLockRow::getInode);
     found.addAll(Diagnosis.locks(lockd, files(connection, locked), cluster.words()));

@@ -4,9 +4,11 @@ import io.lockstep.core.Shell;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.views.MasterViews;
+import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.machine.KnownMasters;
 import io.lockstep.tools.machine.MachineFile;
+import io.lockstep.tools.process.MountProbe;
 import io.lockstep.tools.quickstart.LocalCluster;
 import io.lockstep.tools.quickstart.LocalProcesses;
 import io.lockstep.tools.records.ProcessState;
@@ -36,11 +38,12 @@ public final class LocalDiagnosis {
   /**
    * @param withMount whether to look at the mount of a quickstart, which a master knows better
    */
-  public static List<Finding> processes(ClusterDirectory directory, boolean withMount)
+  public static List<Finding> processes(
+      ClusterDirectory directory, boolean withMount, AdminConnection connection, MountProbe probe)
       throws UserError, IOException {
     LocalCluster local = new LocalCluster(directory, LocalCluster.launcher(), false, Map.of());
     List<Finding> found = new ArrayList<>();
-    for (LocalProcesses.Row row : new LocalProcesses(local, step -> {}).status()) {
+    for (LocalProcesses.Row row : new LocalProcesses(local, step -> {}).status(connection, probe)) {
       boolean mount = row.role().equals(ClusterDirectory.MOUNT);
       if (!row.isWell() && (withMount || !mount)) {
         found.add(mount ? mount(row) : daemon(row, directory));

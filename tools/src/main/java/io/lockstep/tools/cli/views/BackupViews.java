@@ -21,7 +21,7 @@ public final class BackupViews {
    * @param failure of the last run; empty = none
    */
   public record BackupView(String target, long everySeconds, long succeededMs, String failure) {
-    static BackupView of(BackupRow row) {
+    public static BackupView of(BackupRow row) {
       return new BackupView(
           row.getTarget(), row.getEverySeconds(), row.getSucceededMs(), row.getFailure());
     }

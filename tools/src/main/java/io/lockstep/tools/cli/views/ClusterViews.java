@@ -11,6 +11,7 @@ import io.lockstep.tools.cli.views.MasterViews.MasterView;
 import io.lockstep.tools.cli.views.MountViews.MountView;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.Probe;
+import io.lockstep.tools.process.MountProbe;
 import io.lockstep.tools.records.ProcessState;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
@@ -114,7 +115,8 @@ public final class ClusterViews {
     return ill;
   }
 
-  public static StatusView view(AdminConnection connection, ClusterStatusReply status)
+  public static StatusView view(
+      AdminConnection connection, ClusterStatusReply status, MountProbe probe)
       throws IOException, UserError, Outcome {
     List<ProcessState> states = states(connection, status.getDaemonsList());
     List<DaemonView> daemons = new ArrayList<>();
@@ -134,6 +136,6 @@ public final class ClusterViews {
         daemons,
         status.getForeignDaemonsList().stream().map(ForeignView::of).toList(),
         status.getVolumesList().stream().map(VolumeViews.VolumeView::of).toList(),
-        MountViews.of(status));
+        MountViews.of(status, probe));
   }
 }

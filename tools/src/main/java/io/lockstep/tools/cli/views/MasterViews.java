@@ -53,6 +53,10 @@ public final class MasterViews {
           Build.parse(now.self().getVersion()).version());
     }
 
+    public boolean votes() {
+      return !role.endsWith("no vote");
+    }
+
     boolean leads() {
       return role.equals("leads") && isWell(state);
     }

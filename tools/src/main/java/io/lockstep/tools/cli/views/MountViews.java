@@ -4,8 +4,7 @@ import io.lockstep.core.Build;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.output.NextStep;
 import io.lockstep.tools.cluster.ClusterDirectory;
-import io.lockstep.tools.cluster.Probe;
-import io.lockstep.tools.process.MountPoint;
+import io.lockstep.tools.process.MountProbe;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.ProcessIdentity;
 import io.lockstep.tools.records.ProcessState;
@@ -60,12 +59,13 @@ public final class MountViews {
   private MountViews() {}
 
   /** Asks all local mounts at the same time whether they answer. */
-  public static List<MountView> of(ClusterStatusReply status) throws IOException, UserError {
+  public static List<MountView> of(ClusterStatusReply status, MountProbe probe)
+      throws IOException, UserError {
     List<ReadyFile> local =
         new ArrayList<>(MountRecord.ofCluster(ClusterDirectory.state(), status.getCluster()));
     Map<ReadyFile, CompletableFuture<ProcessState>> states = new HashMap<>();
     for (ReadyFile mount : local) {
-      states.put(mount, state(mount));
+      states.put(mount, state(mount, probe));
     }
     List<MountView> views = new ArrayList<>();
     for (SessionRow session : status.getSessionsList()) {
@@ -75,11 +75,17 @@ public final class MountViews {
       } else if (mount.isPresent()) {
         local.remove(mount.get());
         ProcessState state = states.get(mount.get()).join();
+        if (probe == MountProbe.TABLE && state == ProcessState.RUNNING) {
+          state = remote(session);
+        }
         views.add(view(session, state, NextStep.forMount(mount.get(), state, status.getLeader())));
       }
     }
     for (ReadyFile mount : local) {
       ProcessState state = states.get(mount).join();
+      if (probe == MountProbe.TABLE && state == ProcessState.RUNNING) {
+        state = ProcessState.NOT_ANSWERING;
+      }
       views.add(view(mount, state, NextStep.forMount(mount, state, status.getLeader())));
     }
     return views;
@@ -106,7 +112,8 @@ public final class MountViews {
     return isLate(session) ? ProcessState.NOT_ANSWERING : ProcessState.RUNNING;
   }
 
-  private static CompletableFuture<ProcessState> state(ReadyFile record) throws IOException {
+  private static CompletableFuture<ProcessState> state(ReadyFile record, MountProbe probe)
+      throws IOException {
     ProcessIdentity process = record.process();
     if (!process.isAlive()) {
       // A keeper starts the next process.
@@ -115,7 +122,7 @@ public final class MountViews {
     }
     return process.isSuspended()
         ? CompletableFuture.completedFuture(ProcessState.NOT_ANSWERING)
-        : new MountPoint(Path.of(record.address())).state(Probe.ANSWER_NS);
+        : probe.state(Path.of(record.address()));
   }
 
   private static MountView view(SessionRow session, ProcessState state, String next) {

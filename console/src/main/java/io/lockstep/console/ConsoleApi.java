@@ -1,0 +1,140 @@
+package io.lockstep.console;
+
+import io.lockstep.console.http.Response;
+import io.lockstep.console.http.Site;
+import io.lockstep.console.view.Figures;
+import io.lockstep.console.view.LoadHistory;
+import io.lockstep.console.view.MachineView;
+import io.lockstep.console.view.RepairView;
+import io.lockstep.console.view.Safety;
+import io.lockstep.console.view.VolumeDetail;
+import io.lockstep.core.Outcome;
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.output.Finding;
+import io.lockstep.tools.cli.output.Words;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/**
+ * Answers the page. Changes run one at a time on a thread of their own, and are logged. Confined to
+ * the thread of the port.
+ */
+final class ConsoleApi implements Site.Api {
+  /**
+   * What each page gets.
+   *
+   * @param options those that name the cluster in a command
+   * @param page null if there are no figures, or there is no such volume
+   */
+  record Frame(
+      boolean allowsChanges,
+      String options,
+      boolean failed,
+      List<Finding> findings,
+      long nowMs,
+      long ageMs,
+      Safety safety,
+      Object page) {}
+
+  record OverviewPage(List<MachineView> machines, RepairView repairs) {}
+
+  record VolumesPage(List<VolumeDetail.Summary> volumes, List<LoadHistory.Point> load) {}
+
+  record VolumePage(
+      VolumeDetail volume, List<Watcher.SnapshotLine> snapshots, List<LoadHistory.Point> load) {}
+
+  private final Watcher watcher;
+  private final String options;
+  private final ClusterLink changer;
+  private final AtomicBoolean changing = new AtomicBoolean();
+  private final Executor changes =
+      Executors.newSingleThreadExecutor(new DefaultThreadFactory("change", true));
+
+  /**
+   * @param changer null = changes are refused
+   */
+  ConsoleApi(Watcher watcher, String options, ClusterLink changer) {
+    this.watcher = watcher;
+    this.options = options;
+    this.changer = changer;
+  }
+
+  @Override
+  public Response read(String page, Map<String, String> query) {
+    Watcher.Latest latest = watcher.latest();
+    boolean known = latest.figures() != null;
+    return Response.json(
+        new Frame(
+            changer != null,
+            options,
+            latest.failed(),
+            latest.findings(),
+            System.currentTimeMillis(),
+            known ? TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - latest.atNs()) : 0,
+            known ? latest.figures().safety() : null,
+            known ? page(latest, page, query.getOrDefault("name", "")) : null));
+  }
+
+  private Object page(Watcher.Latest latest, String page, String name) {
+    Figures figures = latest.figures();
+    return switch (page) {
+      case "overview" -> new OverviewPage(figures.machines(), figures.repairs());
+      case "volumes" ->
+          new VolumesPage(
+              figures.volumes().values().stream().map(VolumeDetail::summary).toList(),
+              latest.load().all());
+      case "volume" ->
+          figures.volumes().containsKey(name)
+              ? new VolumePage(
+                  figures.volumes().get(name), watcher.snapshots(name), latest.load().of(name))
+              : null;
+      case "locks" -> figures.locks();
+      default -> null;
+    };
+  }
+
+  @Override
+  public CompletableFuture<Response> change(String action, Map<String, String> form, String from) {
+    if (changer == null) {
+      return CompletableFuture.completedFuture(
+          Response.error(
+              HttpResponseStatus.FORBIDDEN,
+              "this console only reads; start it with --allow-changes"));
+    }
+    if (changing.getAndSet(true)) {
+      return CompletableFuture.completedFuture(
+          Response.error(
+              HttpResponseStatus.CONFLICT,
+              "another change is under way; try again when it has ended"));
+    }
+    return CompletableFuture.supplyAsync(() -> run(action, form, from), changes);
+  }
+
+  private Response run(String action, Map<String, String> form, String from) {
+    log(from + " asks for " + action + " " + form);
+    try {
+      new Action(changer.connection(), form).run(action);
+      log(action + " is done");
+      return Response.json("done");
+    } catch (UserError | Outcome | IOException e) {
+      log(action + " has failed: " + e.getMessage());
+      return Response.error(
+          HttpResponseStatus.UNPROCESSABLE_ENTITY, String.valueOf(e.getMessage()));
+    } finally {
+      changing.set(false);
+      watcher.wake();
+    }
+  }
+
+  private static void log(String line) {
+    System.err.println(Words.time(System.currentTimeMillis()) + " " + Words.oneLine(line));
+  }
+}

@@ -1,0 +1,92 @@
+package io.lockstep.console.view;
+
+import io.lockstep.tools.cli.views.HealViews;
+import io.lockstep.tools.cli.views.HealViews.MemberView;
+import io.lockstep.wire.message.VolumeRow;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/**
+ * How well the weakest replica set of a volume is off. Immutable.
+ *
+ * @param inStep replicas that are in step and answer
+ * @param spareDisks so many more disks may fail, whichever they are, and writes go on
+ * @param spareMachines the same for machines
+ */
+public record Redundancy(Condition condition, int inStep, int spareDisks, int spareMachines) {
+  /** The worst first. */
+  public enum Condition {
+    DAMAGED,
+    UNREADABLE,
+    READ_ONLY,
+    DEGRADED,
+    SINGLE,
+    COMPLETE
+  }
+
+  /**
+   * @param members those of the volume
+   * @param running the machine of each daemon that answers, by the daemon's name
+   */
+  static Redundancy of(VolumeRow volume, List<MemberView> members, Map<String, String> running) {
+    int inStep = volume.getReplicas();
+    int spareMachines = inStep - volume.getMinReplicas();
+    for (List<MemberView> set :
+        members.stream().collect(Collectors.groupingBy(MemberView::set)).values()) {
+      List<String> machines =
+          set.stream()
+              .filter(Redundancy::isInStep)
+              .map(member -> running.get(member.name()))
+              .filter(Objects::nonNull)
+              .toList();
+      inStep = Math.min(inStep, machines.size());
+      spareMachines = Math.min(spareMachines, spare(machines, volume.getMinReplicas()));
+    }
+    boolean damaged = members.stream().anyMatch(member -> member.state().equals(HealViews.DAMAGED));
+    return new Redundancy(
+        damaged ? Condition.DAMAGED : condition(volume, inStep),
+        inStep,
+        Math.max(0, inStep - volume.getMinReplicas()),
+        spareMachines);
+  }
+
+  private static boolean isInStep(MemberView member) {
+    return member.mode().equals("RW")
+        && !Set.of(HealViews.LOST, HealViews.CLOSED).contains(member.state());
+  }
+
+  private static Condition condition(VolumeRow volume, int inStep) {
+    if (inStep < volume.getMinReplicas()) {
+      return inStep == 0 ? Condition.UNREADABLE : Condition.READ_ONLY;
+    }
+    if (inStep < volume.getReplicas()) {
+      return Condition.DEGRADED;
+    }
+    return inStep == 1 ? Condition.SINGLE : Condition.COMPLETE;
+  }
+
+  /**
+   * How many machines may fail if those with the most processes fail first.
+   *
+   * @param machines the machine of each process
+   */
+  static int spare(List<String> machines, int needed) {
+    List<Integer> counts =
+        machines.stream()
+            .distinct()
+            .map(each -> Collections.frequency(machines, each))
+            .sorted(Comparator.reverseOrder())
+            .toList();
+    int left = machines.size();
+    int spare = 0;
+    while (spare < counts.size() && left - counts.get(spare) >= needed) {
+      left -= counts.get(spare++);
+    }
+    return spare;
+  }
+}

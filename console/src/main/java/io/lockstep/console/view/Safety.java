@@ -1,0 +1,96 @@
+package io.lockstep.console.view;
+
+import io.lockstep.console.view.Redundancy.Condition;
+import io.lockstep.tools.cli.views.MasterViews.MasterView;
+import io.lockstep.tools.records.ProcessState;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * The answer to "is my data safe?". Immutable.
+ *
+ * @param tone good, warn or bad
+ * @param caveat a risk of how the cluster is built; or empty
+ * @param machines so many more may fail, whichever they are, and all volumes go on working; the
+ *     same for disks and masters
+ */
+public record Safety(
+    String tone, String sentence, String caveat, int machines, int disks, int masters) {
+  /**
+   * @param volumes the live ones, by name
+   */
+  static Safety of(Map<String, Redundancy> volumes, List<MachineView> all, int findings) {
+    List<String> voting = new ArrayList<>();
+    int voters = 0;
+    for (MachineView machine : all) {
+      for (MasterView master : machine.masters()) {
+        if (master.votes()) {
+          voters++;
+          if (master.state() == ProcessState.RUNNING && master.copies().isEmpty()) {
+            voting.add(machine.name());
+          }
+        }
+      }
+    }
+    int majority = voters / 2 + 1;
+    Condition worst =
+        volumes.values().stream()
+            .map(Redundancy::condition)
+            .min(Comparator.naturalOrder())
+            .orElse(Condition.COMPLETE);
+    List<String> affected =
+        volumes.keySet().stream().filter(name -> volumes.get(name).condition() == worst).toList();
+    String caveat = caveat(all.size(), voters);
+    return new Safety(
+        tone(worst, findings),
+        affected.isEmpty()
+            ? "The cluster has no volumes yet."
+            : sentence(worst, affected, findings, caveat),
+        caveat,
+        volumes.values().stream()
+            .mapToInt(Redundancy::spareMachines)
+            .reduce(Redundancy.spare(voting, majority), Math::min),
+        volumes.values().stream().mapToInt(Redundancy::spareDisks).min().orElse(0),
+        Math.max(0, voting.size() - majority));
+  }
+
+  private static String tone(Condition worst, int findings) {
+    return switch (worst) {
+      case DAMAGED, UNREADABLE, READ_ONLY -> "bad";
+      case DEGRADED, SINGLE -> "warn";
+      case COMPLETE -> findings == 0 ? "good" : "warn";
+    };
+  }
+
+  private static String sentence(
+      Condition worst, List<String> affected, int findings, String caveat) {
+    String where =
+        affected.size() == 1 ? "volume " + affected.get(0) : affected.size() + " volumes";
+    return switch (worst) {
+      case DAMAGED -> "Files in " + where + " are damaged.";
+      case UNREADABLE -> "Files in " + where + " cannot be read now.";
+      case READ_ONLY -> "Files in " + where + " have too few replicas to be written.";
+      case DEGRADED -> "All files are there, but replicas are missing in " + where + ".";
+      case SINGLE -> "All files are there, but those in " + where + " have only one replica.";
+      case COMPLETE -> {
+        if (findings > 0) {
+          yield "Every file has all its replicas, but something needs attention.";
+        }
+        yield caveat.isEmpty()
+            ? "Your data is safe: every file has all its replicas."
+            : "Every file has all its replicas.";
+      }
+    };
+  }
+
+  private static String caveat(int machines, int voters) {
+    if (machines == 1) {
+      return "Everything runs on one machine, and would be lost with it.";
+    }
+    return voters == 1
+        ? "The names of all files depend on one master. With three, one of them may fail."
+        : "";
+  }
+}

@@ -1,0 +1,212 @@
+// An operator's day at the console of a real quickstart. ConsoleIT runs it.
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import axe from "axe-core";
+import { LAUNCHER, maybeShoot, start, startBrowser, startConsole } from "./harness.js";
+
+const [directory, mount, masterPid, storagePid] = process.argv.slice(2);
+const cluster = `--dir=${directory}`;
+const server = startConsole(cluster, "--allow-changes");
+const link = await server.line();
+const browser = await startBrowser();
+const page = await browser.newPage();
+const complaints = [];
+page.setDefaultTimeout(90_000);
+page.on("pageerror", (error) => complaints.push(error));
+page.on("console", (message) => /Security Policy|Trusted/.test(message.text()) && complaints.push(message.text()));
+
+function lockstep(words, exitCode = 0) {
+  const { status, stdout, stderr } = spawnSync(LAUNCHER, [...words, cluster], { encoding: "utf8" });
+  assert.equal(status, exitCode, stdout + stderr);
+  return stdout;
+}
+
+const kill = (pid) => process.kill(Number(pid), "SIGKILL");
+const appears = (selector, hasText) => page.locator(selector, { hasText }).first().waitFor();
+const disappears = (selector, hasText) => page.locator(selector, { hasText }).first().waitFor({ state: "detached" });
+
+// All by keyboard.
+const follow = (name) => page.getByRole("link", { name, exact: true }).first().press("Enter");
+const press = (name) => page.getByRole("button", { name, exact: true }).press("Enter");
+
+async function submit(fields) {
+  for (const [name, text] of Object.entries(fields)) await page.fill(`dialog [name=${name}]`, text);
+  await page.press("dialog .primary", "Enter");
+}
+
+async function act(name, fields = {}) {
+  await press(name);
+  await submit(fields);
+  await disappears("dialog");
+}
+
+/** Has axe judge a copy of the page, which new figures cannot change meanwhile. */
+async function inspect(name, colorScheme = "light") {
+  await page.emulateMedia({ colorScheme });
+  if (await page.evaluate("!window.axe")) await page.evaluate(axe.source);
+  const found = await page.evaluate(async () => {
+    const live = document.getElementById("app");
+    const still = live.cloneNode(true);
+    still.removeAttribute("id");
+    live.after(still);
+    live.hidden = true;
+    const { violations } = await window.axe.run(
+      { exclude: ["#app", "#notice"] },
+      { preload: false, resultTypes: ["violations"] },
+    );
+    still.remove();
+    live.hidden = false;
+    return violations;
+  });
+  const serious = found.filter(({ impact }) => impact === "serious" || impact === "critical");
+  assert.deepEqual(
+    serious.flatMap(({ nodes }) => nodes.map((node) => `${name}: ${node.html} ${node.failureSummary}`)),
+    [],
+  );
+  await maybeShoot(page, name);
+}
+
+const ask = (base, method, path, secret) =>
+  fetch(new URL(`api/${path}`, base), { method, headers: { Authorization: `Bearer ${secret}` } });
+const redeem = (base) => ask(base, "POST", "token", base.split("#key=")[1]);
+
+async function linkWorksOnce() {
+  await page.goto(link.split("#")[0]);
+  await appears("h1", "not signed in");
+  await maybeShoot(page, "signed-out");
+  await page.goto(link);
+  await appears("h1", "has all its replicas");
+  await appears(".spare", /0 machines1 disk0 masters/);
+  assert.equal((await redeem(link)).status, 401);
+  await inspect("well");
+}
+
+async function changesNeedFlagAndToken() {
+  const reader = startConsole(cluster);
+  const other = await reader.line();
+  const token = await (await redeem(other)).json();
+  for (const action of [
+    "create-volume",
+    "create-snapshot",
+    "set-quota",
+    "scrub",
+    "drain",
+    "pause-repairs",
+    "resume-repairs",
+  ]) {
+    assert.equal((await ask(other, "POST", action, token)).status, 403, action);
+    assert.equal((await ask(link, "POST", action, token)).status, 401, action);
+  }
+  assert.equal((await ask(other, "GET", "overview", token)).status, 200);
+  assert.equal((await ask(other, "GET", "overview", "")).status, 401);
+  reader.input.end();
+}
+
+async function killedDaemonAppearsHealsAndDisappears() {
+  kill(storagePid);
+  // At the rate that ConsoleIT has set, the heal lasts for a minute.
+  for (let i = 0; i < 64; i++) writeFileSync(`${mount}/${i}`, randomBytes(1 << 20));
+  await appears("h1", "replicas are missing in volume demo");
+  await appears(".spare", "0 disks");
+  await appears(".finding", "storage-2 is dead");
+  await inspect("dead", "dark");
+  lockstep(["quickstart", `--mount=${mount}`]);
+  await appears("li", /Healing storage-2\d+ of \d+ files · about .* left/);
+  await maybeShoot(page, "healing");
+  lockstep(["heal", "rate", "1GiB"]);
+  await appears("h1", "has all its replicas");
+  await disappears(".finding", /^storage-2/);
+  for (let i = 1; i < 64; i++) rmSync(`${mount}/${i}`);
+}
+
+async function waitingLockAppearsAndItsNameStaysText() {
+  const name = "<img src=x onerror=alert(1)>&amp;";
+  const holder = start("flock", `${mount}/${name}`, "-c", "echo held; cat");
+  await holder.line();
+  const waiter = start("flock", `${mount}/${name}`, "true");
+  await follow("Locks");
+  await appears(".waiter", `Process ${waiter.pid} waits for process ${holder.pid}`);
+  await appears("h3", name);
+  assert.equal(await page.locator("main img").count(), 0);
+  await inspect("locks");
+  holder.input.end();
+  await disappears(".locked");
+}
+
+async function volumesChange() {
+  await follow("Volumes");
+  await press("Create volume");
+  await submit({ volume: "<b>" });
+  await appears("[role=alert]", 'volume name "<b>": expected');
+  await inspect("dialog");
+  await submit({ volume: "photos" });
+  await disappears("dialog");
+  await appears("tr", /photoscomplete3 of 3/);
+  await appears("canvas");
+  await inspect("volumes", "dark");
+
+  await follow("demo");
+  await act("Create snapshot of demo", { name: "monday" });
+  assert.ok(existsSync(`${mount}/.snapshots/monday/0`));
+  await act("Set quota of demo", { space: "200MiB", files: "1000" });
+  await appears(".tiles", /of 200 MiB.*of 1,000/);
+  const beforeMs = Date.now();
+  await act("Scrub demo");
+  await page.waitForResponse(
+    async (response) => (await response.json().catch(() => ({}))).page?.volume?.scrubbedMs >= beforeMs,
+  );
+  await press("Delete snapshot monday");
+  await appears("dialog code", "lockstep snapshot delete demo monday --dir");
+  await maybeShoot(page, "command");
+  await page.keyboard.press("Escape");
+  await inspect("volume");
+}
+
+async function repairsPauseAndADiskDrainsToAnAddedOne() {
+  await follow("Overview");
+  await act("Pause repairs");
+  await appears(".badge", "paused");
+  await act("Resume repairs");
+  await disappears(".badge", "paused");
+  mkdirSync(`${directory}/disk`);
+  lockstep(["storage", "add", `${directory}/disk`]);
+  await appears(".disk", /storage-4clean/);
+  await act("Drain storage-1");
+  await appears(".disk", /storage-1.* 0 replicas/);
+}
+
+async function figuresTurnGreyWithoutMasterOrConsole() {
+  kill(masterPid);
+  await appears("h1", "No master");
+  await appears(".stale", "storage-3");
+  await appears(".age", /\d+ s old/);
+  const { why, next } = JSON.parse(lockstep(["doctor", "--output=json"], 1)).find((row) => row.about === "master");
+  await appears(".finding", `master is deadWhy${why}Next${next}`);
+  await inspect("no-master");
+  server.input.end();
+  await appears("h1", "The console does not answer");
+}
+
+try {
+  for (const step of [
+    linkWorksOnce,
+    changesNeedFlagAndToken,
+    killedDaemonAppearsHealsAndDisappears,
+    waitingLockAppearsAndItsNameStaysText,
+    volumesChange,
+    repairsPauseAndADiskDrainsToAnAddedOne,
+    figuresTurnGreyWithoutMasterOrConsole,
+  ]) {
+    await step();
+    assert.deepEqual(complaints, []);
+    console.log(`${Math.round(process.uptime())} s: ${step.name}`);
+  }
+} catch (error) {
+  console.log("The page says:", await page.innerText("body"), complaints);
+  throw error;
+} finally {
+  await browser.close();
+}

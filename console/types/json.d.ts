@@ -1,0 +1,70 @@
+// What the page reads of the Java records of the same names, in io.lockstep.console and tools.cli.views.
+
+type Content = import("preact").ComponentChildren;
+type Tone = "good" | "warn" | "bad" | "busy" | "unknown";
+interface Frame<Page = unknown> {
+  allowsChanges: boolean;
+  options: string;
+  failed: boolean;
+  findings: Finding[];
+  nowMs: number;
+  ageMs: number;
+  safety: Safety | null;
+  page: Page;
+}
+type Finding = { about: string; state: string; why: string; next: string };
+type Safety = { tone: Tone; sentence: string; caveat: string; machines: number; disks: number; masters: number };
+
+type OverviewPage = { machines: MachineView[]; repairs: RepairView };
+type MachineView = { name: string; zone: string; masters: MasterView[]; disks: DiskView[] };
+type MasterView = { master: string; role: string; state: string; copies: string };
+type DiskView = { daemon: DaemonView; replicas: number; state: string };
+type DaemonView = { name: string; daemon: string; state: string; capacityBytes: number; freeBytes: number };
+type Work = { disk: string; kind: string; done: number; total: number; leftMs: number };
+interface RepairView {
+  paused: boolean;
+  held: string;
+  afterMs: number;
+  repairsLeft: number;
+  movesLeft: number;
+  bytesLeft: number;
+  leftMs: number;
+  work: Work[];
+}
+
+type VolumesPage = { volumes: Summary[]; load: Point[] };
+type VolumePage = { volume: VolumeDetail; snapshots: SnapshotLine[] | null; load: Point[] };
+type VolumeDetail = { summary: Summary; sets: number; scrubbedMs: number; disks: Share[]; mounts: MountView[] };
+interface Summary {
+  name: string;
+  state: string;
+  replicas: number;
+  redundancy: { condition: Condition; inStep: number };
+  bytes: number;
+  quotaBytes: number;
+  files: number;
+  filesMax: number;
+  mounts: number;
+  backups: BackupView[];
+}
+type Condition = "DAMAGED" | "UNREADABLE" | "READ_ONLY" | "DEGRADED" | "SINGLE" | "COMPLETE";
+type Share = { disk: string; state: string; replicas: number };
+type BackupView = { target: string; everySeconds: number; succeededMs: number; failure: string };
+type MountView = { host: string; mountPoint: string; state: string; openFiles: number };
+type SnapshotLine = { name: string; state: string; createdMs: number; everySeconds: number };
+type Point = { atMs: number; read: number; written: number; p50Ms: number; p99Ms: number };
+
+type LocksView = { files: LockedFile[]; leases: LeaseView[]; cut: boolean };
+type LockedFile = { volume: string; path: string; claims: Claim[] };
+type Claim = { lock: FileLockView; session: string; waitsFor: FileLockView[] };
+type LeaseView = { volume: string; file: string; mode: string; state: string; ageMs: number; holder: string };
+interface FileLockView {
+  kind: string;
+  write: boolean;
+  start: number;
+  end: number;
+  waiting: boolean;
+  ageMs: number;
+  pid: number;
+  holder: string;
+}
