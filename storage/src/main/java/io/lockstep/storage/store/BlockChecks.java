@@ -6,7 +6,6 @@ import io.lockstep.core.Outcome;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.LongConsumer;
@@ -204,12 +203,12 @@ final class BlockChecks {
     int read(ByteBuffer target, long offset) throws IOException;
   }
 
-  /** Returns the CRC32C of each block. The last block is not filled up with zeros. */
-  byte[] hash(Source source, long sourceSize, long offset, int blocks, boolean learn)
+  /** Hashes each block. The last block is not filled up with zeros. */
+  BlockHashes hash(Source source, long sourceSize, long offset, int blocks, boolean learn)
       throws IOException, Outcome {
     long end = Math.min(sourceSize, offset + (long) blocks * BLOCK);
     int count = offset >= end ? 0 : (int) (BlockSums.blocks(end) - offset / BLOCK);
-    ByteBuffer result = ByteBuffer.allocate(4 * count);
+    BlockHashes result = new BlockHashes(count);
     ByteBuffer chunk = buffers.take(CHUNK);
     try {
       for (long at = offset; at < end; at += CHUNK) {
@@ -223,10 +222,10 @@ final class BlockChecks {
           if (learn && !sums.isKnown(block)) {
             sums.put(block, paddedSum(chunk.duplicate()));
           }
-          result.putInt(crc(chunk));
+          result.add(chunk);
         }
       }
-      return Arrays.copyOf(result.array(), result.position());
+      return result;
     } finally {
       buffers.give(chunk);
     }

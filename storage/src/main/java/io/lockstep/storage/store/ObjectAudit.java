@@ -31,6 +31,16 @@ public final class ObjectAudit {
     this.damaged = damaged;
   }
 
+  /** The CRC32Cs of {@link #hashesOnDisk}. */
+  public byte[] hashDisk(long offset, int blocks) throws Outcome {
+    return hashesOnDisk(offset, blocks).crcs();
+  }
+
+  /** The CRC32Cs of {@link #learnHashes}. */
+  public byte[] hashAndLearn(long offset, int blocks) throws Outcome {
+    return learnHashes(offset, blocks).crcs();
+  }
+
   /**
    * Compares whole blocks from {@code offset} on with their checksums. Returns the wrong ones. May
    * also find that the object {@link StoredObject#isDamaged is damaged}.
@@ -84,10 +94,10 @@ public final class ObjectAudit {
   }
 
   /**
-   * Returns the CRC32C of each block of the file that is on the disk now, whatever is in memory.
-   * The last block is not filled up. Empty if there is no file.
+   * Hashes each block of the file that is on the disk now, whatever is in memory. The last block is
+   * not filled up. Empty if there is no file.
    */
-  public byte[] hashDisk(long offset, int blocks) throws Outcome {
+  public BlockHashes hashesOnDisk(long offset, int blocks) throws Outcome {
     if (backing.map() != null) {
       // A freeze that failed may have left no head. A heal must not take that for an empty object.
       backing.checkUsable();
@@ -98,17 +108,17 @@ public final class ObjectAudit {
     } catch (LostLayer e) {
       throw backing.onLost(e);
     } catch (NoSuchFileException e) {
-      return new byte[0];
+      return new BlockHashes(0);
     } catch (IOException e) {
       throw backing.failed(e);
     }
   }
 
   /** The same for the open file. Also keeps the checksums of blocks for which none was known. */
-  public byte[] hashAndLearn(long offset, int blocks) throws Outcome {
+  public BlockHashes learnHashes(long offset, int blocks) throws Outcome {
     backing.checkUsable();
     if (offset >= backing.size()) {
-      return new byte[0];
+      return new BlockHashes(0);
     }
     try {
       return checks.hash(backing.bytes()::readSome, backing.size(), offset, blocks, true);

@@ -86,7 +86,15 @@ final class FileComparison {
     }
   }
 
-  private void compareBlocks(long offset, List<HashObjectReply> answers) {
+  /** Puts the mixed checksums in the place of the plain ones, if all members have sent them. */
+  private static List<HashObjectReply> strongest(List<HashObjectReply> answers) {
+    return answers.stream().allMatch(a -> a.getMixedCrcs().size() == a.getCrcs().size())
+        ? answers.stream().map(a -> a.toBuilder().setCrcs(a.getMixedCrcs()).build()).toList()
+        : answers;
+  }
+
+  private void compareBlocks(long offset, List<HashObjectReply> sent) {
+    List<HashObjectReply> answers = strongest(sent);
     int blocks = answers.stream().mapToInt(a -> a.getCrcs().size() / CRC_BYTES).max().orElse(0);
     for (int i = 0; i < answers.size(); i++) {
       if (!answers.get(i).getExists()) {

@@ -12,6 +12,7 @@ import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.DiskOperation;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.RequestOperation.Call;
+import io.lockstep.storage.store.BlockHashes;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.Convert;
@@ -167,13 +168,14 @@ public final class Reads {
         StoredObject object = object(agent, request.getInode());
         int blocks = Math.max(0, Math.min(request.getBlocks(), HASH_BLOCKS_MAX));
         object.refresh();
-        byte[] sums = object.audit().hashDisk(request.getOffset(), blocks);
+        BlockHashes hashes = object.audit().hashesOnDisk(request.getOffset(), blocks);
         reply(
             Reply.newBuilder()
                 .setHashObject(
                     HashObjectReply.newBuilder()
                         .setSize(object.sizeBytes())
-                        .setCrcs(ByteString.copyFrom(sums))
+                        .setCrcs(ByteString.copyFrom(hashes.crcs()))
+                        .setMixedCrcs(ByteString.copyFrom(hashes.mixed()))
                         .setExists(object.exists()))
                 .build());
         return false;

@@ -15,6 +15,7 @@ import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.DiskOperation;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.ItemOperation;
+import io.lockstep.storage.store.BlockHashes;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.StoredObject;
@@ -34,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 abstract class RepairOperation extends DiskOperation {
   /** Called when a step has ended. */
   interface Listener {
-    void onEnded(ErrorCode code, byte[] sums, StoredObject object);
+    void onEnded(ErrorCode code, @Nullable BlockHashes sums, StoredObject object);
   }
 
   /**
@@ -57,7 +58,7 @@ abstract class RepairOperation extends DiskOperation {
     }
   }
 
-  static final byte[] NO_SUMS = {};
+  static final @Nullable BlockHashes NO_SUMS = null;
 
   final Owner owner;
   private final long inode;
@@ -104,7 +105,7 @@ abstract class RepairOperation extends DiskOperation {
     return object;
   }
 
-  final void done(byte[] sums) {
+  final void done(@Nullable BlockHashes sums) {
     listener.onEnded(ErrorCode.OK, sums, object);
   }
 
@@ -200,7 +201,7 @@ abstract class RepairOperation extends DiskOperation {
       boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
         checkOwner();
         object().repair().advanceTo(offset);
-        done(object().audit().hashAndLearn(offset, blocks));
+        done(object().audit().learnHashes(offset, blocks));
         return false;
       }
     };

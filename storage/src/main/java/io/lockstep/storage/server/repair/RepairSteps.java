@@ -14,6 +14,7 @@ import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskOperation;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.OwnReads;
+import io.lockstep.storage.store.BlockHashes;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
@@ -21,6 +22,7 @@ import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ClearPending;
 import io.lockstep.wire.message.HashObject;
+import io.lockstep.wire.message.HashObjectReply;
 import io.lockstep.wire.message.ListSharedBlocks;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.PendingMark;
@@ -367,8 +369,8 @@ final class RepairSteps {
   /** Waits for both answers of a comparison, in any order. Confined to the control agent. */
   private final class Comparison {
     private final HealEffect.Compare effect;
-    private byte[] source;
-    private byte[] local;
+    private HashObjectReply source;
+    private BlockHashes local;
     private ErrorCode failure = ErrorCode.OK;
     private int missing = 2;
 
@@ -388,8 +390,7 @@ final class RepairSteps {
                       .setOffset(effect.offset())
                       .setBlocks(effect.blocks())),
           reply -> {
-            ByteString sums = reply.getHashObject().getCrcs();
-            source = sums.toByteArray();
+            source = reply.getHashObject();
             onHalf(answered(reply, reply.hasHashObject()));
           });
       submit(
@@ -410,12 +411,16 @@ final class RepairSteps {
     private void onHalf(ErrorCode code) {
       missing--;
       failure = failure.isOk() ? code : failure;
-      if (missing == 0) {
+      if (missing > 0) {
+        return;
+      }
+      if (local == null) {
+        machine.onCompared(effect.task(), failure, NO_SUMS, NO_SUMS);
+      } else if (source.getMixedCrcs().isEmpty()) {
+        machine.onCompared(effect.task(), failure, source.getCrcs().toByteArray(), local.crcs());
+      } else {
         machine.onCompared(
-            effect.task(),
-            failure,
-            source == null ? NO_SUMS : source,
-            local == null ? NO_SUMS : local);
+            effect.task(), failure, source.getMixedCrcs().toByteArray(), local.mixed());
       }
     }
   }
