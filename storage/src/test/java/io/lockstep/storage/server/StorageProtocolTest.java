@@ -51,10 +51,8 @@ class StorageProtocolTest extends StorageCase {
       }
       assertThat(cluster.content(1, 1)).isEqualTo(cluster.content(2, 1));
       assertThat(cluster.isEqual(1, 3, 1)).isTrue();
-      for (int member = 1; member <= 2; member++) {
-        ok(cluster.clear(member, 1, LEASE, 2));
-      }
       for (int member = 1; member <= 3; member++) {
+        ok(cluster.clear(member, 1, LEASE, 2));
         assertThat(cluster.marks(member, 0).getObjectsList()).isEmpty();
         assertThat(ok(cluster.read(member, 1, 89_999, 2)).bytes()).isEqualTo(new byte[] {1, 3});
         assertThat(cluster.daemon(member).counters().get("corrupt_blocks")).isZero();
@@ -160,7 +158,7 @@ class StorageProtocolTest extends StorageCase {
       assertThat(cluster.read(1, 1, 0, 1).code()).isEqualTo(ErrorCode.CORRUPT);
       ObjectState half = cluster.marks(1, 0).getObjects(0);
       assertThat(half.getHalfRepaired()).isTrue();
-      assertThat(half.getDirty()).isFalse();
+      assertThat(half.getDirty()).as("the mark of its source").isTrue();
 
       // The source is gone. Either copy will do, because both had everything that was fsynced.
       cluster.stopDaemon(1);
@@ -169,6 +167,7 @@ class StorageProtocolTest extends StorageCase {
       ObjectState kept = ok(cluster.call(1, settle(cluster, 1, NEXT, 1))).reply().getObjectState();
       assertThat(kept.getHalfRepaired()).isFalse();
       assertThat(kept.getSize()).isEqualTo(10_000);
+      ok(cluster.clear(1, 1, LEASE, 2));
       assertThat(cluster.marks(1, 0).getObjectsList()).isEmpty();
       assertThat(ok(cluster.read(1, 1, 0, 10_000)).bytes()).hasSize(10_000);
       assertThat(cluster.daemon(1).counters().get("corrupt_blocks")).isZero();
