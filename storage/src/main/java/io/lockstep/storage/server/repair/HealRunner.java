@@ -187,6 +187,10 @@ public final class HealRunner implements RepairSteps.Machine {
   }
 
   private void ifRunning(Runnable step) {
+    if (context.replicas().get(replica.set) != replica) {
+      // A deleted replica adopts no further epoch.
+      stop();
+    }
     if (!stopped) {
       step.run();
     }
