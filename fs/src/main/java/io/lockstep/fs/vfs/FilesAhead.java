@@ -91,6 +91,10 @@ final class FilesAhead {
       } else if (proposal != null) {
         contents.withdraw(proposal);
       }
+      if (guesses.isEmpty()) {
+        // The mount has just used the first file, and probably its neighbours.
+        break;
+      }
     }
     return guesses;
   }

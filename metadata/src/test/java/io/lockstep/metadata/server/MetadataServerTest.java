@@ -124,8 +124,8 @@ class MetadataServerTest {
           .setWithAttributes(true);
       assertThat(master.ok(list.build()).getReadDirectory().getEntriesList())
           .filteredOn(entry -> entry.getType() == FileType.REGULAR && entry.hasAttributes())
-          .map(entry -> entry.getName().toStringUtf8())
-          .containsExactly("untouched");
+          .map(entry -> entry.getName().toStringUtf8() + " " + entry.getAttributes().getSize())
+          .containsExactlyInAnyOrder("untouched 0", "written 5");
     }
   }
 

@@ -34,4 +34,14 @@ class NamedObjectsTest {
     assertThat(kinds).hasSizeGreaterThan(20);
     assertThat(kinds).allSatisfy(kind -> assertThat(NamedObjects.of(empty(kind))).isNotNull());
   }
+
+  @Test
+  void everyInodeOfABatchIsNamed() {
+    Request.Builder request = Request.newBuilder();
+    request.getReadDirectoriesBuilder().addInodes(7).addInodes(8);
+    assertThat(NamedObjects.of(request.build()).inodes()).containsExactly(7L, 8L);
+    request.getOpenAheadBuilder().addFilesBuilder().setInode(9);
+    request.getOpenAheadBuilder().addFilesBuilder().setInode(10);
+    assertThat(NamedObjects.of(request.build()).inodes()).containsExactly(9L, 10L);
+  }
 }

@@ -21,25 +21,15 @@ import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.replication.session.Waits;
 import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.NewFile;
-import io.lockstep.wire.Gather;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.SessionEvents;
-import io.lockstep.wire.message.AnswerQuery;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.DumpLocksReply;
 import io.lockstep.wire.message.EagerLockRow;
-import io.lockstep.wire.message.LeaseCleared;
 import io.lockstep.wire.message.LeaseGrant;
 import io.lockstep.wire.message.LeaseMode;
 import io.lockstep.wire.message.Push;
-import io.lockstep.wire.message.QueryLease;
-import io.lockstep.wire.message.RecallLease;
-import io.lockstep.wire.message.RecallNotMine;
-import io.lockstep.wire.message.ReleaseClosed;
-import io.lockstep.wire.message.ReleaseLease;
-import io.lockstep.wire.message.ReleaseLeases;
-import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.SetEpoch;
@@ -80,6 +70,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   private final QuotaBudget quota;
   private final ObjectReads objects;
   private final WholeFiles wholeFiles;
+  private final LeasePushes pushes;
   private final ConcurrentHashMap<Long, Entry> entries = new ConcurrentHashMap<>();
   private volatile CacheDropper dropper = CacheDropper.NONE;
   private volatile LongConsumer attributesListener = inode -> {};
@@ -144,6 +135,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
             inode -> attributesListener.accept(inode),
             this::onConfigChanged);
     this.objects = new ObjectReads(this.session, engine.members);
+    this.pushes = new LeasePushes(this.session, rides, this::find, this::isOpen);
     this.wholeFiles = new WholeFiles(this.session, engine.members, lockSeam.coherence());
     begin(session);
     this.session.run(this::tick);
@@ -263,9 +255,18 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     wholeFiles.fetch(inodes.stream().map(inode -> entries.get(inode).content.reads()).toList());
   }
 
-  private void dropPages(long inode, WaitingRequests waiting, Runnable dropped) {
+  private @Nullable FileWrites find(long inode) {
     Entry entry = entries.get(inode);
-    if (engine.hooks.coherence().leavesPages(entry != null && entry.users > 0)) {
+    return entry == null ? null : entry.content.file();
+  }
+
+  private boolean isOpen(long inode) {
+    Entry entry = entries.get(inode);
+    return entry != null && entry.users > 0;
+  }
+
+  private void dropPages(long inode, WaitingRequests waiting, Runnable dropped) {
+    if (engine.hooks.coherence().leavesPages(isOpen(inode))) {
       dropped.run();
     } else {
       dropper.drop(inode, waiting, dropped);
@@ -410,10 +411,10 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     session.run(
         () -> {
           switch (push.getBodyCase()) {
-            case RECALL_LEASE -> onRecall(push.getRecallLease());
-            case QUERY_LEASE -> onQuery(push.getQueryLease());
-            case RELEASE_CLOSED -> onReleaseClosed(push.getReleaseClosed());
-            case LEASE_CLEARED -> onCleared(push.getLeaseCleared());
+            case RECALL_LEASE -> pushes.onRecall(push.getRecallLease());
+            case QUERY_LEASE -> pushes.onQuery(push.getQueryLease());
+            case RELEASE_CLOSED -> pushes.onReleaseClosed(push.getReleaseClosed());
+            case LEASE_CLEARED -> pushes.onCleared(push.getLeaseCleared());
             case QUOTA_ROOM -> quota.onRoom(push.getQuotaRoom());
             case SET_CONFIG -> engine.members.configs().learn(push.getSetConfig());
             case LOCK_SETTLED, LOCKS_LOST, RECALL_NAMES, RECALL_DELEGATION, BODY_NOT_SET -> {}
@@ -425,79 +426,6 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     return entries.values().stream()
         .mapToLong(entry -> entry.content.file().buffer().unreportedBytes())
         .sum();
-  }
-
-  private void onRecall(RecallLease recall) {
-    Entry entry = entries.get(recall.getInode());
-    if (entry != null
-        && entry.content.file().lease().onRecall(recall.getLease(), recall.getNow())) {
-      return;
-    }
-    if (rides.onRecall(recall.getInode(), recall.getLease())) {
-      // The grant is still on its way. Nothing was done under it, and nothing will be.
-      ReleaseLease release =
-          ReleaseLease.newBuilder()
-              .setInode(recall.getInode())
-              .setLease(recall.getLease())
-              .setClean(true)
-              .build();
-      tell(Request.newBuilder().setReleaseLease(release).build());
-      return;
-    }
-    tellNotMine(recall.getInode(), recall.getLease());
-  }
-
-  private void onReleaseClosed(ReleaseClosed asked) {
-    List<Entry> unused =
-        asked.getInodesList().stream()
-            .map(entries::get)
-            .filter(entry -> entry != null && entry.users == 0)
-            .toList();
-    Request answer =
-        Request.newBuilder()
-            .setReleaseLeases(ReleaseLeases.newBuilder().setAnswers(asked.getId()))
-            .build();
-    Gather<Boolean> released = new Gather<>(unused.size(), all -> tell(answer));
-    for (int i = 0; i < unused.size(); i++) {
-      Consumer<Boolean> part = released.part(i);
-      unused.get(i).content.file().lease().letGo(() -> part.accept(true));
-    }
-  }
-
-  private void onCleared(LeaseCleared cleared) {
-    Entry entry = entries.get(cleared.getInode());
-    Runnable know = () -> tellNotMine(cleared.getInode(), cleared.getLease());
-    if (entry == null) {
-      know.run();
-    } else {
-      entry.content.file().onCleared(cleared.getLease(), know);
-    }
-  }
-
-  private void tellNotMine(long inode, long lease) {
-    RecallNotMine notMine = RecallNotMine.newBuilder().setInode(inode).setLease(lease).build();
-    tell(Request.newBuilder().setRecallNotMine(notMine).build());
-  }
-
-  private void onQuery(QueryLease query) {
-    AnswerQuery answer =
-        AnswerQuery.newBuilder()
-            .setInode(query.getInode())
-            .setLease(query.getLease())
-            .setQuery(query.getQuery())
-            .build();
-    Runnable reply = () -> tell(Request.newBuilder().setAnswerQuery(answer).build());
-    Entry entry = entries.get(query.getInode());
-    if (entry == null) {
-      reply.run();
-    } else {
-      entry.content.file().tellMaster(told -> reply.run());
-    }
-  }
-
-  /** Sends a message that may get lost: lockd repeats its questions. */
-  private void tell(Request request) {
-    session.ask(request, session.times().memberCallNs(), reply -> {});
   }
 
   private void onConfigChanged(long set) {

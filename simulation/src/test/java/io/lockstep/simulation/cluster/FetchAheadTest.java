@@ -4,14 +4,19 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.replication.pages.CoherenceRules;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.Push;
+import io.lockstep.wire.message.ReadDirectories;
+import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
@@ -100,24 +105,61 @@ class FetchAheadTest extends ReadersCase {
     assertThat(cluster.time().nowNs() - startNs).isBetween(200_000_000L, 300_000_000L);
   }
 
-  @Test
-  void recallThatOvertakesAListingVoidsIt() {
+  @ParameterizedTest(name = "mutant: {0}")
+  @ValueSource(booleans = {false, true})
+  void recallThatOvertakesAListingVoidsIt(boolean mutant) {
     start();
     makeTree(3);
     Supplier<List<String>> walk = walkUntil(BodyCase.READ_DIRECTORIES);
+    arrives = push -> !mutant || !push.hasRecallNames() || answerAndForget(push);
     write(writer, last, "added", "new");
     letGo();
-    assertThat(walk.get()).contains("3 new");
+    assertThat(walk.get().contains("3 new")).isEqualTo(!mutant);
   }
 
-  @Test
-  void recallThatOvertakesAGrantVoidsIt() {
+  @ParameterizedTest(name = "mutant: {0}")
+  @ValueSource(booleans = {false, true})
+  void recallThatOvertakesAGrantVoidsIt(boolean mutant) {
     start();
     makeTree(1);
     Supplier<List<String>> walk = walkUntil(BodyCase.OPEN_AHEAD);
+    arrives = push -> !mutant || !push.hasRecallLease() || answerAndForget(push);
     write(writer, last, lastName, "longer");
     letGo();
-    assertThat(walk.get()).contains("6 longer");
+    assertThat(walk.get().contains("6 longer")).isEqualTo(!mutant);
+  }
+
+  /** Releases a recalled lease behind the reader's back. Returns false: the push never arrives. */
+  private boolean answerAndForget(Push recall) {
+    Request.Builder release = Request.newBuilder();
+    if (recall.hasRecallNames()) {
+      release
+          .getReleaseNamesBuilder()
+          .addLeasesBuilder()
+          .setDirectory(recall.getRecallNames().getDirectory())
+          .setLease(recall.getRecallNames().getLease());
+    } else {
+      release
+          .getReleaseLeaseBuilder()
+          .setInode(recall.getRecallLease().getInode())
+          .setLease(recall.getRecallLease().getLease())
+          .setClean(true);
+    }
+    reader.call(release.build(), BehindCase.SECOND_NS, (reply, bytes) -> bytes.release());
+    return false;
+  }
+
+  @Test
+  void oversizedBatchIsRefused() {
+    start();
+    Request request =
+        Request.newBuilder()
+            .setReadDirectories(
+                ReadDirectories.newBuilder()
+                    .addAllInodes(Collections.nCopies(Limits.AHEAD_MAX + 1, root)))
+            .build();
+    assertThat(Replies.code(on(reader, () -> reader.askAny(request, BehindCase.SECOND_NS))))
+        .isEqualTo(ErrorCode.BAD_REQUEST);
   }
 
   @ParameterizedTest(name = "mutant: {0}")

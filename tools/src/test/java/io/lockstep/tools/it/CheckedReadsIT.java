@@ -40,8 +40,8 @@ class CheckedReadsIT extends ClusterCase {
   private static final int MASTERS = 3;
   private static final int DIRECTORIES = 16;
   private static final int FILES = 6;
-  private static final int CELLS = 16;
-  private static final int CELL_BYTES = 512;
+  private static final int CELLS = 32;
+  private static final int CELL_BYTES = 256;
   private static final String MARKER = "marker-";
 
   private final List<Path> mounts = new ArrayList<>();
@@ -65,8 +65,9 @@ class CheckedReadsIT extends ClusterCase {
   @Test
   void noReadIsStale() throws Exception {
     startWithTree();
-    mounts.forEach(mount -> repeat("reader", () -> walk(mount)));
-    repeat("writer", this::change);
+    mounts.forEach(mount -> repeat("reader", 10, () -> walk(mount)));
+    // Slowly, so that most changes meet leases and pages that both mounts keep.
+    repeat("writer", 250, this::change);
     try {
       for (int kill = 1; kill <= KILLS; kill++) {
         awaitReads(READS * kill / (KILLS + 1));
@@ -130,11 +131,11 @@ class CheckedReadsIT extends ClusterCase {
     cluster.eventually(
         count + " reads",
         600,
-        () -> threads.hasFailed() || (reads() >= count && lastVersion.get() > before + 50));
+        () -> threads.hasFailed() || (reads() >= count && lastVersion.get() > before + 30));
   }
 
   /** Errors are allowed only around a kill. */
-  private void repeat(String name, Threads.Work step) {
+  private void repeat(String name, int pauseMs, Threads.Work step) {
     threads.start(
         name,
         () -> {
@@ -147,7 +148,7 @@ class CheckedReadsIT extends ClusterCase {
                 throw e;
               }
             }
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(10));
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(pauseMs));
           }
         });
   }

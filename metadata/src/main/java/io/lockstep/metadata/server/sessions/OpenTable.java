@@ -18,7 +18,7 @@ import java.util.concurrent.locks.ReentrantLock;
  * <p>Guarded by its own lock.
  */
 public final class OpenTable {
-  /** Unused leases of one mount, and of all. Each takes 3 KiB there, and 1 KiB here. */
+  /** Unused leases of one mount, and of all. They bound the heap there and here. */
   private static final int MOUNT_LEASES_MAX = 8_192;
 
   private static final int ALL_LEASES_MAX = 49_152;

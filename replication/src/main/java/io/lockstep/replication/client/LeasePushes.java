@@ -1,0 +1,106 @@
+package io.lockstep.replication.client;
+
+import io.lockstep.replication.leases.PiggybackedLeases;
+import io.lockstep.replication.session.MountSession;
+import io.lockstep.replication.writes.FileWrites;
+import io.lockstep.wire.Gather;
+import io.lockstep.wire.message.AnswerQuery;
+import io.lockstep.wire.message.LeaseCleared;
+import io.lockstep.wire.message.QueryLease;
+import io.lockstep.wire.message.RecallLease;
+import io.lockstep.wire.message.RecallNotMine;
+import io.lockstep.wire.message.ReleaseClosed;
+import io.lockstep.wire.message.ReleaseLease;
+import io.lockstep.wire.message.ReleaseLeases;
+import io.lockstep.wire.message.Request;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Consumer;
+import java.util.function.LongFunction;
+import java.util.function.LongPredicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Answers what lockd pushes about the leases of files. Confined to the replication agent.
+ *
+ * @param files finds a file that this mount knows, or returns null
+ * @param open whether a file has a descriptor
+ */
+record LeasePushes(
+    MountSession session,
+    PiggybackedLeases rides,
+    LongFunction<@Nullable FileWrites> files,
+    LongPredicate open) {
+  void onRecall(RecallLease recall) {
+    FileWrites file = files.apply(recall.getInode());
+    if (file != null && file.lease().onRecall(recall.getLease(), recall.getNow())) {
+      return;
+    }
+    if (rides.onRecall(recall.getInode(), recall.getLease())) {
+      // The grant is still on its way. Nothing was done under it, and nothing will be.
+      ReleaseLease release =
+          ReleaseLease.newBuilder()
+              .setInode(recall.getInode())
+              .setLease(recall.getLease())
+              .setClean(true)
+              .build();
+      tell(Request.newBuilder().setReleaseLease(release).build());
+      return;
+    }
+    tellNotMine(recall.getInode(), recall.getLease());
+  }
+
+  void onReleaseClosed(ReleaseClosed asked) {
+    List<FileWrites> unused =
+        asked.getInodesList().stream()
+            .filter(inode -> !open.test(inode))
+            .map(files::apply)
+            .filter(Objects::nonNull)
+            .toList();
+    Request answer =
+        Request.newBuilder()
+            .setReleaseLeases(ReleaseLeases.newBuilder().setAnswers(asked.getId()))
+            .build();
+    Gather<Boolean> released = new Gather<>(unused.size(), all -> tell(answer));
+    for (int i = 0; i < unused.size(); i++) {
+      Consumer<Boolean> part = released.part(i);
+      unused.get(i).lease().letGo(() -> part.accept(true));
+    }
+  }
+
+  void onCleared(LeaseCleared cleared) {
+    FileWrites file = files.apply(cleared.getInode());
+    Runnable know = () -> tellNotMine(cleared.getInode(), cleared.getLease());
+    if (file == null) {
+      know.run();
+    } else {
+      file.onCleared(cleared.getLease(), know);
+    }
+  }
+
+  private void tellNotMine(long inode, long lease) {
+    RecallNotMine notMine = RecallNotMine.newBuilder().setInode(inode).setLease(lease).build();
+    tell(Request.newBuilder().setRecallNotMine(notMine).build());
+  }
+
+  void onQuery(QueryLease query) {
+    AnswerQuery answer =
+        AnswerQuery.newBuilder()
+            .setInode(query.getInode())
+            .setLease(query.getLease())
+            .setQuery(query.getQuery())
+            .build();
+    Runnable reply = () -> tell(Request.newBuilder().setAnswerQuery(answer).build());
+    FileWrites file = files.apply(query.getInode());
+    if (file == null) {
+      reply.run();
+    } else {
+      file.tellMaster(told -> reply.run());
+    }
+  }
+
+  /** Sends a message that may get lost: lockd repeats its questions. */
+  private void tell(Request request) {
+    session.ask(request, session.times().memberCallNs(), reply -> {});
+  }
+}

@@ -1,0 +1,20 @@
+package io.lockstep.replication.leases;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.replication.eagerlock.EagerLock;
+import io.lockstep.wire.message.LeaseMode;
+import org.junit.jupiter.api.Test;
+
+/** Tests where the lease ids of a file begin while several proposals are open. */
+class PiggybackedLeasesTest {
+  @Test
+  void proposalIsOutdatedOnlyByALaterUseOfItsOwnFile() {
+    PiggybackedLeases leases = new PiggybackedLeases();
+    long first = leases.propose(7, LeaseMode.SHARED).lease();
+    long second = leases.propose(8, LeaseMode.SHARED).lease();
+    leases.onForgotten(8, second + 1);
+    assertThat(new EagerLock(leases.base(7)).mayRide(first)).isTrue();
+    assertThat(new EagerLock(leases.base(8)).mayRide(second)).isFalse();
+  }
+}
