@@ -370,6 +370,11 @@ public final class Mutants {
               "simulation/src/test/java/io/lockstep/simulation/disk/LayersFuzzTest.java",
               "everyMutantIsKilled"),
           new ByTest(
+              "P21",
+              "four decisions of a mount about delegated file locks",
+              "fs/src/test/java/io/lockstep/fs/locks/DelegatedLocksTest.java",
+              "everyMutantIsKilled"),
+          new ByTest(
               "locks",
               "nine decisions of the table of file locks",
               "lockd/src/test/java/io/lockstep/lockd/posix/FileLockFuzzTest.java",

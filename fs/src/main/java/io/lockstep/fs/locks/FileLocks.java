@@ -59,6 +59,7 @@ public final class FileLocks implements SessionEvents {
   private final AbandonedLocks abandoned;
   private final LockRequests requests;
   private final LockReclaim reclaim;
+  private final DelegatedLocks delegated;
   private final CompletableFuture<Void> reported = new CompletableFuture<>();
 
   /**
@@ -74,12 +75,18 @@ public final class FileLocks implements SessionEvents {
    * @param lockd the connection to the leading master; it repeats what gets lost
    */
   public FileLocks(Peer lockd, Agent agent, Times times) {
+    this(lockd, agent, times, DelegationRules.PRODUCTION);
+  }
+
+  /** The same with other rules, for tests. */
+  public FileLocks(Peer lockd, Agent agent, Times times, DelegationRules rules) {
     this.agent = agent;
     this.times = times;
     this.questions = new LockQuestions(lockd, agent, times);
     this.abandoned = new AbandonedLocks(held, this::release);
     this.requests = new LockRequests(lockd, agent, times, this::onAnswer);
     this.reclaim = new LockReclaim(lockd, agent, times, abandoned::lose, this::onReclaimed);
+    this.delegated = new DelegatedLocks(lockd, agent, times, held, rules);
     this.untilNs = agent.clock().nowNs() + times.holderLifeNs() / 2;
     agent.deliver(this::tick);
   }
@@ -226,8 +233,12 @@ public final class FileLocks implements SessionEvents {
         () ->
             then.accept(
                 Map.of(
-                    "file_locks_held", (long) held.size(),
-                    "file_lock_operations", (long) requests.size())));
+                    "file_locks_held",
+                    (long) held.size(),
+                    "file_lock_operations_delegated",
+                    delegated.executed(),
+                    "file_lock_operations",
+                    (long) requests.size())));
   }
 
   // ---- an operation
@@ -237,12 +248,15 @@ public final class FileLocks implements SessionEvents {
       answer(operation, ErrorCode.IO_ERROR);
     } else if (operation.interrupted && operation.isLock()) {
       answer(operation, ErrorCode.INTERRUPTED);
+    } else if (delegated.tryExecute(operation)) {
+      answer(operation, ErrorCode.OK);
     } else if (requests.size() >= OPERATIONS_MAX && operation.isLock()) {
       answer(operation, ErrorCode.NO_LOCKS);
     } else {
       requests.add(operation);
       operation.since = newest.before(operation.id);
       held.begin(operation);
+      delegated.onSending(operation, requests);
       requests.begin(operation);
     }
   }
@@ -261,6 +275,9 @@ public final class FileLocks implements SessionEvents {
       requests.again(operation, operation.blocking ? REPEAT_NS : RETRY_NS);
     } else {
       settle(operation, code == ErrorCode.SESSION_ENDED ? ErrorCode.IO_ERROR : code, at);
+      if (body.getDelegated() && at.term() == reclaim.term() && !reclaim.isUnderWay()) {
+        delegated.onGranted(operation, at);
+      }
     }
   }
 
@@ -332,6 +349,7 @@ public final class FileLocks implements SessionEvents {
         () -> {
           switch (push.getBodyCase()) {
             case LOCK_SETTLED -> onSettled(push.getLockSettled());
+            case RECALL_LOCKS -> delegated.onRecall(push.getRecallLocks());
             case LOCKS_LOST -> onLocksLost(push.getLocksLost());
             default -> {}
           }
@@ -378,6 +396,7 @@ public final class FileLocks implements SessionEvents {
           }
           if (term > reclaim.term()) {
             requests.pause();
+            delegated.clear();
             reclaim.begin(term, held.messages());
           }
         });
@@ -388,6 +407,7 @@ public final class FileLocks implements SessionEvents {
     agent.deliver(
         () -> {
           ended = true;
+          delegated.clear();
           loseAll();
         });
   }
@@ -398,6 +418,7 @@ public final class FileLocks implements SessionEvents {
         () -> {
           loseAll();
           abandoned.clear();
+          delegated.clear();
           ended = false;
           reclaim.reset();
           requests.resume();

@@ -9,11 +9,13 @@ import io.lockstep.wire.message.SetLock;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 
 /**
  * Records which locks this mount holds, and through which descriptors they were taken. The mount
@@ -35,6 +37,7 @@ final class HeldLocks {
 
   private Consumer<Whose> onChanged = key -> {};
   private Consumer<Whose> onForgotten = key -> {};
+  private boolean journaled;
 
   /** Begins with inherited locks, and passes each change from now on to the journal (P17). */
   void inherit(List<KeptLocks> inherited, Consumer<KeptLocks> journal, Agent agent) {
@@ -43,9 +46,15 @@ final class HeldLocks {
       apply(
           new Whose(kept.getInode(), kept.getFlock(), kept.getOwner()), mine -> mine.inherit(kept));
     }
+    journaled = true;
     onChanged = key -> journal.accept(describe(key));
     // Lost locks stay in the journal until their descriptors are marked there.
     onForgotten = key -> agent.deliver(() -> onChanged.accept(key));
+  }
+
+  /** Whether a successor may inherit the locks. It can only keep those that lockd knows. */
+  boolean isJournaled() {
+    return journaled;
   }
 
   private KeptLocks describe(Whose key) {
@@ -179,25 +188,46 @@ final class HeldLocks {
     return owned.values().stream().mapToInt(OwnerLocks::size).sum();
   }
 
+  int size(Whose key) {
+    return owned.containsKey(key) ? owned.get(key).size() : 0;
+  }
+
+  Set<Whose> fcntlOwners(long inode) {
+    return owned.keySet().stream()
+        .filter(key -> key.inode() == inode && !key.flock())
+        .collect(Collectors.toCollection(HashSet::new));
+  }
+
+  /** Whether a lock of this owner conflicts with an operation on the same file. */
+  boolean blocks(Whose key, LockOperation operation) {
+    return operation.isLock()
+        && !key.equals(operation.spec.key())
+        && owned.get(key).conflictsWith(operation);
+  }
+
   /** All held locks, as messages for a new lockd. */
   List<SetLock> messages() {
+    return messages(owned.keySet());
+  }
+
+  /** The same for some owners. */
+  List<SetLock> messages(Set<Whose> owners) {
     List<SetLock> all = new ArrayList<>();
-    owned.forEach(
-        (key, mine) -> {
-          for (Piece piece : mine.tell()) {
-            all.add(
-                SetLock.newBuilder()
-                    .setInode(key.inode())
-                    .setOperation(1)
-                    .setFlock(key.flock())
-                    .setOwner(key.owner())
-                    .setStart(piece.start())
-                    .setEnd(piece.end())
-                    .setAction(piece.write() ? LockAction.LOCK_WRITE : LockAction.LOCK_READ)
-                    .setPid(piece.pid())
-                    .build());
-          }
-        });
+    for (Whose key : owners) {
+      for (Piece piece : owned.containsKey(key) ? owned.get(key).tell() : List.<Piece>of()) {
+        all.add(
+            SetLock.newBuilder()
+                .setInode(key.inode())
+                .setOperation(1)
+                .setFlock(key.flock())
+                .setOwner(key.owner())
+                .setStart(piece.start())
+                .setEnd(piece.end())
+                .setAction(piece.write() ? LockAction.LOCK_WRITE : LockAction.LOCK_READ)
+                .setPid(piece.pid())
+                .build());
+      }
+    }
     return all;
   }
 }

@@ -44,6 +44,9 @@ public final class LockOperation {
   /** It was interrupted before it had an id. */
   boolean interrupted;
 
+  /** It asks lockd to delegate the locks of its file. */
+  boolean asksDelegation;
+
   /** It was not executed up to this position. */
   LockdPosition since;
 

@@ -55,6 +55,12 @@ final class LockRequests {
     return operations.get(id);
   }
 
+  /** Whether no other operation on its file is unanswered. */
+  boolean isAloneOnFile(LockOperation operation) {
+    return operations.values().stream()
+        .allMatch(other -> other == operation || other.spec.inode() != operation.spec.inode());
+  }
+
   /** Gives the operation its id. {@link #begin} sends it. */
   void add(LockOperation operation) {
     lastOperation++;
@@ -129,6 +135,7 @@ final class LockRequests {
             .setAction(operation.action)
             .setBlocking(operation.blocking)
             .setPid(spec.pid())
+            .setDelegate(operation.asksDelegation)
             .build();
     ask(operation, Request.newBuilder().setSetLock(message).build());
   }

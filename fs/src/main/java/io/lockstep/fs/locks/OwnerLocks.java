@@ -78,6 +78,11 @@ final class OwnerLocks {
     return now.pieces();
   }
 
+  boolean conflictsWith(LockOperation lock) {
+    return now.overlapping(lock.spec.start(), lock.spec.end()).stream()
+        .anyMatch(piece -> piece.write() || lock.isWrite());
+  }
+
   /** The descriptors through which it was locked. */
   Set<Long> handles() {
     return Set.copyOf(handles);

@@ -23,6 +23,7 @@ class FileLocksFuzzTest extends LockCase {
   }
 
   private void agreeAtRest(long seed) {
+    delegateOftenIfOdd(seed);
     chaos = new Random(seed);
     Random random = new Random(-seed);
     start();
@@ -32,7 +33,7 @@ class FileLocksFuzzTest extends LockCase {
     for (int step = 0; step < 60; step++) {
       int from = random.nextInt(6);
       a.lock(1, actions[random.nextInt(3)], false, from, from + 1 + random.nextInt(6 - from));
-      agent.advance(random.nextInt(100));
+      agent.advance(random.nextInt(step % 10 < 2 ? 5_000 : 100));
     }
     chaos = null;
     agent.advance(40_000);
@@ -40,6 +41,23 @@ class FileLocksFuzzTest extends LockCase {
     restart(11L, 12L);
     agent.advance(5_000);
     assertThat(known(b)).as("seed " + seed).isEqualTo(known);
+  }
+
+  private void delegateOftenIfOdd(long seed) {
+    if (seed % 2 == 1) {
+      rules =
+          new DelegationRules() {
+            @Override
+            protected int operationsToAsk() {
+              return 1;
+            }
+
+            @Override
+            protected long pauseNs() {
+              return 0;
+            }
+          };
+    }
   }
 
   /** What lockd says of each byte. */
@@ -71,6 +89,7 @@ class FileLocksFuzzTest extends LockCase {
   }
 
   private void runSeed(long seed, Map<ErrorCode, Integer> outcomes) {
+    delegateOftenIfOdd(seed);
     chaos = new Random(seed);
     Random random = new Random(-seed);
     start();

@@ -42,6 +42,8 @@ abstract class LockCase {
   /** Null = every message arrives, once and in order. */
   Random chaos;
 
+  DelegationRules rules = DelegationRules.PRODUCTION;
+
   /** One mount: its session is renewed every second while it is not cut off. */
   final class Mount {
     final long session;
@@ -60,7 +62,7 @@ abstract class LockCase {
 
     Mount(long session) {
       this.session = session;
-      this.locks = new FileLocks(new Way(this), agent, Times.DEFAULT);
+      this.locks = new FileLocks(new Way(this), agent, Times.DEFAULT, rules);
       locks.onLost(lost::addAll);
       renew();
     }

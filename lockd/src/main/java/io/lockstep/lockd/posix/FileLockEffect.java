@@ -16,6 +16,13 @@ public sealed interface FileLockEffect {
   record Answer(long session, long operation, ErrorCode code, boolean waiting)
       implements FileLockEffect {}
 
+  /**
+   * Asks the session to return a delegation.
+   *
+   * @param contended whether a request waits for that
+   */
+  record Recall(long session, long inode, long id, boolean contended) implements FileLockEffect {}
+
   /** Tells the session that the wait of this operation is over. */
   record Tell(long session, long operation, ErrorCode code) implements FileLockEffect {}
 

@@ -5,6 +5,7 @@ import io.lockstep.core.LockedRanges.Piece;
 import io.lockstep.lockd.posix.FileLockEffect.Answer;
 import io.lockstep.lockd.posix.FileLockEffect.Tell;
 import io.lockstep.lockd.posix.InodeLocks.Wait;
+import io.lockstep.lockd.posix.LockDelegations.Delegation;
 import io.lockstep.lockd.posix.LockRequest.Holder;
 import io.lockstep.lockd.posix.LockRequest.Kind;
 import io.lockstep.lockd.posix.LockRequest.Place;
@@ -27,7 +28,7 @@ import java.util.Set;
  * byte. Each operation is executed once, even if its message arrives twice or late. A wait that was
  * answered as interrupted is never granted afterwards. A wait that would close a deadlock is
  * refused. No new lock is granted until the sessions of an earlier lockd have reported their locks,
- * or the grace period is over (P5).
+ * or the grace period is over (P5). Nothing is decided about a file that is delegated (P21).
  *
  * <p>Confined to the agent that owns it.
  */
@@ -51,6 +52,7 @@ public final class FileLockTable {
   private final Map<Holder, Set<Wait>> waits = new LinkedHashMap<>();
   private final AnsweredOperations operations;
   private final Predecessors predecessors = new Predecessors();
+  private final LockDelegations delegations = new LockDelegations();
 
   /** Places where a holder may be closing its file. */
   private final Set<Place> closing = new LinkedHashSet<>();
@@ -89,11 +91,20 @@ public final class FileLockTable {
 
   /** Executes a lock, unlock or drop request, or repeats its answer. */
   public List<FileLockEffect> onRequest(LockRequest request, long nowNs) {
+    return onRequest(request, false, nowNs);
+  }
+
+  /**
+   * The same. With {@code delegate}, the session then gets the delegation of the file if it can.
+   */
+  public List<FileLockEffect> onRequest(LockRequest request, boolean delegate, long nowNs) {
+    List<FileLockEffect> recalls = recallsFor(request);
     ErrorCode before = answered(request);
     if (before != null) {
       answer(request, before);
-    } else if (isInGrace(request)) {
+    } else if (isInGrace(request) || !recalls.isEmpty()) {
       answer(request, ErrorCode.IN_GRACE);
+      effects.addAll(recalls);
     } else {
       switch (request.kind()) {
         case READ, WRITE -> lock(request, nowNs);
@@ -105,6 +116,9 @@ public final class FileLockTable {
           settle(request, ErrorCode.OK);
           drop(request);
         }
+      }
+      if (delegate && answered(request) == ErrorCode.OK) {
+        maybeDelegate(request, nowNs);
       }
     }
     return finish(nowNs);
@@ -243,6 +257,10 @@ public final class FileLockTable {
    * time, non-blocking requests of others therefore wait for this owner instead of failing.
    */
   public void onDescriptorClosed(long session, long inode, boolean flock, long owner, long nowNs) {
+    Delegation delegation = delegations.at(new Place(inode, flock));
+    if (delegation != null && delegation.request.session() == session) {
+      delegation.closing = true;
+    }
     mayClose(new Place(inode, flock), new Holder(session, flock, owner), nowNs);
   }
 
@@ -261,6 +279,57 @@ public final class FileLockTable {
 
   private boolean owesReport(long session) {
     return untold.contains(session) || predecessors.await(session);
+  }
+
+  // ---- delegations
+
+  private void maybeDelegate(LockRequest request, long nowNs) {
+    InodeLocks there = places.get(request.place());
+    boolean alone =
+        there == null || (there.isUsedOnlyBy(request.session()) && !there.isAnyClosing(nowNs));
+    if (granting && alone && !request.flock()) {
+      delegations.maybeGrant(request, nowNs);
+    }
+  }
+
+  /** Whether the session holds the delegation that this operation has asked for. */
+  public boolean isDelegated(long session, long inode, long operation) {
+    Delegation it = delegations.at(new Place(inode, false));
+    return it != null && it.request.session() == session && it.request.operation() == operation;
+  }
+
+  /** The recall that the request has to wait for, if any. Other sessions have nothing to unlock. */
+  public List<FileLockEffect> recallsFor(LockRequest request) {
+    Delegation it = delegations.at(request.place());
+    boolean waits = it != null && (request.isLock() || it.request.session() == request.session());
+    return waits ? List.of(it.recall(true)) : List.of();
+  }
+
+  /**
+   * A session returns a delegation. A repeated or late report changes nothing.
+   *
+   * @param held all its fcntl locks on the file; null if it has never used the delegation
+   */
+  public List<FileLockEffect> onReturned(
+      long session, long inode, long id, List<LockRequest> held, long nowNs) {
+    if (isDelegated(session, inode, id)) {
+      Place place = new Place(inode, false);
+      Delegation returned = delegations.at(place);
+      delegations.remove(place);
+      if (held != null) {
+        takeAway(place, session, false);
+        for (LockRequest lock : held) {
+          take(there(place), lock);
+        }
+        if (returned.closing) {
+          held.forEach(lock -> mayClose(place, lock.holder(), nowNs));
+        }
+      }
+      if (returned.cleared) {
+        takeAway(place, session, true);
+      }
+    }
+    return finish(nowNs);
   }
 
   // ---- sessions
@@ -330,18 +399,28 @@ public final class FileLockTable {
       }
     }
     operations.forget(session);
+    delegations.forget(session);
   }
 
   /** Takes all locks of a session by force, and tells the session. */
   public List<FileLockEffect> onClear(long session, long nowNs) {
+    delegations.onClear(session, effects);
     takeAway(session, true);
     return finish(nowNs);
   }
 
-  /** Frees all locks on a file before it grants any, so that requests are served in order. */
   private void takeAway(long session, boolean tell) {
     for (Place place : List.copyOf(places.keySet())) {
-      InodeLocks there = places.get(place);
+      if (delegations.at(place) == null) {
+        takeAway(place, session, tell);
+      }
+    }
+  }
+
+  /** Frees all locks on a file before it grants any, so that requests are served in order. */
+  private void takeAway(Place place, long session, boolean tell) {
+    InodeLocks there = places.get(place);
+    if (there != null) {
       locks -= there.size();
       for (Holder holder : List.copyOf(there.held().keySet())) {
         if (holder.session() == session) {
@@ -364,6 +443,7 @@ public final class FileLockTable {
 
   /** To be called every few tens of milliseconds. */
   public List<FileLockEffect> onTick(long nowNs) {
+    delegations.onTick(nowNs, effects);
     for (Set<Wait> ofHolder : List.copyOf(waits.values())) {
       for (Wait wait : List.copyOf(ofHolder)) {
         if (nowNs - wait.deadlineNs >= 0) {
@@ -535,6 +615,7 @@ public final class FileLockTable {
     return waiters;
   }
 
+  /** A delegation is shown as an exclusive lock on the whole file. */
   public List<Row> rows(int max, long nowNs) {
     List<Row> rows = new ArrayList<>();
     places.forEach(
@@ -546,6 +627,11 @@ public final class FileLockTable {
                       ranges.pieces().forEach(piece -> rows.add(row(place, holder, piece))));
           there.queue().forEach(wait -> rows.add(row(wait, nowNs)));
         });
+    rows.removeIf(row -> delegations.at(new Place(row.inode, row.flock)) != null);
+    for (Delegation it : delegations.all()) {
+      Piece all = new Piece(0, Long.MAX_VALUE, true, it.request.pid());
+      rows.add(row(it.request.place(), it.request.holder(), all));
+    }
     return rows.size() <= max ? rows : rows.subList(0, max);
   }
 

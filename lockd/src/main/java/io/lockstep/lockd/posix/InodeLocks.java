@@ -156,6 +156,11 @@ final class InodeLocks {
     return held.keySet().stream().anyMatch(holder -> holder.session() == session);
   }
 
+  /** Whether no other session holds a lock, and nobody waits. */
+  boolean isUsedOnlyBy(long session) {
+    return queue.isEmpty() && held.keySet().stream().allMatch(it -> it.session() == session);
+  }
+
   private boolean spans(Holder holder, LockRequest request, Predicate<Piece> counts) {
     LockedRanges ranges = held.get(holder);
     long at = request.start();

@@ -14,11 +14,13 @@ import io.lockstep.wire.message.LockOwner;
 import io.lockstep.wire.message.LockSettled;
 import io.lockstep.wire.message.LocksLost;
 import io.lockstep.wire.message.Push;
+import io.lockstep.wire.message.RecallLocks;
 import io.lockstep.wire.message.ReclaimLocks;
 import io.lockstep.wire.message.ReclaimLocksReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
+import io.lockstep.wire.message.ReturnedDelegation;
 import io.lockstep.wire.message.SetLock;
 import io.lockstep.wire.message.SetLockReply;
 import io.lockstep.wire.message.TestLock;
@@ -93,7 +95,10 @@ final class FileLockService {
       case SET_LOCK -> set(session, request.getSetLock(), responder, nowNs);
       case CANCEL_LOCK -> {
         CancelLock it = request.getCancelLock();
-        answer(table.onCancel(session, it.getOperation(), it.getAnsweredBelow(), nowNs), responder);
+        answer(
+            table.onCancel(session, it.getOperation(), it.getAnsweredBelow(), nowNs),
+            false,
+            responder);
       }
       case TEST_LOCK -> test(session, request.getTestLock(), responder);
       case DESCRIPTOR_CLOSED -> {
@@ -114,7 +119,8 @@ final class FileLockService {
       return;
     }
     counters.add("file_lock_requests");
-    answer(table.onRequest(request, nowNs), responder);
+    List<FileLockEffect> effects = table.onRequest(request, asked.getDelegate(), nowNs);
+    answer(effects, table.isDelegated(session, request.inode(), request.operation()), responder);
   }
 
   private static String describe(SetLock asked) {
@@ -162,7 +168,7 @@ final class FileLockService {
     };
   }
 
-  private void answer(List<FileLockEffect> effects, Responder responder) {
+  private void answer(List<FileLockEffect> effects, boolean delegated, Responder responder) {
     for (FileLockEffect effect : effects) {
       if (effect instanceof FileLockEffect.Answer it) {
         responder.reply(
@@ -171,6 +177,7 @@ final class FileLockService {
                 .setSetLock(
                     SetLockReply.newBuilder()
                         .setWaiting(it.waiting())
+                        .setDelegated(delegated)
                         .setLockdTerm(term)
                         .setPosition(table.position(it.session(), it.operation())))
                 .build());
@@ -202,6 +209,11 @@ final class FileLockService {
                         .setLockdTerm(term)
                         .setPosition(table.position(it.session(), it.operation())))
                 .build());
+      } else if (effect instanceof FileLockEffect.Recall it) {
+        counters.add("file_lock_recalls");
+        RecallLocks.Builder recall = RecallLocks.newBuilder().setInode(it.inode()).setId(it.id());
+        recall.setLockdTerm(term).setContended(it.contended());
+        pushers.push(it.session(), Push.newBuilder().setRecallLocks(recall).build());
       } else if (effect instanceof FileLockEffect.TellLost it) {
         counters.add("file_locks_cleared");
         pushers.push(
@@ -232,7 +244,8 @@ final class FileLockService {
     LockRequest request = request(session, lock.build());
     if (request == null) {
       responder.fail(ErrorCode.BAD_REQUEST, describe(lock.build()));
-    } else if (table.isInGrace(session)) {
+    } else if (table.isInGrace(session) || !table.recallsFor(request).isEmpty()) {
+      push(table.recallsFor(request));
       responder.fail(ErrorCode.IN_GRACE, "not all locks are known yet");
     } else {
       FileLockTable.Row row = table.test(request);
@@ -257,6 +270,13 @@ final class FileLockService {
         return;
       }
       told.add(request);
+    }
+    if (asked.hasReturned()) {
+      ReturnedDelegation it = asked.getReturned();
+      told.removeIf(lock -> lock.inode() != it.getInode() || lock.flock());
+      push(table.onReturned(session, it.getInode(), it.getId(), it.getUsed() ? told : null, nowNs));
+      responder.ok();
+      return;
     }
     List<LockRequest> refused = table.onReclaim(session, told, asked.getLast(), nowNs);
     ReclaimLocksReply.Builder reply = ReclaimLocksReply.newBuilder().setLockdTerm(term);

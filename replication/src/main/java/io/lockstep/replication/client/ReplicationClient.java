@@ -417,7 +417,12 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
             case LEASE_CLEARED -> pushes.onCleared(push.getLeaseCleared());
             case QUOTA_ROOM -> quota.onRoom(push.getQuotaRoom());
             case SET_CONFIG -> engine.members.configs().learn(push.getSetConfig());
-            case LOCK_SETTLED, LOCKS_LOST, RECALL_NAMES, RECALL_DELEGATION, BODY_NOT_SET -> {}
+            case LOCK_SETTLED,
+                LOCKS_LOST,
+                RECALL_LOCKS,
+                RECALL_NAMES,
+                RECALL_DELEGATION,
+                BODY_NOT_SET -> {}
           }
         });
   }

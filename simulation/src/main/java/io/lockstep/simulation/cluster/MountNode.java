@@ -192,7 +192,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
             opened,
             threads.waits(),
             variants.leases.watch(this));
-    locks = new FileLocks(this, agent, variants.mountTimes);
+    locks = new FileLocks(this, agent, variants.mountTimes, variants.locks);
     ChangeQueue queue =
         variants.behind == null ? null : new ChangeQueue(this, agent, variants.behind);
     names = variants.names.make(host, variants.mountTimes, this::tell, queue);

@@ -5,6 +5,7 @@ import io.lockstep.core.Clock;
 import io.lockstep.core.Times;
 import io.lockstep.fs.behind.BehindRules;
 import io.lockstep.fs.behind.ChangeQueue;
+import io.lockstep.fs.locks.DelegationRules;
 import io.lockstep.fs.vfs.Names;
 import io.lockstep.lockd.server.LockdServer;
 import io.lockstep.metadata.catalogue.KeeperRules;
@@ -39,6 +40,7 @@ public final class Variants {
   LockdMaker lockd = LockdServer::new;
   Supplier<SessionConnectionTable> lines = SessionConnectionTable::new;
   Times mountTimes = Times.DEFAULT;
+  DelegationRules locks = DelegationRules.PRODUCTION;
   NamesMaker names = Names::new;
   private boolean tinySets;
 
@@ -128,6 +130,11 @@ public final class Variants {
 
   public boolean hasTinySets() {
     return tinySets;
+  }
+
+  public Variants with(DelegationRules rules) {
+    locks = rules;
+    return this;
   }
 
   public Variants withLockd(LockdMaker maker) {

@@ -102,6 +102,21 @@ class FileLocksIT extends ClusterCase {
   }
 
   @Test
+  void lockOfAMountThatHasLockedOftenHoldsOnTheOther() throws Exception {
+    try (FileChannel one = open(here, "often");
+        FileChannel other = open(there, "often")) {
+      for (int i = 0; i < 20; i++) {
+        one.lock(1, 1, false).release();
+      }
+      FileLock held = one.lock(0, 1, false);
+      assertThat(other.tryLock(0, 1, false)).isNull();
+      assertThat(other.tryLock(1, 1, false)).isNotNull();
+      held.release();
+      assertThat(other.tryLock(0, 1, false)).isNotNull();
+    }
+  }
+
+  @Test
   void circleOverTwoMountsIsADeadlockAndAnInterruptedWaitLeavesNothing() throws Exception {
     try (FileChannel one = open(here, "circle");
         FileChannel other = open(there, "circle")) {
