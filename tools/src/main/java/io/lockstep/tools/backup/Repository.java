@@ -22,6 +22,9 @@ public final class Repository {
   /** A newer restic tries a server that is away for 15 minutes. */
   private static final int LIST_S = 90;
 
+  private static final String ABSENT =
+      ".*(open config file.*(no such file|key does not exist)|bucket does not exist).*";
+
   /** What a new disk has, or a {@code restic init} that was killed. */
   private static final Set<String> HARMLESS =
       Set.of("lost+found", "data", "index", "keys", "locks", "snapshots");
@@ -56,10 +59,7 @@ public final class Repository {
     var unused =
         call.abort().completeOnTimeout("no answer in " + LIST_S + " s", LIST_S, TimeUnit.SECONDS);
     Restic.Ended ended = restic.tryRun(call);
-    if (ended.exitCode() != 0
-        && ended
-            .errors()
-            .matches(".*unable to open config file.*(no such file|does not exist).*")) {
+    if (ended.exitCode() != 0 && ended.errors().matches(ABSENT)) {
       return Optional.empty();
     }
     restic.check("snapshots", ended);

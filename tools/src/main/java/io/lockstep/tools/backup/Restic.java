@@ -39,7 +39,8 @@ final class Restic {
   /** After these, restic would retry for many minutes, or succeed with a part missing. */
   private static final Pattern FATAL =
       Pattern.compile(
-          "no space left on device|disk quota exceeded|can not obtain extended attribute");
+          "no space left on device|disk quota exceeded|can not obtain extended attribute"
+              + "|specified bucket does not exist|(?i:key id you provided)|signature we calculated");
 
   /**
    * @param errors the first and last lines of stderr
