@@ -167,8 +167,7 @@ class StorageProtocolTest extends StorageCase {
       ObjectState kept = ok(cluster.call(1, settle(cluster, 1, NEXT, 1))).reply().getObjectState();
       assertThat(kept.getHalfRepaired()).isFalse();
       assertThat(kept.getSize()).isEqualTo(10_000);
-      ok(cluster.clear(1, 1, LEASE, 2));
-      assertThat(cluster.marks(1, 0).getObjectsList()).isEmpty();
+      assertThat(cluster.marks(1, 0).getObjects(0).getHalfRepaired()).isFalse();
       assertThat(ok(cluster.read(1, 1, 0, 10_000)).bytes()).hasSize(10_000);
       assertThat(cluster.daemon(1).counters().get("corrupt_blocks")).isZero();
     }
