@@ -242,6 +242,11 @@ public final class MasterGroup implements RequestHandler {
   }
 
   private void transfer(String wanted, Responder responder) throws Outcome {
+    if (wanted.equals(self())) {
+      // A repeated request reaches the new leader.
+      responder.ok();
+      return;
+    }
     Map<String, Peer> candidates = new TreeMap<>();
     membership().masters().stream()
         .filter(master -> master.votes() && !master.name().equals(self()))

@@ -1,5 +1,6 @@
 package io.lockstep.tools.cli;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.ClusterOptions;
@@ -165,6 +166,13 @@ final class MasterAdmin {
                 .setTransferLead(TransferLead.newBuilder().setMaster(master))
                 .build(),
             CHANGE_NS);
+      } catch (Outcome e) {
+        if (e.code() != ErrorCode.TIMED_OUT) {
+          throw e;
+        }
+        throw UserError.failed(
+            "%s; a master leads only when it runs and has caught up: see lockstep master list",
+            e.getMessage());
       }
       return 0;
     }
