@@ -68,6 +68,9 @@ final class Convergence {
   List<String> wrongChecksums() {
     List<String> wrong = new ArrayList<>();
     for (StorageNode node : cluster.storages()) {
+      if (node.isDiskMissing()) {
+        continue;
+      }
       scrub(node, true);
       cluster.await(
           "a scrub to end",

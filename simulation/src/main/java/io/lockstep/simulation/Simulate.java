@@ -1,5 +1,6 @@
 package io.lockstep.simulation;
 
+import io.lockstep.metadata.catalogue.PlacementRules;
 import io.lockstep.simulation.cluster.Variants;
 import java.io.PrintStream;
 import java.util.ArrayList;
@@ -43,6 +44,7 @@ public final class Simulate {
           "  --images        the applications scatter small writes over large files",
           "  --sets          tiny replica sets on three to six daemons: the volume keeps growing",
           "  --scans         the applications read a whole tree, and overwrite its files",
+          "  --moves         the same on five daemons, with early repairs, moves, and a lost disk",
           "  --keep-going    do not stop at the first violation",
           "  --trace         tell everything that happens",
           "",
@@ -69,6 +71,7 @@ public final class Simulate {
   private boolean images;
   private boolean sets;
   private boolean scans;
+  private boolean moves;
   private long minutes;
   private final List<Long> violated = new ArrayList<>();
   private Set<Fault> possible = Fault.usual();
@@ -130,6 +133,9 @@ public final class Simulate {
   }
 
   private Variants variants() {
+    if (moves) {
+      return Variants.production().withMoves(PlacementRules.PRODUCTION);
+    }
     return sets ? Variants.production().withTinySets() : Variants.production();
   }
 
@@ -193,7 +199,7 @@ public final class Simulate {
   }
 
   private String faultOptions(Set<Fault> faults, boolean all) {
-    String cluster = sets ? " --sets" : "";
+    String cluster = moves ? " --moves" : sets ? " --sets" : "";
     if (!all && faults.equals(Fault.usual())) {
       return cluster;
     }
@@ -230,6 +236,7 @@ public final class Simulate {
         case "--trees" -> trees = true;
         case "--scans" -> scans = true;
         case "--images" -> images = true;
+        case "--moves" -> moves = true;
         case "--sets" -> sets = true;
         case "--minutes" -> minutes = number(args, ++i);
         case "--keep-going" -> keepGoing = true;

@@ -61,6 +61,7 @@ public final class Simulation {
   private boolean scans;
   private Workload workload;
   private Faults faults;
+  private DiskChurn churn;
 
   /** Runs with some of the possible faults, which the seed chooses. */
   public Simulation(long seed, int operations, Variants variants, Set<Fault> possible) {
@@ -84,10 +85,22 @@ public final class Simulation {
         new Cluster(
             random.nextLong(),
             kinds.contains(Fault.ELECTIONS) ? 3 : 1,
-            variants.hasTinySets() ? REPLICAS + random.nextInt(4) : REPLICAS,
+            daemons(),
             2 + random.nextInt(2),
             variants);
     watch.begin(cluster);
+  }
+
+  private int daemons() {
+    if (variants.hasMoves()) {
+      return REPLICAS + 2;
+    }
+    return variants.hasTinySets() ? REPLICAS + random.nextInt(4) : REPLICAS;
+  }
+
+  /** How many members have left their sets. */
+  public int moved() {
+    return churn == null ? 0 : churn.moved();
   }
 
   /** Snapshots are made, too. */
@@ -192,6 +205,10 @@ public final class Simulation {
       workload.spreadFiles();
     }
     workload.prepare(cluster);
+    if (variants.hasMoves()) {
+      churn = new DiskChurn(cluster, new Random(random.nextLong()), REPLICAS);
+      churn.start();
+    }
     faults = new Faults(cluster, new Random(random.nextLong()), history, workload, kinds);
     cluster.mounts().forEach(workload::begin);
     faults.start();
@@ -204,6 +221,9 @@ public final class Simulation {
   private void liveness() {
     faults.stop();
     workload.progress().stop();
+    if (churn != null) {
+      churn.stop();
+    }
     cluster.await("every operation to end", REST_SECONDS, () -> workload.running() == 0);
     cluster.await("all members to be in step", REST_SECONDS, this::isWhole);
     workload.readAll(cluster, cluster.mounts().get(0));
@@ -212,7 +232,11 @@ public final class Simulation {
   private boolean isWhole() {
     return cluster.masters().isLeading()
         && cluster.masters().configs().stream()
-            .allMatch(set -> set.open() && cluster.inStep(set).size() == set.members().size())
+            .allMatch(
+                set ->
+                    set.open()
+                        && cluster.inStep(set).size() == REPLICAS
+                        && set.members().size() == REPLICAS)
         && cluster.mounts().stream().allMatch(mount -> mount.isMounted());
   }
 

@@ -1,6 +1,7 @@
 package io.lockstep.metadata.placement;
 
 import io.lockstep.core.Member;
+import io.lockstep.core.MemberMode;
 import io.lockstep.metadata.catalogue.PlacementRules.Place;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -38,8 +39,10 @@ public final class Layout {
       setBytes.put(set.id(), bytes);
       for (Member member : set.config().members()) {
         setsByDaemon.computeIfAbsent(member.daemon(), daemon -> new ArrayList<>()).add(set);
-        // Also of a member in step: its last heartbeat may be from the middle of its heal.
-        onComing(member.daemon(), Math.max(0, bytes - replica(set, member).bytes()));
+        // The last heartbeat of a member in step may be from the middle of its heal.
+        if (member.mode() != MemberMode.RW || replica(set, member).epoch() < set.config().epoch()) {
+          onComing(member.daemon(), Math.max(0, bytes - replica(set, member).bytes()));
+        }
       }
     }
     all.forEach(this::countFormerReplicas);

@@ -30,6 +30,7 @@ public final class StorageNode {
   private final MasterNodes masters;
   private final int number;
   private StorageDaemon daemon;
+  private boolean diskMissing;
   private boolean losesPower = true;
   private Runnable told = () -> {};
 
@@ -71,8 +72,20 @@ public final class StorageNode {
     return host.isUp() ? daemon : null;
   }
 
+  /** While its disk is missing, the daemon does not start. */
+  public void diskMissing(boolean missing) {
+    diskMissing = missing;
+  }
+
+  public boolean isDiskMissing() {
+    return diskMissing;
+  }
+
   /** Begins a run. */
   public void start() {
+    if (diskMissing) {
+      return;
+    }
     host.restart();
     host.onCrash(this::onStopped);
     long[] incarnation = new long[1];

@@ -9,6 +9,7 @@ import io.lockstep.fs.locks.DelegationRules;
 import io.lockstep.fs.vfs.Names;
 import io.lockstep.lockd.server.LockdServer;
 import io.lockstep.metadata.catalogue.KeeperRules;
+import io.lockstep.metadata.catalogue.PlacementRules;
 import io.lockstep.metadata.raft.ReplicatedLog;
 import io.lockstep.replication.leases.EagerLockHooks;
 import io.lockstep.simulation.disk.SimMarkRules;
@@ -43,6 +44,8 @@ public final class Variants {
   DelegationRules locks = DelegationRules.PRODUCTION;
   NamesMaker names = Names::new;
   private boolean tinySets;
+  private boolean moves;
+  private PlacementRules placement = PlacementRules.PRODUCTION;
 
   /** Null = the mounts answer no change themselves. */
   @Nullable BehindRules behind;
@@ -125,7 +128,23 @@ public final class Variants {
           public long targetObjects() {
             return 2;
           }
+
+          @Override
+          public PlacementRules placement() {
+            return placement;
+          }
         });
+  }
+
+  /** Tiny sets whose replicas are rebuilt and moved all the time, by these rules (P23). */
+  public Variants withMoves(PlacementRules rules) {
+    moves = true;
+    placement = rules;
+    return withTinySets();
+  }
+
+  public boolean hasMoves() {
+    return moves;
   }
 
   public boolean hasTinySets() {

@@ -29,6 +29,7 @@ public final class SimDisk {
   private long syncNs = 300_000;
   private long capacityBytes = 1L << 40;
   private long usedBytes;
+  private double foreignShare;
   private long totalInodes = INODES;
 
   /** Allocations until another program fills the disk; negative = it does not. */
@@ -107,6 +108,11 @@ public final class SimDisk {
 
   public void capacity(long bytes) {
     capacityBytes = bytes;
+  }
+
+  /** The disk reports that other programs use this share of it. */
+  public void foreignShare(double share) {
+    foreignShare = share;
   }
 
   /** From now on, so many more files and directories fit. */
@@ -256,7 +262,7 @@ public final class SimDisk {
   }
 
   long freeBytes() {
-    return Math.max(0, capacityBytes - usedBytes);
+    return Math.max(0, capacityBytes - usedBytes - (long) (foreignShare * capacityBytes));
   }
 
   /** Chooses the sectors of [offset, offset + length) that survive a loss of power, as ranges. */

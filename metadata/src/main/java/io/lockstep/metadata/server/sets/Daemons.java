@@ -125,6 +125,12 @@ public final class Daemons {
           : (long) (reported(row) * Math.min(1, usedBytes() / Math.max(1, reportedBytes)));
     }
 
+    /** The same as the daemon has measured it, if it has. That is more exact, but comes later. */
+    long allocatedBytes(long set) {
+      ReplicaRow row = replica(set);
+      return row == null || row.getAllocatedBytes() == 0 ? bytes(set) : row.getAllocatedBytes();
+    }
+
     private static long reported(ReplicaRow row) {
       return Math.max(row.getBytes(), row.getObjects() * OBJECT_BYTES_MIN);
     }
@@ -231,7 +237,7 @@ public final class Daemons {
                 set,
                 new Disk.Replica(
                     row.getCounting() ? 0 : row.getEpoch(),
-                    daemon.bytes(set),
+                    daemon.allocatedBytes(set),
                     row.getState().equals("LOST"),
                     row.hasHealStall(),
                     row.getMissingObjects() > 0)));

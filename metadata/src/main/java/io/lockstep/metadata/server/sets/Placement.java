@@ -242,7 +242,7 @@ public final class Placement {
   private long bytes(SetConfig config) {
     return config.readers().stream()
         .map(member -> daemons.get(member.daemon()))
-        .mapToLong(daemon -> daemon == null ? 0 : daemon.bytes(config.set()))
+        .mapToLong(daemon -> daemon == null ? 0 : daemon.allocatedBytes(config.set()))
         .max()
         .orElse(0);
   }

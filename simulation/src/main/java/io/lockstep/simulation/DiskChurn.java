@@ -1,0 +1,131 @@
+package io.lockstep.simulation;
+
+import io.lockstep.core.SetConfig;
+import io.lockstep.simulation.cluster.Cluster;
+import io.lockstep.simulation.cluster.StorageNode;
+import io.lockstep.simulation.world.VirtualTime;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetRepair;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Random;
+
+/**
+ * Keeps replicas on the move, beside the faults: repairs begin after seconds, other programs fill
+ * and empty the disks, and one disk is lost. Checks that no member leaves a set before enough
+ * others are in step (P23). Confined to the thread of the simulation.
+ */
+final class DiskChurn {
+  private static final long SECOND_NS = 1_000_000_000L;
+  private static final long LOOK_NS = SECOND_NS / 50;
+  private static final long REPAIR_AFTER_MS = 2000;
+
+  /** Until moves that were decided on old heartbeats have begun. */
+  private static final long CALM_NS = 15 * SECOND_NS;
+
+  private final Cluster cluster;
+  private final VirtualTime time;
+  private final Random random;
+  private final int replicas;
+  private final StorageNode doomed;
+  private final Map<Long, SetConfig> seen = new HashMap<>();
+  private boolean stopped;
+  private int moved;
+
+  DiskChurn(Cluster cluster, Random random, int replicas) {
+    this.cluster = cluster;
+    this.time = cluster.time();
+    this.random = random;
+    this.replicas = replicas;
+    this.doomed = anyDaemon();
+  }
+
+  int moved() {
+    return moved;
+  }
+
+  void start() {
+    Request set =
+        Request.newBuilder()
+            .setSetRepair(SetRepair.newBuilder().setAfterMs(REPAIR_AFTER_MS))
+            .build();
+    boolean[] done = {false};
+    cluster.ask(cluster.masters().leaderAddress(), set, reply -> done[0] = Replies.isOk(reply));
+    cluster.await("early repairs", 10, () -> done[0]);
+    look();
+    refill();
+    time.at(time.nowNs() + random.nextLong(30 * SECOND_NS), "disk", this::loseDisk);
+  }
+
+  private StorageNode anyDaemon() {
+    return cluster.storages().get(random.nextInt(cluster.storages().size()));
+  }
+
+  private void refill() {
+    if (!stopped) {
+      anyDaemon().disk().foreignShare(0.8 * random.nextDouble());
+      time.at(time.nowNs() + random.nextLong(6 * SECOND_NS), "refill", this::refill);
+    }
+  }
+
+  private void loseDisk() {
+    if (!stopped) {
+      time.note(doomed.host().name(), "loses its disk");
+      doomed.diskMissing(true);
+      doomed.kill(true);
+    }
+  }
+
+  private void look() {
+    for (SetConfig set : cluster.masters().configs()) {
+      SetConfig before = seen.put(set.set(), set);
+      if (before == null || before.epoch() == set.epoch()) {
+        continue;
+      }
+      time.note("log", describe(set));
+      if (before.members().stream().anyMatch(member -> set.member(member.id()) == null)) {
+        moved++;
+        if (set.epoch() == before.epoch() + 1 && set.readers().size() < replicas) {
+          throw new AssertionError("P23 a member has left too early: " + describe(set));
+        }
+      }
+    }
+    time.at(time.nowNs() + LOOK_NS, "members", this::look);
+  }
+
+  private String describe(SetConfig set) {
+    return "set "
+        + set.set()
+        + (set.open() ? "" : " closed")
+        + " at epoch "
+        + set.epoch()
+        + ": "
+        + cluster.members(set).stream()
+            .map(node -> node.host().name() + "=" + set.memberOn(node.id()).mode())
+            .toList();
+  }
+
+  /** The disk stays lost, unless other faults have left a set that cannot do without it (P3). */
+  void stop() {
+    stopped = true;
+    cluster.storages().forEach(node -> node.disk().foreignShare(0));
+    time.runUntil(time.nowNs() + CALM_NS);
+    maybeFindDisk();
+  }
+
+  private void maybeFindDisk() {
+    if (doomed.isDiskMissing()
+        && cluster.masters().configs().stream().anyMatch(this::needsDoomed)) {
+      time.note(doomed.host().name(), "gets its disk back");
+      doomed.diskMissing(false);
+      doomed.start();
+    }
+    time.at(time.nowNs() + CALM_NS, "disk", this::maybeFindDisk);
+  }
+
+  private boolean needsDoomed(SetConfig set) {
+    return cluster.inStep(set).isEmpty()
+        && set.readers().stream().anyMatch(member -> member.daemon().equals(doomed.id()));
+  }
+}
