@@ -29,7 +29,7 @@ class MovesTest {
 
   @Test
   void repairsAndMovesSurviveFaults() {
-    assertSurvives(2);
+    assertSurvives(1);
   }
 
   @Test

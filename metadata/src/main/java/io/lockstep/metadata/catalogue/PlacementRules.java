@@ -127,7 +127,7 @@ public class PlacementRules {
 
   public static final Step KEEP = new Step.Keep("");
 
-  public static final Step NO_ROOM =
+  public static final Step.Keep NO_ROOM =
       new Step.Keep("no storage daemon on another machine has room for it, so start one more");
 
   /**
@@ -264,7 +264,6 @@ public class PlacementRules {
           retired == null || retired.successor() == null ? null : places.get(retired.successor());
       if (successor != null
           && successor.retirement() == null
-          && (!successor.heard() || successor.freeBytes() > 0)
           && successor.isApartFrom(taken)
           && config.memberOn(successor.daemon()) == null) {
         return Optional.of(

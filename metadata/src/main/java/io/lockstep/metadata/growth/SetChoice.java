@@ -21,7 +21,9 @@ public final class SetChoice {
   private static final long TARGET_BYTES_MIN = 8L << 20;
   private static final long TARGET_BYTES_MAX = 100L << 30;
   private static final int SETS_PER_DISK = 20;
-  private static final double CROWDED = 0.85;
+
+  /** Disks above this share get new files last. */
+  public static final double CROWDED = 0.85;
 
   /** From this part of its target on, a set needs a successor. */
   private static final double SPARE_FROM = 0.5;
@@ -143,12 +145,17 @@ public final class SetChoice {
         && (set.grade() == Grade.ROOMY || set.grade() == Grade.RETURNING);
   }
 
+  /** The size at which a set leaves new files to others. */
+  public static long targetBytes(long smallestDiskBytes) {
+    return Math.max(
+        TARGET_BYTES_MIN, Math.min(TARGET_BYTES_MAX, smallestDiskBytes / SETS_PER_DISK));
+  }
+
   private Rated rate(Filled set, long targetObjects) {
     SetConfig config = set.config();
     List<Disk> disks = pool.of(config.members());
     long smallest = disks.stream().mapToLong(disk -> disk.space().totalBytes()).min().orElse(0);
-    long targetBytes =
-        Math.max(TARGET_BYTES_MIN, Math.min(TARGET_BYTES_MAX, smallest / SETS_PER_DISK));
+    long targetBytes = targetBytes(smallest);
     double size =
         Math.max((double) set.bytes() / targetBytes, (double) set.objects() / targetObjects);
     long free = disks.stream().mapToLong(SetChoice::freeBytes).min().orElse(Long.MAX_VALUE);

@@ -8,7 +8,8 @@ import java.util.UUID;
  * A storage daemon with what it last reported about its disk. Immutable.
  *
  * @param usedBytes by all files on the disk, also those of other programs
- * @param suspect it has failed lately, so it gets a replica only if no other disk can
+ * @param suspect it has failed lately or has few inodes left, so it gets a replica only if no other
+ *     disk can
  * @param replicas by set
  */
 public record Disk(Place place, long usedBytes, boolean suspect, Map<Long, Replica> replicas) {

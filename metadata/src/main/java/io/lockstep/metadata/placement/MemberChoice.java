@@ -1,6 +1,7 @@
 package io.lockstep.metadata.placement;
 
 import io.lockstep.metadata.catalogue.PlacementRules.Place;
+import io.lockstep.metadata.growth.SetChoice;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -25,14 +26,6 @@ public final class MemberChoice {
   /** A known combination may be so much fuller than the best new one. */
   private static final double TOLERANCE = 0.05;
 
-  /** Disks above this are chosen last, and only by their room. */
-  private static final double CROWDED = 0.85;
-
-  /** A set is expected to grow to this share of the smallest disk, or to the maximum. */
-  private static final int SETS_PER_DISK = 20;
-
-  private static final long SET_BYTES_MAX = 100L << 30;
-
   private final Layout layout;
 
   /** Of the daemons that may be chosen. The lower, the better. */
@@ -45,15 +38,13 @@ public final class MemberChoice {
             .filter(disk -> disk.place().takesReplicas() && allowed.test(disk.daemon()))
             .toList();
     long grownBytes =
-        disks.stream()
-            .mapToLong(disk -> disk.sizeBytes() / SETS_PER_DISK)
-            .reduce(SET_BYTES_MAX, Math::min);
+        SetChoice.targetBytes(disks.stream().mapToLong(Disk::sizeBytes).min().orElse(0));
     disks.forEach(disk -> loads.put(disk.place(), load(disk, grownBytes)));
   }
 
   private double load(Disk disk, long grownBytes) {
     long growthBytes = grownBytes;
-    if (layout.fill(disk) < CROWDED) {
+    if (layout.fill(disk) < SetChoice.CROWDED) {
       for (PlacedSet set : layout.setsOn(disk)) {
         growthBytes += Math.max(0, grownBytes - layout.bytes(set));
       }
@@ -87,7 +78,7 @@ public final class MemberChoice {
   }
 
   private boolean isCrowded(Place place) {
-    return layout.fill(layout.disk(place.daemon())) >= CROWDED;
+    return layout.fill(layout.disk(place.daemon())) >= SetChoice.CROWDED;
   }
 
   private Optional<List<Place>> knownCombination(List<Place> best) {

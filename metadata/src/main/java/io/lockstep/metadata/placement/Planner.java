@@ -202,6 +202,16 @@ public final class Planner {
               leaving,
               lost,
               taken -> target(set, taken));
+      if (step instanceof Step.Join named
+          && layout.roomBytes(layout.disk(named.place().daemon())) <= layout.bytes(set)) {
+        // A successor that an operator has named takes only what fits.
+        step =
+            target(
+                set,
+                layout.places(set).stream()
+                    .filter(place -> !leaving.contains(place.daemon()))
+                    .toList());
+      }
       if (step instanceof Step.Join join) {
         if (!tryBegin(set, join.place().daemon())) {
           calm = false;

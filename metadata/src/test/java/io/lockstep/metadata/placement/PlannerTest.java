@@ -81,6 +81,18 @@ class PlannerTest {
   }
 
   @Test
+  void successorTakesOnlyWhatFits() {
+    cluster.addMachines(4, 10_000);
+    IntStream.range(0, 3).forEach(i -> cluster.addSet(20, 0, 1, 2));
+    cluster.nodes.get(0).retired = new PlacementRules.Retired(cluster.add("small", 50).id, false);
+    cluster.paused = true;
+    assertWhole();
+    assertThat(cluster.nodes)
+        .extracting(node -> node.replicas.size())
+        .containsExactly(0, 3, 3, 1, 2);
+  }
+
+  @Test
   void setWithTheFewestCopiesGoesFirst() {
     cluster.addMachines(6, 10_000);
     IntStream.range(0, 10).forEach(i -> cluster.addSet(20, 0, 2, 3));

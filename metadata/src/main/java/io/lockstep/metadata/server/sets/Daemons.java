@@ -158,6 +158,9 @@ public final class Daemons {
   /** A small object takes a block of its disk. */
   private static final long OBJECT_BYTES_MIN = 4096;
 
+  /** With a smaller share of its inodes free, a disk is no better for having many free bytes. */
+  private static final double FEW_INODES = 0.15;
+
   /** For so long after a failure, other daemons are preferred for new replicas. */
   private static final long SUSPECT_NS = TimeUnit.MINUTES.toNanos(1);
 
@@ -241,8 +244,9 @@ public final class Daemons {
                     row.getState().equals("LOST"),
                     row.hasHealStall(),
                     row.getMissingObjects() > 0)));
-    boolean suspect = daemon.failedNs != null && nowNs - daemon.failedNs < SUSPECT_NS;
-    return new Disk(place(daemon, nowNs), daemon.usedBytes(), suspect, replicas);
+    boolean fewInodes = daemon.freeInodes() < FEW_INODES * daemon.inodes.getTotal();
+    boolean failed = daemon.failedNs != null && nowNs - daemon.failedNs < SUSPECT_NS;
+    return new Disk(place(daemon, nowNs), daemon.usedBytes(), failed || fewInodes, replicas);
   }
 
   private PlacementRules.Place place(Daemon daemon, long nowNs) {

@@ -203,7 +203,9 @@ final class MemberChanges {
               code.isOk() || (request.hasDeleteReplica() && code == ErrorCode.NO_REPLICA);
           Daemons.Daemon daemon = daemons.get(id);
           if (!done && daemon != null) {
-            daemon.onFailed(ports.nowNs());
+            if (joining.containsKey(set.config().set())) {
+              daemon.onFailed(ports.nowNs());
+            }
             LOG.info(
                 "set {}: {} does not {} its replica yet: {} {}",
                 set.config().set(),

@@ -2,6 +2,7 @@ package io.lockstep.tools.cli.doctor;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.SlowOperations;
+import io.lockstep.metadata.catalogue.PlacementRules;
 import io.lockstep.tools.cli.output.Age;
 import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.NextStep;
@@ -257,7 +258,9 @@ public final class Diagnosis {
                         ? "has a replica too few"
                         : "cannot leave " + move.getName(),
                     move.getWaitsFor(),
-                    "start another storage daemon with room for it (lockstep help storage)"))
+                    move.getWaitsFor().equals(PlacementRules.NO_ROOM.waitsFor())
+                        ? "start another storage daemon with room for it (lockstep help storage)"
+                        : "mend what is named above, if anything; the rest happens by itself"))
         .toList();
   }
 
