@@ -25,6 +25,7 @@ public final class DiskSpace {
   }
 
   private static final long FRESH_NS = 200_000_000L;
+  private static final long FULL_BYTES = 4L << 20;
 
   private final Probe probe;
   private final InodeSpace inodes;
@@ -99,8 +100,22 @@ public final class DiskSpace {
 
   /** Takes {@code bytes} more for a write. False if that would use up the reserve. */
   public boolean tryTake(long bytes, long nowNs) {
+    return tryTake(bytes, reserveBytes, nowNs);
+  }
+
+  /** The same with half of the reserve: a file that cannot be settled cannot be deleted either. */
+  public boolean tryTakeUrgently(long bytes, long nowNs) {
+    return tryTake(bytes, reserveBytes / 2, nowNs);
+  }
+
+  /** Whether the disk may just have refused a write. */
+  public boolean isFull(long nowNs) {
+    return availableBytes(nowNs) < FULL_BYTES;
+  }
+
+  private boolean tryTake(long bytes, long keptBytes, long nowNs) {
     try {
-      return free(bytes, nowNs) >= reserveBytes;
+      return free(bytes, nowNs) >= keptBytes;
     } catch (IOException e) {
       // The write itself fails, with its own reason.
       return true;

@@ -272,17 +272,24 @@ final class ObjectSettling {
 
   /**
    * Chooses the RW member that the others copy from: a complete copy before a half repaired one,
-   * then the newest dirty mark, then the longest copy.
+   * then the shortest copy on a full disk, then the newest dirty mark, then the longest copy.
    */
   private Member source() {
     return members.stream()
         .filter(member -> member.mode() == MemberMode.RW)
         .max(
             Comparator.comparing((Member m) -> !states.get(m.id()).getHalfRepaired())
+                .thenComparingLong(this::tightness)
                 .thenComparing(this::dirtyToken)
                 .thenComparingLong(member -> states.get(member.id()).getDirtyCycle())
                 .thenComparingLong(member -> states.get(member.id()).getSize()))
         .orElse(members.get(0));
+  }
+
+  /** A write that full disks have refused can only be undone on the others, not completed. */
+  private long tightness(Member member) {
+    ObjectState state = states.get(member.id());
+    return state.getDiskFull() ? -state.getSize() : Long.MIN_VALUE;
   }
 
   private Token dirtyToken(Member member) {

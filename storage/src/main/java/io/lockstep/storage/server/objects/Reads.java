@@ -218,7 +218,9 @@ public final class Reads {
             object,
             (code, message) -> {
               if (code.isOk()) {
-                reply(state(object));
+                Reply.Builder sealed = state(object).toBuilder();
+                sealed.getObjectStateBuilder().setDiskFull(agent.space().isFull(agent.nowNs()));
+                reply(sealed.build());
               } else {
                 onFailed(code, message);
               }

@@ -229,7 +229,13 @@ abstract class RepairOperation extends DiskOperation {
           agent.resume(this);
           return false;
         }
-        if (!agent.space().tryTake(bytes.sizeBytes(), agent.nowNs())) {
+        // A copy for a snapshot is settling, too, but of an object that no mount has written.
+        boolean urgent = owner.settling() && object().marks().dirty() != null;
+        boolean fits =
+            urgent
+                ? agent.space().tryTakeUrgently(bytes.sizeBytes(), agent.nowNs())
+                : agent.space().tryTake(bytes.sizeBytes(), agent.nowNs());
+        if (!fits) {
           throw new Outcome(ErrorCode.NO_SPACE, "the disk of this member is full");
         }
         long end = offset + bytes.sizeBytes();
