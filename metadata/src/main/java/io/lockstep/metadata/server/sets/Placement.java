@@ -45,6 +45,9 @@ public final class Placement {
   /** So long after its start, a leader has heard every daemon that is alive. */
   private static final long SILENCE_NS = TimeUnit.SECONDS.toNanos(10);
 
+  /** A round reads all sets, so a large cluster gets fewer rounds. */
+  private static final long REST_PER_SET_NS = TimeUnit.MILLISECONDS.toNanos(1);
+
   private final MasterContext ports;
   private final Daemons daemons;
   private final ReplicaSets board;
@@ -53,6 +56,7 @@ public final class Placement {
   private Planner planner;
   private MemberChanges changes;
   private long beganNs;
+  private long restEndNs;
   private String heldBecause = "";
 
   public Placement(MasterContext ports, Daemons daemons, ReplicaSets board, PlacementRules rules) {
@@ -67,6 +71,7 @@ public final class Placement {
   /** Called when this master begins or stops leading. */
   public void begin() {
     beganNs = ports.nowNs();
+    restEndNs = beganNs;
     planner = new Planner(rules, beganNs);
     changes.end();
     changes = new MemberChanges(ports, daemons, board);
@@ -74,7 +79,11 @@ public final class Placement {
 
   /** Called about every half second. */
   public void tick() {
+    if (ports.nowNs() - restEndNs < 0) {
+      return;
+    }
     Map<Long, LoggedSet> sets = inUse();
+    restEndNs = ports.nowNs() + sets.size() * REST_PER_SET_NS;
     advance(sets, settings());
     sets.values().forEach(changes::tidy);
     if (hasHeardAll()) {
