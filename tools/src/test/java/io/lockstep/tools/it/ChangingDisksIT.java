@@ -56,7 +56,9 @@ class ChangingDisksIT extends ClusterCase {
       cluster.closes(() -> TestCluster.shell("umount \"$1\"", disk));
       disks.add(disk);
       cluster.startStorage(disks.size());
-      cluster.ready(role);
+    }
+    for (int number = 1; number <= disks.size(); number++) {
+      cluster.ready(TestCluster.storage(number));
     }
   }
 
@@ -186,10 +188,13 @@ class ChangingDisksIT extends ClusterCase {
   private int load(Path writes, Path reads, String prefix, CountDownLatch filled) throws Exception {
     Random random = new Random(prefix.hashCode());
     long[] seeds = random.longs(FILES_PER_WRITER).toArray();
-    for (int file = 0; file < seeds.length; file++) {
-      write(writes.resolve(prefix + file), seeds[file]);
+    try {
+      for (int file = 0; file < seeds.length; file++) {
+        write(writes.resolve(prefix + file), seeds[file]);
+      }
+    } finally {
+      filled.countDown();
     }
-    filled.countDown();
     int rounds = 0;
     for (; !stopped; rounds++) {
       int file = random.nextInt(seeds.length);
