@@ -126,21 +126,21 @@ class SparseFilesIT extends ClusterCase {
   }
 
   @Test
-  void dfTellsWhatIsUsedAsTheDiskDoes() throws Exception {
+  void dfTellsAThirdOfTheDiskThatThreeReplicasShare() throws Exception {
     Statvfs mount = Posix.statvfs(here.toString());
     Statvfs disk = Posix.statvfs(cluster.top().toString());
     long bytes = disk.f_frsize.longValue();
     long used = (disk.f_blocks.longValue() - disk.f_bfree.longValue()) * bytes;
     long told = (mount.f_blocks.longValue() - mount.f_bfree.longValue()) * BLOCK;
     // Other programs may use the disk meanwhile.
-    assertThat(Math.abs(told - used)).isLessThan(4L << 30);
-    assertThat(mount.f_blocks.longValue() * BLOCK).isEqualTo(disk.f_blocks.longValue() * bytes);
+    assertThat(Math.abs(3 * told - used)).isLessThan(4L << 30);
+    long total = disk.f_blocks.longValue() * bytes;
+    assertThat(total / 3 - mount.f_blocks.longValue() * BLOCK)
+        .isBetween((long) -BLOCK, (long) BLOCK);
     assertThat(mount.f_bavail.longValue()).isLessThanOrEqualTo(mount.f_bfree.longValue());
     // A daemon tells its capacity with the first heartbeat.
     cluster.eventually(
-        "cluster status has the same capacity",
-        10,
-        () -> capacityBytes() == mount.f_blocks.longValue() * BLOCK);
+        "cluster status has the capacity of the disk", 10, () -> capacityBytes() == total);
   }
 
   private static long capacityBytes() throws Exception {

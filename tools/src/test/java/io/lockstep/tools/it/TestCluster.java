@@ -2,6 +2,7 @@ package io.lockstep.tools.it;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.fs.fuse.Posix;
 import io.lockstep.tools.UserError;
@@ -505,25 +506,34 @@ final class TestCluster implements AutoCloseable {
     return marks == 0 && said.json().path("clean").asBoolean();
   }
 
-  /** Returns the mode of a member of the only set, for instance {@code RW}. */
+  /**
+   * Returns the mode of a member of the first set; {@code RW} only if its daemon is in step in all
+   * sets.
+   */
   String mode(int member) throws Exception {
-    for (JsonNode row : members()) {
-      if (row.path("member").asInt() == member) {
-        return row.path("mode").asText();
-      }
-    }
-    return "none";
+    List<JsonNode> rows = members().valueStream().toList();
+    return rows.stream()
+        .filter(row -> row.path("member").asInt() == member)
+        .limit(1)
+        .flatMap(first -> rows.stream().filter(row -> row.path("name").equals(first.path("name"))))
+        .map(row -> row.path("mode").asText())
+        .reduce((one, other) -> one.equals("RW") ? other : one)
+        .orElse("none");
   }
 
-  /** Returns the member on the storage daemon with this number. */
+  /** Returns the first member on this storage daemon, with the bytes that all there have healed. */
   JsonNode memberOn(int number) throws Exception {
     String address = ready(storage(number)).address();
-    for (JsonNode row : members()) {
-      if (row.path("address").asText().equals(address)) {
-        return row;
-      }
+    List<JsonNode> rows =
+        members()
+            .valueStream()
+            .filter(row -> row.path("address").asText().equals(address))
+            .toList();
+    if (rows.isEmpty()) {
+      throw new IllegalStateException("no member at " + address);
     }
-    throw new IllegalStateException("no member at " + address);
+    return ((ObjectNode) rows.get(0))
+        .put("healBytes", rows.stream().mapToLong(row -> row.path("healBytes").asLong()).sum());
   }
 
   // ---- waiting and ending
