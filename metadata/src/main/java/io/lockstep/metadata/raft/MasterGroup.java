@@ -264,7 +264,7 @@ public final class MasterGroup implements RequestHandler {
         (wanted.isEmpty() ? "each other master" : wanted)
             + " is still catching up, or does not answer; see: lockstep master list";
     // The client repeats a request after BUSY, so it waits for that master.
-    Successor.find(
+    NextLeader.find(
         candidates,
         division.getInfo().getLastAppliedIndex(),
         found ->

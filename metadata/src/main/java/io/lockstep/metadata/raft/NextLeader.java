@@ -15,13 +15,13 @@ import java.util.function.Consumer;
  * Finds a master that can lead at once. A new leader answers nobody before it has executed its
  * whole log, and Ratis waits only until that log is copied. Immutable.
  */
-final class Successor {
+final class NextLeader {
   /** A follower that keeps up is never further behind. */
   private static final long BEHIND_ENTRIES_MAX = 64;
 
   private static final long ASK_NS = TimeUnit.SECONDS.toNanos(1);
 
-  private Successor() {}
+  private NextLeader() {}
 
   /**
    * Asks all candidates, and calls {@code then} once, on any thread: with the first that has caught

@@ -16,7 +16,7 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 /** The leader has executed 1,000 entries. */
-class SuccessorTest {
+class NextLeaderTest {
   private static Peer answering(Reply reply) {
     return new LocalPeer((request, payload, responder) -> responder.reply(reply));
   }
@@ -30,7 +30,7 @@ class SuccessorTest {
 
   private static List<Optional<String>> find(Peer second, Peer third) {
     List<Optional<String>> answers = new ArrayList<>();
-    Successor.find(new TreeMap<>(Map.of("m2", second, "m3", third)), 1000, answers::add);
+    NextLeader.find(new TreeMap<>(Map.of("m2", second, "m3", third)), 1000, answers::add);
     return answers;
   }
 
