@@ -228,6 +228,10 @@ public final class ReplicaSetController {
     }
     for (Member member : logged.members()) {
       Member former = config.member(member.id());
+      if (former != null && !former.daemon().equals(member.daemon())) {
+        // A restored master has guessed the id of the first member that it found (P22).
+        watches.remove(member.id());
+      }
       if (member.mode() == MemberMode.ERR && (former == null || former.mode() != MemberMode.ERR)) {
         watch(member).onFailed(nowNs);
       }

@@ -146,6 +146,12 @@ class GrowthTest {
     long backup = cluster.masters().leader().log().appliedIndex();
     letGo();
     fillSets();
+    // Their incarnations then differ.
+    for (int number : new int[] {1, 2, 2, 3, 3, 3}) {
+      cluster.storages().get(number).kill(false);
+      cluster.storages().get(number).start();
+      pass(1);
+    }
 
     restore(backup);
 
@@ -155,6 +161,7 @@ class GrowthTest {
     assertThat(found.stream().map(file -> read(first, "lost+found", file)))
         .as("found files")
         .containsExactlyInAnyOrderElementsOf(sets.keySet());
+    assertThat(cluster.masters().configs()).allMatch(set -> cluster.inStep(set).size() == 3);
   }
 
   @Test
