@@ -162,7 +162,7 @@ class ChangingDisksIT extends ClusterCase {
     assertThat(check.exitCode()).as(check.out() + check.err()).isZero();
 
     assertThat(cluster.ask("repair", "pause").exitCode()).isZero();
-    assertThat(cluster.ask("doctor").out())
+    assertThat(cluster.lockstep("doctor").out())
         .contains("lockstep repair resume", "storage remove storage-1");
     assertThat(cluster.ask("repair", "resume").out()).containsPattern("15s +no");
   }
