@@ -2,7 +2,7 @@ package io.lockstep.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.lockstep.fs.locks.DelegationRules;
+import io.lockstep.fs.locks.LockDelegationRules;
 import io.lockstep.simulation.cluster.Variants;
 import io.lockstep.wire.message.Request;
 import java.util.EnumSet;
@@ -13,8 +13,8 @@ import org.junit.jupiter.api.Test;
 
 /** Simulates mounts that ask for the delegation of file locks with every operation (P21). */
 class LockDelegationTest {
-  private static final DelegationRules GREEDY =
-      new DelegationRules() {
+  private static final LockDelegationRules GREEDY =
+      new LockDelegationRules() {
         @Override
         protected int operationsToAsk() {
           return 1;

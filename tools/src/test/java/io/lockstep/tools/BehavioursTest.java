@@ -119,11 +119,9 @@ class BehavioursTest {
     for (int i = 1; i <= 14; i++) {
       expected.add("I" + i);
     }
-    for (int i = 1; i <= 20; i++) {
+    for (int i = 1; i <= 24; i++) {
       expected.add("P" + i);
     }
-    expected.add("P22");
-    expected.add("P24");
     assertThat(rules).containsExactlyElementsOf(expected);
   }
 

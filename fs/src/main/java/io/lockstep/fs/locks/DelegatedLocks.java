@@ -53,7 +53,7 @@ final class DelegatedLocks {
   private final Agent agent;
   private final Times times;
   private final HeldLocks held;
-  private final DelegationRules rules;
+  private final LockDelegationRules rules;
   private final Map<Long, Use> uses = new LinkedHashMap<>(16, 0.75f, /* accessOrder= */ true);
   private final Map<Long, Delegation> delegations = new HashMap<>();
 
@@ -62,7 +62,7 @@ final class DelegatedLocks {
 
   private long executed;
 
-  DelegatedLocks(Peer lockd, Agent agent, Times times, HeldLocks held, DelegationRules rules) {
+  DelegatedLocks(Peer lockd, Agent agent, Times times, HeldLocks held, LockDelegationRules rules) {
     this.lockd = lockd;
     this.agent = agent;
     this.times = times;

@@ -75,11 +75,11 @@ public final class FileLocks implements SessionEvents {
    * @param lockd the connection to the leading master; it repeats what gets lost
    */
   public FileLocks(Peer lockd, Agent agent, Times times) {
-    this(lockd, agent, times, DelegationRules.PRODUCTION);
+    this(lockd, agent, times, LockDelegationRules.PRODUCTION);
   }
 
   /** The same with other rules, for tests. */
-  public FileLocks(Peer lockd, Agent agent, Times times, DelegationRules rules) {
+  public FileLocks(Peer lockd, Agent agent, Times times, LockDelegationRules rules) {
     this.agent = agent;
     this.times = times;
     this.questions = new LockQuestions(lockd, agent, times);

@@ -203,7 +203,7 @@ class DelegatedLocksTest extends LockCase {
   void everyMutantIsKilled() {
     assertKills(
         DelegatedLocksTest::ownersOfOneMountWaitAndFindTheirDeadlock,
-        new DelegationRules() {
+        new LockDelegationRules() {
           @Override
           protected boolean checksConflicts() {
             return false;
@@ -211,7 +211,7 @@ class DelegatedLocksTest extends LockCase {
         });
     assertKills(
         DelegatedLocksTest::recallVoidsTheGrantThatItOvertakes,
-        new DelegationRules() {
+        new LockDelegationRules() {
           @Override
           protected boolean recallVoidsGrant() {
             return false;
@@ -219,7 +219,7 @@ class DelegatedLocksTest extends LockCase {
         });
     assertKills(
         DelegatedLocksTest::grantIsNotUsedBesideAnUnansweredLock,
-        new DelegationRules() {
+        new LockDelegationRules() {
           @Override
           protected boolean asksAlone() {
             return false;
@@ -227,7 +227,7 @@ class DelegatedLocksTest extends LockCase {
         });
     assertKills(
         DelegatedLocksTest::newLockdLearnsTheLocksAndEndsTheDelegation,
-        new DelegationRules() {
+        new LockDelegationRules() {
           @Override
           protected boolean endsWithTerm() {
             return false;
@@ -235,7 +235,7 @@ class DelegatedLocksTest extends LockCase {
         });
   }
 
-  private static void assertKills(Consumer<DelegatedLocksTest> test, DelegationRules mutant) {
+  private static void assertKills(Consumer<DelegatedLocksTest> test, LockDelegationRules mutant) {
     DelegatedLocksTest world = new DelegatedLocksTest();
     world.rules = mutant;
     assertThatThrownBy(() -> test.accept(world)).isInstanceOf(AssertionError.class);

@@ -46,7 +46,7 @@ class FileLocksFuzzTest extends LockCase {
   private void delegateOftenIfOdd(long seed) {
     if (seed % 2 == 1) {
       rules =
-          new DelegationRules() {
+          new LockDelegationRules() {
             @Override
             protected int operationsToAsk() {
               return 1;

@@ -42,7 +42,7 @@ abstract class LockCase {
   /** Null = every message arrives, once and in order. */
   Random chaos;
 
-  DelegationRules rules = DelegationRules.PRODUCTION;
+  LockDelegationRules rules = LockDelegationRules.PRODUCTION;
 
   /** One mount: its session is renewed every second while it is not cut off. */
   final class Mount {

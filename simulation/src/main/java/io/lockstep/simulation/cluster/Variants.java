@@ -5,7 +5,7 @@ import io.lockstep.core.Clock;
 import io.lockstep.core.Times;
 import io.lockstep.fs.behind.BehindRules;
 import io.lockstep.fs.behind.ChangeQueue;
-import io.lockstep.fs.locks.DelegationRules;
+import io.lockstep.fs.locks.LockDelegationRules;
 import io.lockstep.fs.vfs.Names;
 import io.lockstep.lockd.server.LockdServer;
 import io.lockstep.metadata.catalogue.KeeperRules;
@@ -41,7 +41,7 @@ public final class Variants {
   LockdMaker lockd = LockdServer::new;
   Supplier<SessionConnectionTable> lines = SessionConnectionTable::new;
   Times mountTimes = Times.DEFAULT;
-  DelegationRules locks = DelegationRules.PRODUCTION;
+  LockDelegationRules locks = LockDelegationRules.PRODUCTION;
   NamesMaker names = Names::new;
   private boolean tinySets;
   private boolean moves;
@@ -151,7 +151,7 @@ public final class Variants {
     return tinySets;
   }
 
-  public Variants with(DelegationRules rules) {
+  public Variants with(LockDelegationRules rules) {
     locks = rules;
     return this;
   }

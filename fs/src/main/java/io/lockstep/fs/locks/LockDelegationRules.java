@@ -6,10 +6,10 @@ import java.util.concurrent.TimeUnit;
  * The decisions of a mount about delegated file locks (P21). Tests change one, and show what fails
  * without it. Immutable.
  */
-public class DelegationRules {
-  public static final DelegationRules PRODUCTION = new DelegationRules();
+public class LockDelegationRules {
+  public static final LockDelegationRules PRODUCTION = new LockDelegationRules();
 
-  protected DelegationRules() {}
+  protected LockDelegationRules() {}
 
   /** How many operations on a file go to lockd until one of them asks for the delegation. */
   protected int operationsToAsk() {
