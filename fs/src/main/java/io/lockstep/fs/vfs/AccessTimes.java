@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,6 +38,7 @@ final class AccessTimes implements AutoCloseable {
   /** By inode: when it was first read. */
   private final Map<Long, Long> waiting = new ConcurrentHashMap<>();
 
+  private final AtomicBoolean started = new AtomicBoolean();
   private final CompletableFuture<Void> closing = new CompletableFuture<>();
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
@@ -47,17 +49,14 @@ final class AccessTimes implements AutoCloseable {
     this.enabled = options.relatime() && !options.readOnly();
   }
 
-  void start() {
-    if (enabled) {
-      master.threads().starter().accept("lockstep-access-times", this::loop);
-    }
-  }
-
   void onRead(long inode) {
     if (enabled
         && !SnapshotTree.contains(inode)
         && (waiting.size() < WAITING_MAX || trySendBatch(0))) {
       waiting.putIfAbsent(inode, master.clock().nowNs());
+      if (!started.getAndSet(true)) {
+        master.threads().starter().accept("lockstep-access-times", this::loop);
+      }
     }
   }
 
@@ -125,7 +124,7 @@ final class AccessTimes implements AutoCloseable {
   /** Sends what is left, within a limited time. */
   @Override
   public void close() {
-    if (enabled) {
+    if (started.get()) {
       closing.complete(null);
       master.threads().waits().await(ended, CLOSE_TIMEOUT_NS);
     }

@@ -94,7 +94,7 @@ public final class Vfs implements AutoCloseable {
     this.locks = new Locks(fileLocks, files, this.master);
     this.loans = new KernelLoans(names, lookups, contents, threads, options.process() == 0);
     this.accessTimes = new AccessTimes(this.master, lookups, changes, options);
-    accessTimes.start();
+
     closer.start();
   }
 
@@ -425,12 +425,15 @@ public final class Vfs implements AutoCloseable {
   }
 
   /**
-   * Removes setuid, setgid and capabilities from a file, because a user who may not keep them
-   * writes to it. Setgid stays if it is only a mark for locking.
+   * Removes setuid and setgid from a file, because a user who may not keep them writes to it.
+   * Setgid stays if it is only a mark for locking.
    */
   public void dropPrivileges(long inode) throws Outcome {
-    Attributes now = attributes(inode);
-    dropCapability(now);
+    dropSetuid(attributes(inode));
+  }
+
+  private void dropSetuid(Attributes now) throws Outcome {
+    long inode = now.getInode();
     int dropped = now.getMode() & ~Inodes.privileges(now.getMode());
     if (dropped != now.getMode()) {
       SnapshotTree.checkChange(inode);
@@ -440,10 +443,15 @@ public final class Vfs implements AutoCloseable {
     }
   }
 
-  /** The same without a message, if the lease of the file says that it has none. */
+  /**
+   * The same, and its capabilities. Sends no message if the lease of the file says that it has
+   * none.
+   */
   public void dropPrivileges(OpenFile file) throws Outcome {
     if (file.content().mayHaveSetuid()) {
-      dropPrivileges(file.inode());
+      Attributes now = attributes(file.inode());
+      dropCapability(now);
+      dropSetuid(now);
     }
   }
 

@@ -202,7 +202,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
             this,
             Contents.over(files),
             locks,
-            VfsOptions.of(opened.getVolume(), opened.getRoot()),
+            VfsOptions.of(opened.getVolume(), opened.getRoot()).withRelatime(true),
             threads,
             names);
   }

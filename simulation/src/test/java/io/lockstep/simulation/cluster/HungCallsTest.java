@@ -106,6 +106,7 @@ class HungCallsTest {
             this::work,
             this::makeManyFiles,
             this::readTree,
+            this::markRead,
             this::share,
             this::recallBeforeTheGrant,
             this::clearLeases,
@@ -167,6 +168,14 @@ class HungCallsTest {
     programs.start(() -> programs.withFile("shared", programs::read));
     awaitPrograms();
     pass(2);
+  }
+
+  private void markRead() {
+    if (hanging == BodyCase.MARK_READ) {
+      programs.start(programs::markRead);
+      awaitPrograms();
+      pass(4);
+    }
   }
 
   private void recallBeforeTheGrant() {

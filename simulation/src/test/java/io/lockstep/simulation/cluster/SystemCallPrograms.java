@@ -172,6 +172,11 @@ final class SystemCallPrograms {
     }
   }
 
+  void markRead() throws Outcome {
+    long inode = lookup(LOCKED);
+    run(Kind.READ, () -> vfs.markRead(inode));
+  }
+
   private void changeAttributes() throws Outcome {
     long inode = lookup(LOCKED);
     run(Kind.SETXATTR, () -> vfs.setXattr(ROOT, inode, XATTR, XATTR, false, false));

@@ -71,6 +71,10 @@ class LinuxFeaturesIT extends ClusterCase {
         tar -C b/rsync --acls --xattrs -c . | tar -C a/tar --acls --xattrs --xattrs-include='*' -x
         show() { cd "$1"; find . | sort | xargs getfacl -n; getcap ping; }
         diff <(show tree) <(show b/tar)
+        mkdir merged a/{upper,work}
+        unshare -m sh -ec 'mount -t overlay -o lowerdir=tree,upperdir=a/upper,workdir=a/work x merged
+          mv merged/ping merged/pong; umount merged'
+        [[ $(getcap b/upper/pong) ]]
         """);
   }
 

@@ -207,11 +207,14 @@ public final class AttributeUpdate {
     }
   }
 
-  /** The kernel removes them itself before a chown, unless overlayfs is copying the file. */
+  /**
+   * The kernel removes them before a program's chown or truncation, if it knows of them. They must
+   * outlast the owner and size that overlayfs sets on a copy.
+   */
   private void setCapability() {
     if (asked.hasCapability()) {
       inode.setCapability(asked.getCapability());
-    } else if (asked.hasSize()) {
+    } else if (asked.hasSize() && asked.getSize() != inode.getSize()) {
       inode.clearCapability();
     }
   }
