@@ -37,6 +37,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.LongUnaryOperator;
 
 /**
  * The process of a mount, which can crash and start again: the production vfs with the production
@@ -132,6 +133,13 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
 
   /** Begins a run. The volume is mounted when the master has opened a session. */
   public void start() {
+    start(LongUnaryOperator.identity());
+  }
+
+  /**
+   * @param root finds the top of the mount from that of the volume
+   */
+  void start(LongUnaryOperator root) {
     host.restart();
     run++;
     forget();
@@ -156,7 +164,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
           fibers.kill(host);
         });
     master = newClient();
-    fibers.start(host, "mounting", this::mount);
+    fibers.start(host, "mounting", () -> mount(root));
   }
 
   private MasterClient newClient() {
@@ -178,7 +186,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   }
 
   /** Builds the parts of the mount from the bottom to the top, as the real process does. */
-  private void mount() {
+  private void mount(LongUnaryOperator root) {
     SessionReply opened = openSession(master);
     Threads threads =
         Threads.of(host, fibers::await, (name, loop) -> fibers.start(host, name, loop));
@@ -202,7 +210,8 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
             this,
             Contents.over(files),
             locks,
-            VfsOptions.of(opened.getVolume(), opened.getRoot()).withRelatime(true),
+            VfsOptions.of(opened.getVolume(), root.applyAsLong(opened.getRoot()))
+                .withRelatime(true),
             threads,
             names);
   }

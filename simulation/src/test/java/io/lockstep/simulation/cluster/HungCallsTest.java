@@ -3,6 +3,7 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.fs.vfs.VfsOptions;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
@@ -10,8 +11,12 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.identity.Permissions;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.ClearLeases;
+import io.lockstep.wire.message.ConfigureVolume;
+import io.lockstep.wire.message.CreateSnapshot;
+import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
+import io.lockstep.wire.message.VolumeOptions;
 import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.List;
@@ -107,6 +112,8 @@ class HungCallsTest {
             this::makeManyFiles,
             this::readTree,
             this::markRead,
+            this::exceedQuota,
+            this::readSnapshot,
             this::share,
             this::recallBeforeTheGrant,
             this::clearLeases,
@@ -168,6 +175,49 @@ class HungCallsTest {
     programs.start(() -> programs.withFile("shared", programs::read));
     awaitPrograms();
     pass(2);
+  }
+
+  private void exceedQuota() {
+    if (hanging == BodyCase.GET_QUOTA_ROOM) {
+      VolumeOptions.Builder tiny = VolumeOptions.newBuilder().setQuotaBytes(1);
+      command(
+          Request.newBuilder()
+              .setConfigureVolume(ConfigureVolume.newBuilder().setName("volume").setOptions(tiny)));
+      pass(2);
+      work();
+    }
+  }
+
+  private void readSnapshot() {
+    if (hanging == BodyCase.LOCATE_OBJECTS) {
+      CreateSnapshot.Builder create = CreateSnapshot.newBuilder().setVolume("volume").setName("s");
+      int slot =
+          command(Request.newBuilder().setCreateSnapshot(create))
+              .getSnapshot()
+              .getSnapshot()
+              .getSlot();
+      unmount();
+      mount.host().crash();
+      pass(1);
+      wrapped = false;
+      mount.start(root -> VfsOptions.rootInSnapshot(slot, root));
+      cluster.await("the mount of the snapshot", 60, mount::isMounted);
+      programs = new SystemCallPrograms(mount);
+      programs.start(programs::readTree);
+      awaitPrograms();
+    }
+  }
+
+  private Reply command(Request.Builder request) {
+    Reply[] answer = {null};
+    cluster.ask(
+        cluster.masters().leaderAddress(),
+        request.build(),
+        60 * SECOND_NS,
+        reply -> answer[0] = reply);
+    cluster.await("the command", 60, () -> answer[0] != null);
+    assertThat(Replies.code(answer[0])).isEqualTo(ErrorCode.OK);
+    return answer[0];
   }
 
   private void markRead() {

@@ -141,9 +141,12 @@ final class SystemCallPrograms {
     long top = vfs.makeDirectory(ROOT, root, name("tree"), 0755).getInode();
     for (int i = 0; i < 3; i++) {
       long directory = vfs.makeDirectory(ROOT, top, name(newName()), 0755).getInode();
-      long handle = files.create(ROOT, directory, name("file"), 0644, OpenMode.READ_WRITE).handle();
-      write(0, handle);
-      files.release(handle);
+      for (int file = 0; file < 3; file++) {
+        long handle =
+            files.create(ROOT, directory, name(newName()), 0644, OpenMode.READ_WRITE).handle();
+        write(0, handle);
+        files.release(handle);
+      }
     }
   }
 
