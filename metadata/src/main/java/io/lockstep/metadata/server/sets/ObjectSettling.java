@@ -286,10 +286,15 @@ final class ObjectSettling {
         .orElse(members.get(0));
   }
 
-  /** A write that full disks have refused can only be undone on the others, not completed. */
+  /**
+   * A write that full disks have refused can only be undone on the others, not completed. A copy
+   * that is shorter than the master's size may be damaged, and gets no preference.
+   */
   private long tightness(Member member) {
     ObjectState state = states.get(member.id());
-    return state.getDiskFull() ? -state.getSize() : Long.MIN_VALUE;
+    Attributes known =
+        state.getDiskFull() ? ports.read(rows -> namespace.attributes(rows, inode)) : null;
+    return known != null && state.getSize() >= known.getSize() ? -state.getSize() : Long.MIN_VALUE;
   }
 
   private Token dirtyToken(Member member) {

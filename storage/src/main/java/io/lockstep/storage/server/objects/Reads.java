@@ -144,6 +144,7 @@ public final class Reads {
         Reply.Builder reply = state(object).toBuilder();
         ObjectState.Builder state =
             reply.getObjectStateBuilder().setStamp(object.repair().stamp(agent.nowNs()));
+        state.setDiskFull(request.getSettling() && agent.space().isFull(agent.nowNs()));
         if (agent.marksRegions()) {
           MarkedRegions regions = object.marks().regions();
           state
