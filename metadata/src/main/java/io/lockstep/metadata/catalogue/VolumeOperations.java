@@ -187,7 +187,9 @@ public final class VolumeOperations {
     for (long id : volume.getSetsList()) {
       SetRecord set = catalogue.set(id);
       SetConfigMessage config = set.getConfig();
-      if (config.getMinReplicas() != least) {
+      // Only at epoch 0 does a restored set look for replicas that have moved (P22).
+      boolean searching = config.getEpoch() == 0 && catalogue.level() >= FeatureLevel.SECOND;
+      if (config.getMinReplicas() != least && !searching) {
         Catalogue.put(
             state,
             set.toBuilder()

@@ -82,6 +82,9 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
   /** The replicas that heartbeats have shown, and that are being looked into. */
   private final Set<Found> examining = new HashSet<>();
 
+  /** By set. Replicas that were replaced may agree on an older epoch among themselves. */
+  private final Map<Long, Long> highestEpochs = new HashMap<>();
+
   /**
    * @param settler settles the dirty objects of any closed set
    * @param gatherNs how long the members that the backup names have to answer
@@ -109,6 +112,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
   /** A daemon reports a replica of a set that is unknown, or at epoch 0. */
   public void onFound(UUID daemon, ReplicaRow replica) {
     Found found = new Found(replica.getSet(), daemon);
+    highestEpochs.merge(replica.getSet(), replica.getEpoch(), Math::max);
     if (replica.getEpoch() >= SetOperations.PUBLISHED_EPOCH && examining.add(found)) {
       maybeAdopt(daemon, replica);
       ports.after(gatherNs, () -> maybeFollow(found));
@@ -208,6 +212,11 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
       SetConfig newest,
       Set<UUID> answered,
       Consumer<Boolean> then) {
+    if (newest.epoch() < highestEpochs.getOrDefault(restored.set(), 0L)) {
+      LOG.info("restored set {} waits: another daemon has a newer replica", restored.set());
+      then.accept(false);
+      return;
+    }
     List<Member> readers = newest.readers();
     long heard = readers.stream().filter(member -> answered.contains(member.daemon())).count();
     // With fewer, there may be a newer configuration under which clients have written.
