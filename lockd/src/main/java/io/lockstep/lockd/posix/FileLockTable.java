@@ -287,7 +287,8 @@ public final class FileLockTable {
     InodeLocks there = places.get(request.place());
     boolean alone =
         there == null || (there.isUsedOnlyBy(request.session()) && !there.isAnyClosing(nowNs));
-    if (granting && alone && !request.flock()) {
+    // Returned locks cannot be refused, so a table that fills up stops delegating.
+    if (granting && alone && !request.flock() && locks < limits.locksMax() / 2) {
       delegations.maybeGrant(request, nowNs);
     }
   }
