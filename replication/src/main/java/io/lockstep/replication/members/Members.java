@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,6 +55,17 @@ public final class Members {
       Request request,
       Payload payload,
       BiConsumer<Reply, Payload> onReply) {
+    call(view, member, request, payload, () -> true, onReply);
+  }
+
+  /** The same, but repeated only if {@code mayRepeat} says so, on a thread of the transport. */
+  void call(
+      SetView view,
+      int member,
+      Request request,
+      Payload payload,
+      BooleanSupplier mayRepeat,
+      BiConsumer<Reply, Payload> onReply) {
     Peer peer = peer(view, member);
     if (peer == null) {
       onReply.accept(
@@ -67,7 +79,7 @@ public final class Members {
         payload.retain(),
         timeoutNs,
         (reply, replyPayload) -> {
-          if (Replies.code(reply) == ErrorCode.DISCONNECTED) {
+          if (Replies.code(reply) == ErrorCode.DISCONNECTED && mayRepeat.getAsBoolean()) {
             replyPayload.release();
             peer.call(request, again, timeoutNs, onReply::accept);
           } else {

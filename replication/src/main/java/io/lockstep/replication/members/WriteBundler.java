@@ -132,11 +132,14 @@ final class WriteBundler {
   }
 
   private void sendAlone(SetView view, int member, Call call) {
+    // A later renewal proves nothing: the lease of this write may have ended before it (P13).
+    long leasedUntilNs = session.nowNs() + session.leaseLeftNs();
     members.call(
         view,
         member,
         call.request,
         call.payload,
+        () -> session.nowNs() - leasedUntilNs < 0,
         (reply, payload) -> {
           payload.release();
           session.run(() -> call.onReply.accept(reply));
