@@ -3,7 +3,6 @@ package io.lockstep.simulation;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
-import io.lockstep.core.Token;
 import io.lockstep.lockd.lease.LeaseLimits;
 import io.lockstep.lockd.lease.LeaseMutants;
 import io.lockstep.lockd.lease.LeaseRules;
@@ -13,8 +12,6 @@ import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.raft.ReplicatedLog;
 import io.lockstep.simulation.cluster.Variants;
-import io.lockstep.storage.marks.MarkRules;
-import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.store.RowStore;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.LogOperation;
@@ -64,12 +61,6 @@ public final class Mutants {
               1,
               () -> lockd(LeaseMutants.readerBesideWriter())),
           new Mutant(
-              "I1",
-              "a replica takes writes of an older token",
-              EnumSet.of(Fault.PAUSE, Fault.DELAY, Fault.CUT, Fault.CLOCKS),
-              31,
-              () -> Variants.production().with(new AdmitsOlderToken())),
-          new Mutant(
               "I3",
               "a write is done though one member never got it",
               NONE,
@@ -85,7 +76,7 @@ public final class Mutants {
               "I5",
               "fsync and the post-op believe that data is durable without asking",
               EnumSet.of(Fault.BLACKOUT),
-              3,
+              4,
               () -> Tamper.skips("mount", to -> true, r -> is(r, BodyCase.SYNC_OBJECTS))),
           new Mutant(
               "I9",
@@ -113,7 +104,7 @@ public final class Mutants {
               "P1",
               "settling makes members equal without a seal",
               EnumSet.of(Fault.PAUSE, Fault.DELAY, Fault.CUT, Fault.CLOCKS),
-              6,
+              11,
               () -> Tamper.skips("master", to -> true, r -> is(r, BodyCase.SEAL_OBJECT))),
           new Mutant(
               "P2",
@@ -125,7 +116,7 @@ public final class Mutants {
               "P3",
               "a new run of a member is taken for the one before it, and stays in step",
               EnumSet.of(Fault.STORAGE_POWER, Fault.MOUNT_KILL, Fault.PAUSE),
-              2,
+              5,
               () -> Variants.production().withDirectory(Mutants::withoutIncarnation)),
           new Mutant(
               "P5",
@@ -145,7 +136,7 @@ public final class Mutants {
               "leader",
               "a master that no longer leads answers",
               EnumSet.of(Fault.ELECTIONS),
-              2,
+              3,
               () -> Variants.production().withLog(AlwaysSure::new)),
           new Mutant(
               "P8",
@@ -157,7 +148,7 @@ public final class Mutants {
               "P12",
               "a recalled lease goes before what was written under it has arrived",
               EnumSet.of(Fault.DELAY),
-              2,
+              3,
               () -> Tamper.hurries("mount", r -> is(r, BodyCase.WRITE_OBJECT))),
           new Mutant(
               "P13",
@@ -189,6 +180,16 @@ public final class Mutants {
 
   static final List<ByTest> BY_TEST =
       List.of(
+          new ByTest(
+              "I1",
+              "a replica takes writes of an older token",
+              "simulation/src/test/java/io/lockstep/simulation/cluster/LateWriteTest.java",
+              "mutantThatTakesAnOlderTokenIsCaught"),
+          new ByTest(
+              "P13",
+              "a write goes on after its lease has expired",
+              "simulation/src/test/java/io/lockstep/simulation/cluster/LateWriteTest.java",
+              "mutantThatFinishesItsWritesIsCaught"),
           new ByTest(
               "P22",
               "the log puts a file into another set than its mount does",
@@ -455,13 +456,6 @@ public final class Mutants {
         3 * usual.leaseLifeNs(),
         usual.graceNs(),
         usual.operationNs());
-  }
-
-  private static final class AdmitsOlderToken extends MarkRules {
-    @Override
-    protected boolean isFenced(ObjectMarks marks, Token token) {
-      return false;
-    }
   }
 
   private static final class CondemnsAnybody extends KeeperRules {

@@ -6,8 +6,11 @@ import static io.lockstep.simulation.cluster.Applications.write;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Token;
 import io.lockstep.replication.leases.EagerLockHooks;
 import io.lockstep.replication.pages.CoherenceRules;
+import io.lockstep.storage.marks.MarkRules;
+import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.Replies;
@@ -34,6 +37,9 @@ class LateWriteTest {
   private Applications applications;
   private MountNode reader;
   private String found;
+
+  /** What the other mount does just before the late write goes on. */
+  private Applications.Task meanwhile = () -> {};
 
   @AfterEach
   void stop() {
@@ -73,6 +79,32 @@ class LateWriteTest {
     assertThat(readElsewhere()).as("what fsync has confirmed").isNotEqualTo("newest");
   }
 
+  @Test
+  void fenceKeepsALateWriteFromNewerBytes() {
+    start(Variants.production());
+    assertThat(overwriteBeforeALateWrite()).isEqualTo("theirs");
+  }
+
+  @Test
+  void mutantThatTakesAnOlderTokenIsCaught() {
+    MarkRules mutant =
+        new MarkRules() {
+          @Override
+          protected boolean isFenced(ObjectMarks marks, Token token) {
+            return false;
+          }
+        };
+    start(Variants.production().with(mutant));
+    assertThat(overwriteBeforeALateWrite()).isEqualTo("newest");
+  }
+
+  private String overwriteBeforeALateWrite() {
+    meanwhile = () -> write(reader, open(reader).handle(), "theirs");
+    writeAcrossAnOutage(Path.SLOW);
+    pass(15);
+    return readElsewhere();
+  }
+
   private void start(Variants variants) {
     cluster = new Cluster(1, 3, 2, variants.withPeers((role, peers) -> hindered(peers)));
     cluster.start();
@@ -104,6 +136,8 @@ class LateWriteTest {
     pass(5);
     assertThat(readElsewhere()).isEqualTo("old");
     writes = Path.OPEN;
+    applications.on(reader, meanwhile);
+    applications.await(3);
     writer.host().after(0, "the late write", () -> delayed.forEach(Runnable::run));
     late.await(1);
     return late.codes().get(0);

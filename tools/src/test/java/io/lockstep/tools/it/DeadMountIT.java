@@ -98,6 +98,8 @@ class DeadMountIT extends ClusterCase {
     // Otherwise the reader may wait for the writer's lease, and then no page of it is dropped.
     cluster.eventually("the write has ended everywhere", 60, cluster::hasNoMark);
     assertThat(here.resolve("file")).hasContent("text");
+    // The lease stays, and the next read needs the storage daemon.
+    TestCluster.shell("dd if=\"$1\" iflag=nocache count=0 status=none", here.resolve("file"));
     ProcessIdentity dying = cluster.process("mount-a");
     Process reader = null;
     Process writer = null;

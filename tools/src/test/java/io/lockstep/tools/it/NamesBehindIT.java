@@ -232,7 +232,7 @@ class NamesBehindIT extends ClusterCase {
   /** The sessions of the two mounts that are not killed. */
   private static String sessions() throws Exception {
     List<String> found = new ArrayList<>();
-    Said status = cluster.ask("cluster", "status", "--output=json");
+    Said status = cluster.lockstep("cluster", "status", "--output=json");
     for (JsonNode session : status.json().path("mounts")) {
       if (!session.toString().contains("killed")) {
         found.add(session.path("session").asText());

@@ -317,7 +317,7 @@ class SnapshotIT extends ClusterCase {
         "the session ends",
         60,
         () -> {
-          String status = cluster.ask("cluster", "status").out();
+          String status = cluster.lockstep("cluster", "status").out();
           return status.contains(VOLUME) && !status.contains(mount + "-point");
         });
   }
