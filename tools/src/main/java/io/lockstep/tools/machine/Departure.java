@@ -1,10 +1,12 @@
 package io.lockstep.tools.machine;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Member;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.Rebuild;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.ForgetDaemon;
@@ -17,11 +19,12 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RetireDaemon;
 import io.lockstep.wire.message.Retirement;
 import io.lockstep.wire.message.RevokeIdentity;
+import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.TransferLead;
 import io.lockstep.wire.message.VolumeRow;
 import java.io.IOException;
 import java.util.List;
-import java.util.Optional;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
@@ -59,10 +62,28 @@ final class Departure {
           "this machine has the only master: without it there is no cluster; lockstep cluster stop"
               + " ends the cluster and keeps the data");
     }
-    ClusterStatusReply status = status();
-    Optional<VolumeRow> scarce = scarce(status);
-    if (scarce.isPresent() && !own(status).isEmpty()) {
-      refuseIfTooFew(scarce.get(), others(status), fewerReplicas);
+    checkStorage(status(), fewerReplicas);
+  }
+
+  void checkStorage(ClusterStatusReply status, boolean fewerReplicas) throws Outcome, UserError {
+    if (scarce(status).isEmpty() || own(status).isEmpty()) {
+      return;
+    }
+    for (VolumeRow volume : scarce(status)) {
+      refuseIfTooFew(volume, others(status), fewerReplicas);
+    }
+    // The daemons will stop first, so nothing can be copied from them.
+    List<UUID> here = own(status).stream().map(row -> Convert.uuid(row.getDaemon())).toList();
+    for (VolumeRow volume : status.getVolumesList()) {
+      for (SetConfigMessage set : volume.getSetsList()) {
+        List<UUID> inStep = Convert.config(set).readers().stream().map(Member::daemon).toList();
+        if (!inStep.isEmpty() && here.containsAll(inStep)) {
+          throw UserError.failed(
+              "volume %s has files whose only replica in step is on this machine; let another machine"
+                  + " join first, wait for heal, or delete the volume",
+              volume.getName());
+        }
+      }
     }
   }
 
@@ -77,7 +98,7 @@ final class Departure {
       return;
     }
     // A daemon that has stopped leaves although no other machine can take its replicas.
-    boolean gone = scarce(status).isPresent();
+    boolean gone = !scarce(status).isEmpty();
     if (gone) {
       stop.run();
     }
@@ -114,10 +135,10 @@ final class Departure {
         .toList();
   }
 
-  /** A volume for which the other machines are too few. */
-  private Optional<VolumeRow> scarce(ClusterStatusReply status) {
+  /** The volumes for which the other machines are too few. */
+  private List<VolumeRow> scarce(ClusterStatusReply status) {
     long others = others(status);
-    return status.getVolumesList().stream().filter(row -> others < row.getReplicas()).findFirst();
+    return status.getVolumesList().stream().filter(row -> others < row.getReplicas()).toList();
   }
 
   /** How many other machines can hold replicas. */
