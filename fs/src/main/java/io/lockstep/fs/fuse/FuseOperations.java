@@ -311,7 +311,7 @@ final class FuseOperations {
     }
     long offset = write.bytes().offset();
     if (!write.append()) {
-      vfs.files().write(write.handle(), offset, bytes, sync);
+      vfs.files().write(write.handle(), offset, bytes, sync, write.route() == Route.MAPPING);
     } else if (!journal.wasAppended(bytes, sync)) {
       offset =
           write.route() == Route.PAGES

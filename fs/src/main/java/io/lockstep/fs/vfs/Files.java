@@ -220,6 +220,12 @@ public final class Files {
    * @return where the first byte went
    */
   public long write(long handle, long offset, ByteBuffer source, boolean sync) throws Outcome {
+    return write(handle, offset, source, sync, /* mapped= */ false);
+  }
+
+  /** The same; {@code mapped} says whether the bytes are pages of a shared mapping. */
+  public long write(long handle, long offset, ByteBuffer source, boolean sync, boolean mapped)
+      throws Outcome {
     OpenFile file = handles.get(handle);
     if (!file.mode().write()) {
       throw new Outcome(ErrorCode.BAD_HANDLE, "handle is not open for writing");
@@ -231,7 +237,10 @@ public final class Files {
     }
     OperationLog.phase("content");
     try {
-      long start = file.content().write(offset, source, sync, file.descriptor());
+      long start =
+          mapped
+              ? file.content().writeMapped(offset, source, sync, file.descriptor())
+              : file.content().write(offset, source, sync, file.descriptor());
       if (sync) {
         behind.onSynced(file.inode());
       }

@@ -78,6 +78,15 @@ public interface FileContent {
   long write(long offset, ByteBuffer source, boolean sync, Descriptor descriptor) throws Outcome;
 
   /**
+   * As {@link #write}, for pages of a shared mapping. No quota refuses them, because the stores
+   * have succeeded already.
+   */
+  default long writeMapped(long offset, ByteBuffer source, boolean sync, Descriptor descriptor)
+      throws Outcome {
+    return write(offset, source, sync, descriptor);
+  }
+
+  /**
    * Makes the kernel drop its pages of the file, while the request that wrote these bytes waits for
    * its answer. Gives up after a second. Returns the size of the file as this mount knows it.
    */

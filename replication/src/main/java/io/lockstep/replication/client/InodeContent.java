@@ -129,6 +129,18 @@ final class InodeContent implements FileContent {
   @Override
   public long write(long offset, ByteBuffer source, boolean sync, Descriptor descriptor)
       throws Outcome {
+    return accept(offset, source, sync, descriptor, /* mapped= */ false);
+  }
+
+  @Override
+  public long writeMapped(long offset, ByteBuffer source, boolean sync, Descriptor descriptor)
+      throws Outcome {
+    return accept(offset, source, sync, descriptor, /* mapped= */ true);
+  }
+
+  private long accept(
+      long offset, ByteBuffer source, boolean sync, Descriptor descriptor, boolean mapped)
+      throws Outcome {
     Losses.Loss loss = file.losses().soFar();
     if (descriptor.takeLossBeforeWrite(loss.count(), offset)) {
       throw lost(loss);
@@ -146,7 +158,9 @@ final class InodeContent implements FileContent {
     WritesUnderWay.Write underWay =
         offset < 0 ? null : file.pages().writes().begin(offset, source.remaining());
     try {
-      charge(offset, source.remaining(), offset >= 0);
+      if (!mapped) {
+        charge(offset, source.remaining(), offset >= 0);
+      }
       return writeAll(offset, source, sync, begun);
     } finally {
       if (underWay != null) {
