@@ -61,7 +61,9 @@ public final class BackupOperations {
       row.setEverySeconds(note.getEverySeconds());
     }
     if (note.getSucceeded()) {
-      row.setSucceededMs(nowMs).clearFailure();
+      long snapshotMs = note.getSnapshotMs();
+      row.setSucceededMs(snapshotMs == 0 ? nowMs : Math.max(former.getSucceededMs(), snapshotMs))
+          .clearFailure();
     }
     if (note.hasFailure()) {
       row.setFailure(note.getFailure());

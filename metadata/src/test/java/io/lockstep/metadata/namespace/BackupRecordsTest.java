@@ -56,6 +56,13 @@ class BackupRecordsTest {
   }
 
   @Test
+  void newestSnapshotDatesTheLastSuccess() {
+    NoteBackup.Builder success = NoteBackup.newBuilder().setSucceeded(true);
+    assertThat(note("/usb", success.setSnapshotMs(7)).get(0).getSucceededMs()).isEqualTo(7);
+    assertThat(note("/usb", success.setSnapshotMs(5)).get(0).getSucceededMs()).isEqualTo(7);
+  }
+
+  @Test
   void successForgetsMistypedTargetsButNoScheduledOne() {
     BackupRow scheduled =
         note("/nightly", NoteBackup.newBuilder().setEverySeconds(10).setFailure("full")).get(0);

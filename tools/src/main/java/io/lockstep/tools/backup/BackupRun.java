@@ -9,6 +9,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Shell;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.cluster.RootOwner;
 import io.lockstep.wire.message.BackupRow;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.NoteBackup;
@@ -106,17 +107,18 @@ public final class BackupRun {
     deleteAbandoned(snapshot);
     Repository repository = new Repository(job.target(), messages);
     List<StoredBackup> before = open(repository);
+    long snapshotMs = namedSnapshotMs();
     JsonNode summary;
     if (job.snapshot().isEmpty()) {
       try {
         messages.progress().accept("making a snapshot of " + job.volume());
         cluster.createSnapshot(job.volume(), snapshot);
-        summary = store(repository, workspace, snapshot, newest(before));
+        summary = store(repository, workspace, snapshot, snapshotMs, newest(before));
       } finally {
         cluster.deleteSnapshot(job.volume(), snapshot);
       }
     } else {
-      summary = store(repository, workspace, job.snapshot(), newest(before));
+      summary = store(repository, workspace, job.snapshot(), snapshotMs, newest(before));
     }
     repository.markComplete(summary.path("snapshot_id").asText());
     StoredBackup made =
@@ -125,9 +127,12 @@ public final class BackupRun {
                 () ->
                     UserError.failed(
                         "the new backup has vanished from %s", job.target().location()));
-    note(NoteBackup.newBuilder().setSucceeded(true));
+    note(NoteBackup.newBuilder().setSucceeded(true).setSnapshotMs(snapshotMs));
     try {
       maintain(repository, before);
+      if (snapshotMs != 0 && !job.keep().isEmpty() && !repository.list().contains(made)) {
+        throw UserError.failed("no rule keeps one of its date: repeat this without --keep options");
+      }
     } catch (UserError e) {
       throw UserError.failed("backup %s was made, but %s", made.shortId(), e.getMessage());
     }
@@ -139,6 +144,21 @@ public final class BackupRun {
         summary.path("files_changed").asLong(),
         summary.path("files_unmodified").asLong(),
         summary.path("data_added").asLong());
+  }
+
+  /** When the snapshot that the job names was made; 0 if it names none. */
+  private long namedSnapshotMs() throws UserError, Outcome {
+    if (job.snapshot().isEmpty()) {
+      return 0;
+    }
+    for (SnapshotRow row : cluster.snapshots(job.volume())) {
+      if (row.getName().equals(job.snapshot())) {
+        return row.getCreatedMs();
+      }
+    }
+    throw UserError.failed(
+        "no snapshot \"%s\" (lockstep snapshot list %s shows what there is)",
+        job.snapshot(), job.volume());
   }
 
   /** The name of a snapshot says which mount uses it. */
@@ -183,7 +203,11 @@ public final class BackupRun {
   }
 
   private JsonNode store(
-      Repository repository, Workspace workspace, String snapshot, Optional<StoredBackup> parent)
+      Repository repository,
+      Workspace workspace,
+      String snapshot,
+      long snapshotMs,
+      Optional<StoredBackup> parent)
       throws UserError, IOException, Outcome {
     List<String> tags =
         List.of(
@@ -191,7 +215,12 @@ public final class BackupRun {
     try (PrivateMount mount =
         new PrivateMount(cluster, job.volume() + "@" + snapshot, workspace, job.volume())) {
       messages.progress().accept("storing it in " + job.target().location());
-      JsonNode summary = repository.store(mount, tags, parent);
+      JsonNode summary = repository.store(mount, tags, snapshotMs, parent);
+      if (RootOwner.ofThisUser().getUid() != 0) {
+        messages
+            .notes()
+            .accept("extended attributes named trusted.* are left out: only root sees them");
+      }
       if (mount.report().getBinaryLinks() > 0 && !repository.keepsBinaryLinks()) {
         messages
             .notes()

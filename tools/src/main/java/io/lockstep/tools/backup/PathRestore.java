@@ -6,7 +6,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
@@ -16,6 +15,8 @@ import java.util.concurrent.CompletableFuture;
  */
 public final class PathRestore {
   private static final String STAGE = ".lockstep-restore";
+  private static final String MODE = "unix:mode";
+  private static final int OWNER_WRITE = 0200;
 
   private PathRestore() {}
 
@@ -29,13 +30,21 @@ public final class PathRestore {
         .toList();
   }
 
-  public static void run(Repository repository, StoredBackup backup, List<String> texts, Path into)
+  public static void run(
+      Repository repository, StoredBackup backup, List<String> texts, Path into, Messages messages)
       throws UserError, IOException {
     List<Path> paths = outermost(texts);
     refuseExisting(paths, into);
     Path stage = Files.createDirectories(into).resolve(STAGE);
     Workspace workspace = Workspace.take(stage, "restore into " + into);
     try (workspace) {
+      if (!DefaultAcl.remove(workspace.files())) {
+        messages
+            .notes()
+            .accept(
+                into
+                    + " cannot have ACLs: a file that has one loses it, and its group gets the rights of the mask");
+      }
       repository.restore(backup, paths, workspace.files(), new CompletableFuture<>());
       Path root = workspace.files().resolve(backup.volume());
       List<Path> wanted =
@@ -50,7 +59,7 @@ public final class PathRestore {
       }
       refuseExisting(wanted, into);
       Workspace.execute("sync", "--file-system", root.toString());
-      for (Path path : wanted) {
+      for (Path path : wanted.stream().map(each -> firstAbsent(each, into)).distinct().toList()) {
         move(root, path, into);
       }
     } finally {
@@ -58,15 +67,31 @@ public final class PathRestore {
     }
   }
 
+  /** Absent directories above a path come with it: they may be all that keeps others out. */
+  private static Path firstAbsent(Path path, Path into) {
+    Path above = path.getParent();
+    return above == null || Files.exists(into.resolve(above)) ? path : firstAbsent(above, into);
+  }
+
+  /** Only root can move a read-only directory, or move anything out of one. */
   private static void move(Path root, Path path, Path into) throws IOException {
-    // A directory above the path may be all that keeps others from reading it.
-    for (int depth = 1; depth < path.getNameCount(); depth++) {
-      Path above = path.subpath(0, depth);
-      if (!Files.exists(into.resolve(above))) {
-        Files.copy(root.resolve(above), into.resolve(above), StandardCopyOption.COPY_ATTRIBUTES);
-      }
+    Path staged = root.resolve(path);
+    if (!Files.isWritable(staged.getParent())) {
+      makeWritable(staged.getParent());
     }
-    Files.move(root.resolve(path), into.resolve(path));
+    if (Files.isDirectory(staged, LinkOption.NOFOLLOW_LINKS) && !Files.isWritable(staged)) {
+      int mode = makeWritable(staged);
+      Files.setAttribute(Files.move(staged, into.resolve(path)), MODE, mode);
+    } else {
+      Files.move(staged, into.resolve(path));
+    }
+  }
+
+  /** Returns the former mode. */
+  private static int makeWritable(Path directory) throws IOException {
+    int mode = (Integer) Files.getAttribute(directory, MODE);
+    Files.setAttribute(directory, MODE, mode | OWNER_WRITE);
+    return mode;
   }
 
   private static void refuseExisting(List<Path> paths, Path into) throws UserError {

@@ -7,6 +7,7 @@ import io.lockstep.tools.backup.Restic.Call;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -95,12 +96,17 @@ public final class Repository {
   /**
    * Stores what is mounted, and returns restic's summary. Files that equal those of the parent are
    * not read.
+   *
+   * @param timeMs the date of the backup; 0 = now
    */
-  JsonNode store(PrivateMount mount, List<String> tags, Optional<StoredBackup> parent)
+  JsonNode store(PrivateMount mount, List<String> tags, long timeMs, Optional<StoredBackup> parent)
       throws UserError, IOException {
     List<String> words =
         new ArrayList<>(List.of("backup", "--json", "--tag", String.join(",", tags)));
     words.add(parent.map(each -> "--parent=" + each.id()).orElse("--force"));
+    if (timeMs != 0) {
+      words.add("--time=" + Restic.TIME.format(Instant.ofEpochMilli(timeMs)));
+    }
     if (restic.isAtLeast(15)) {
       words.add("--no-scan");
     }

@@ -9,6 +9,8 @@ import io.lockstep.tools.UserError;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -25,6 +27,10 @@ import java.util.regex.Pattern;
  * Runs restic on one target, and turns its failures into one sentence. Confined to the main thread.
  */
 final class Restic {
+  /** restic takes times without a zone, so it runs in UTC. */
+  static final DateTimeFormatter TIME =
+      DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss.SSS").withZone(ZoneOffset.UTC);
+
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final Pattern VERSION = Pattern.compile("restic (\\d+)\\.(\\d+)\\.");
   private static final int OLDEST_MINOR = 14;
@@ -70,6 +76,7 @@ final class Restic {
     this.notes = notes;
     this.environment = new HashMap<>(target.environment());
     environment.put("RESTIC_PROGRESS_FPS", "0.2");
+    environment.put("TZ", "UTC");
     String text = output("version");
     Matcher version = VERSION.matcher(text);
     this.minor =

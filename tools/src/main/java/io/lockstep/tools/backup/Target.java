@@ -2,13 +2,18 @@ package io.lockstep.tools.backup;
 
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.HomePath;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,6 +27,8 @@ public final class Target {
       List.of("RESTIC_PASSWORD", PASSWORD_FILE, "RESTIC_PASSWORD_COMMAND");
   private static final List<String> KEYS =
       List.of("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN");
+  private static final Pattern KEY_LINE =
+      Pattern.compile("(?i)(?:" + String.join("|", KEYS) + ")\\h*[=:]\\h*[\"']?([^\\s\"']+)");
 
   private final String location;
   private final Map<String, String> environment;
@@ -93,7 +100,7 @@ public final class Target {
     if (directory().isPresent() || environment.keySet().containsAll(KEYS.subList(0, 2))) {
       return;
     }
-    Path file = HomePath.expand(environment.getOrDefault(KEYS_FILE, "~/.aws/credentials"));
+    Path file = keysFile();
     if (!Files.isReadable(file)) {
       throw UserError.failed(
           "S3 needs keys, and %s cannot be read: name a credentials-file, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
@@ -101,11 +108,29 @@ public final class Target {
     }
   }
 
+  private Path keysFile() throws UserError {
+    return HomePath.expand(environment.getOrDefault(KEYS_FILE, "~/.aws/credentials"));
+  }
+
+  /** Those of all profiles. */
+  private Stream<String> keysInFile() {
+    if (directory().isPresent()) {
+      return Stream.empty();
+    }
+    try {
+      String text = new String(Files.readAllBytes(keysFile()), StandardCharsets.UTF_8);
+      return KEY_LINE.matcher(text).results().map(line -> line.group(1));
+    } catch (IOException | UserError e) {
+      // Then restic cannot read them either.
+      return Stream.empty();
+    }
+  }
+
   /** Servers may quote a key in an error. */
   String withoutKeys(String message) {
-    return KEYS.stream()
-        .map(environment::get)
+    return Stream.concat(KEYS.stream().map(environment::get), keysInFile())
         .filter(Objects::nonNull)
+        .sorted(Comparator.comparingInt(String::length).reversed())
         .reduce(message, (text, key) -> text.replace(key, "***"));
   }
 }

@@ -74,6 +74,23 @@ final class Workspace implements AutoCloseable {
         unmount(Path.of(row.directory()));
       }
     }
+    if (Files.exists(files())) {
+      // Only root can empty a read-only directory.
+      execute(
+          "find",
+          files().toString(),
+          "-xdev",
+          "-type",
+          "d",
+          "!",
+          "-perm",
+          "-700",
+          "-exec",
+          "chmod",
+          "u+rwx",
+          "{}",
+          ";");
+    }
     execute("rm", "-rf", "--one-file-system", files().toString());
   }
 

@@ -299,7 +299,7 @@ final class BackupCommand extends CommandGroup {
               .run(repository, backup, copies);
         }
       } else {
-        PathRestore.run(repository, backup, paths, into.toAbsolutePath());
+        PathRestore.run(repository, backup, paths, into.toAbsolutePath(), messages);
       }
       conclude(
           output,

@@ -49,6 +49,16 @@ class BackupInputTest {
   }
 
   @Test
+  void keysOfAFileStayOutOfMessages(@TempDir Path directory) throws Exception {
+    Path keys =
+        Files.writeString(
+            directory.resolve("keys"),
+            "[default]\naws_access_key_id = hush\r\naws_secret_access_key=\"hush/+=\"\n");
+    assertThat(Target.of("s3:host/bucket", null, keys, PASSWORD).withoutKeys("hush has hush/+="))
+        .isEqualTo("*** has ***");
+  }
+
+  @Test
   void restoreTakesTheNewestCompleteBackupOfTheOnlyOrigin() throws UserError {
     StoredBackup whole = new StoredBackup("aa", "v", "1", 1, true);
     StoredBackup half = new StoredBackup("bb", "v", "1", 2, false);

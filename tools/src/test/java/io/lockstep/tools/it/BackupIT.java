@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.Shell;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -94,14 +95,40 @@ class BackupIT extends ClusterCase {
           test -z "$(rsync -naHAXci --delete expected/ frozen/)"
           rm live frozen
           """);
-      on(doomed, backup + "create varied --snapshot noon --to " + target);
+      Instant begun = Instant.now();
+      on(doomed, "TZ=America/Lima " + backup + "create varied --snapshot noon --to " + target);
+      String time =
+          on(
+              doomed,
+              String.join(" ", variables)
+                  + " restic snapshots --json -r "
+                  + target
+                  + " | cut -d'\"' -f4");
+      assertThat(Instant.parse(time)).isBetween(begun.minusSeconds(1200), begun);
+      storeBeyondQuota(doomed, live);
     }
+    script(work, "mkdir into; setfacl -d -m u:999:rwx into");
+    on(cluster, backup + "restore varied --path deep/er --into into --from " + target);
+    assertThat(script(work, "getfacl -Rn into/deep"))
+        .contains("group:8765")
+        .doesNotContain("user:999");
     on(cluster, backup + "restore varied --from " + target);
     Path restored = cluster.mount("mount-restored", "varied");
     assertThat(script(work, "rsync -naHAXci --delete expected/ " + Shell.quote(restored)))
         .isEmpty();
     assertThat(script(restored, "sqlite3 db 'pragma integrity_check; select count(*) > 0 from t'"))
         .isEqualTo("ok\n1");
+  }
+
+  private void storeBeyondQuota(TestCluster doomed, Path live) throws Exception {
+    assertThat(doomed.ask("volume", "set", "varied", "--quota=1MiB").exitCode()).isZero();
+    script(
+        live,
+        """
+        dd if=/dev/zero of=young bs=1M count=2 2>&1 | grep 'quota exceeded'
+        python3 -c 'import mmap, os; m = mmap.mmap(os.open("sparse", os.O_RDWR), 0); m[:4] = b"kept"; m.flush()'
+        dd if=sparse iflag=direct bs=4K count=1 | grep -ac kept
+        """);
   }
 
   private void snapshotUnderSqlite(TestCluster doomed, Path live) throws Exception {
