@@ -345,6 +345,8 @@
           <version>3.6.1</version>
           <configuration>
             <argLine>${test.jvm} ${test.compiler} ${test.jvm.flags}</argLine>
+            <!-- Classes that share a cluster come in the same order on every machine. -->
+            <runOrder>alphabetical</runOrder>
             <trimStackTrace>false</trimStackTrace>
             <systemPropertyVariables>
               <logback.configurationFile>${maven.multiModuleProjectDirectory}/config/logback-test.xml</logback.configurationFile>

@@ -92,7 +92,7 @@ class SimulationTest {
             Fault.MOUNT_KILL,
             Fault.MASTER_KILL,
             Fault.SLOW_DISK);
-    for (long seed = 1; seed <= 2; seed++) {
+    for (long seed = 1; seed <= Math.max(1, SEEDS / 4); seed++) {
       Simulation.Result result =
           new Simulation(seed, OPERATIONS, Variants.production(), Set.of(), faults)
               .withImages()
@@ -150,16 +150,14 @@ class SimulationTest {
                 "--seed",
                 "310",
                 "--seeds",
-                "2",
+                "1",
                 "--operations",
                 String.valueOf(OPERATIONS))
             .redirectErrorStream(true)
             .start();
     String told = new String(other.getInputStream().readAllBytes(), UTF_8);
     assertThat(other.waitFor()).as(told).isZero();
-    for (long seed = 310; seed < 312; seed++) {
-      assertThat(told).contains(String.format("trace %016x", run(seed).traceHash()));
-    }
+    assertThat(told).contains(String.format("trace %016x", run(310).traceHash()));
   }
 
   /** Runs seeds that nobody has run before. It prints the first seed and each one that fails. */

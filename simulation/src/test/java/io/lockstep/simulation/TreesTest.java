@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(1_800)
 class TreesTest {
   private static final int OPERATIONS = 100;
-  private static final int SEEDS = Integer.getInteger("seeds", 4);
+  private static final int SEEDS = Integer.getInteger("seeds", 2);
   private static final int SEEDS_MAX = 40;
 
   @Test

@@ -100,14 +100,14 @@ class HealIT extends ClusterCase {
     serves(1, "/health", "1 of 1 replicas are in step");
     serves(4, "/metrics", "lockstep_operation_seconds_count\\{kind=.write.*} [1-9]");
     cluster.eventually(
-        "top shows writes on the volume, the mount and three replicas",
+        "top shows writes on the volume, the mount, three replicas and their disks",
         60,
         () -> {
           JsonNode top = cluster.ask("top", "--output=json").json();
           return top.findValues("writtenBytesPerSecond").stream()
                   .filter(rate -> rate.asDouble() > 0)
                   .count()
-              == 5;
+              == 8;
         });
   }
 

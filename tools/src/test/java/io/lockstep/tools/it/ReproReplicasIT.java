@@ -35,7 +35,7 @@ class ReproReplicasIT {
 
   @Test
   void volumesComeBackAfterEveryCrash() throws Exception {
-    int rounds = Integer.getInteger("crash.rounds", 2);
+    int rounds = Integer.getInteger("crash.rounds", 5);
     JsonNode report = repro(0, "crash-loop", "--rounds=" + rounds);
     assertThat(report.path("rounds")).hasSize(rounds);
     assertThat(report.path("wrong")).isEmpty();

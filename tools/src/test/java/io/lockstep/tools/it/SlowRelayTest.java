@@ -37,7 +37,8 @@ class SlowRelayTest {
                 } catch (IOException e) {
                   throw new AssertionError(e);
                 }
-              });
+              },
+              task -> new Thread(task).start());
       long startNs = System.nanoTime();
       client.getOutputStream().write(1);
       assertThat(client.getInputStream().read()).isEqualTo(1);
