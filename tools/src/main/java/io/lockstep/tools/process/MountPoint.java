@@ -61,7 +61,9 @@ public final class MountPoint {
               case ANSWERS -> ProcessState.RUNNING;
               case DEAD -> ProcessState.DEAD;
               case SILENT -> ProcessState.NOT_ANSWERING;
-            });
+            },
+        // With Java 25 on two cores, the common pool has one thread for all silent mounts.
+        task -> new Thread(task, "mount-state").start());
   }
 
   /** Whether the mount table lists a Lockstep mount here, dead or alive. Never waits. */
