@@ -38,6 +38,8 @@ class LincheckTest {
           "core.AgentThread",
           "fs.behind.UnreportedLosses",
           "fs.kernel.MovedDirectories",
+          "fs.vfs.AheadWindow",
+          "replication.pages.KeptPages",
           "replication.pages.DropQueue",
           "replication.pages.KernelSizes",
           "fs.names.LentNames",
@@ -114,6 +116,7 @@ class LincheckTest {
           Map.entry(
               "tools.stress.BlockHistory",
               "a write and a read are two steps each, and what is between them matters"),
+          Map.entry("tools.cluster.LongReplies", "ids by chance, and requests on a network"),
           Map.entry("tools.repro.StateReaders", "threads that ask a cluster"),
           Map.entry("tools.repro.VolumeChurn", "threads that ask a cluster"),
           Map.entry("tools.stress.FsyncedFile", "the kernel"),
