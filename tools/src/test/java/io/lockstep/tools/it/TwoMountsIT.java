@@ -288,7 +288,7 @@ class TwoMountsIT extends ClusterCase {
     exec 3>"$1"
     unshare --user sleep 60 >&- 2>&- & namespace=$!
     trap 'kill $namespace' EXIT
-    until [ $(readlink /proc/$!/ns/user) != $(readlink /proc/$$/ns/user) ]; do sleep 0.01; done
+    until [ "$(readlink /proc/$!/ns/user)" != "$(readlink /proc/$$/ns/user)" ]; do sleep 0.01; done
     for map in uid_map gid_map; do echo 0 5000 100 >/proc/$!/$map; done
     give() { nsenter --user --target $namespace perl -e "chown $1, $1, *STDOUT" >&3; }
     chown 5001:5001 "$1"; give 7; stat -c %u "$2"
