@@ -232,6 +232,16 @@ public final class WriteBuffer {
     }
   }
 
+  /** The master may have replaced the size that this mount has sent, so it has to be sent again. */
+  public void markUntold() {
+    lock.lock();
+    try {
+      version++;
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** Whether this mount no longer sends size and times to the master. */
   public boolean isSizeLeftToMembers() {
     lock.lock();

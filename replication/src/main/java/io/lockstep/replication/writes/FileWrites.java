@@ -327,6 +327,10 @@ public final class FileWrites implements LeaseUser {
       losses.add(ErrorCode.IO_ERROR);
       lease.onLost();
     } else if (readable != null && readable.epoch() < config.reopenedEpoch()) {
+      if (!buffer.isEmpty()) {
+        // Settling has logged the members' size, which lacks the writes that are still to arrive.
+        buffer.markUntold();
+      }
       // Writes of other sessions may be lost in the same way.
       pages.drop(() -> {});
     }

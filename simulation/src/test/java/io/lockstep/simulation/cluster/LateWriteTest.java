@@ -21,8 +21,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests a write that is under way while no master runs for longer than a lease lives. The next
- * lockd knows neither the lease nor a dirty mark, so it seals nothing (P13).
+ * Tests writes that wait through an outage. If no master runs for longer than a lease lives, the
+ * next lockd knows neither the lease nor a dirty mark, so it seals nothing (P13).
  */
 class LateWriteTest {
   private enum Path {
@@ -96,6 +96,35 @@ class LateWriteTest {
         };
     start(Variants.production().with(mutant));
     assertThat(overwriteBeforeALateWrite()).isEqualTo("newest");
+  }
+
+  /**
+   * The recall makes the writer report its size. Settling then lowers it to that of the members.
+   */
+  @Test
+  void writeThatWaitsThroughAPowerCutKeepsItsSize() {
+    start(Variants.production());
+    MountNode writer = cluster.mounts().get(0);
+    applications.on(
+        writer,
+        () -> {
+          long handle = open(writer).handle();
+          write(writer, handle, "old");
+          writer.vfs().files().fsync(handle, true);
+          writes = Path.BROKEN;
+          write(writer, handle, "newest");
+          writer.vfs().files().fsync(handle, true);
+        });
+    cluster.await("the first sync", 10, () -> writes == Path.BROKEN);
+    cluster.storages().forEach(node -> node.kill(true));
+    pass(1);
+    applications.on(reader, () -> read(reader, open(reader).handle()));
+    pass(1);
+    cluster.storages().forEach(StorageNode::start);
+    pass(3);
+    writes = Path.OPEN;
+    applications.await(2);
+    assertThat(readElsewhere()).isEqualTo("newest");
   }
 
   private String overwriteBeforeALateWrite() {
