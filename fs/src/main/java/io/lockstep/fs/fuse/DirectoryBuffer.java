@@ -32,7 +32,7 @@ final class DirectoryBuffer implements Directories.Sink {
   @Override
   public boolean onEntry(
       ByteString name, long inode, FileType type, long next, Attributes attributes) {
-    int padded = (HEADER_BYTES + name.size() + 7) & ~7;
+    int padded = entryBytes(name);
     if (buffer.remaining() < padded) {
       return false;
     }
@@ -44,6 +44,10 @@ final class DirectoryBuffer implements Directories.Sink {
       buffer.put((byte) 0);
     }
     return true;
+  }
+
+  static int entryBytes(ByteString name) {
+    return (HEADER_BYTES + name.size() + 7) & ~7;
   }
 
   int sizeBytes() {

@@ -121,7 +121,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
     int sizeBytes = connection.init().size();
     try (FuseRequest init = new FuseRequest(memory(sizeBytes).address(), sizeBytes)) {
       connection.init().copyTo(init.view(init.address(), sizeBytes));
-      InitReply.serve(fuse, session, channel, init, vfs.options().acls());
+      InitReply.serve(fuse, session, channel, init, vfs.options());
     }
     startServing(options.threads() + connection.requests());
   }
@@ -140,7 +140,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
       throw new MountFailed("libfuse refused its session options: " + sessionOptions);
     }
     fuse.fuse_session_add_chan(session, channel);
-    rawRequests = new RawRequests(fuse, channel, operations.frame(), caches);
+    rawRequests = new RawRequests(fuse, channel, operations.frame(), caches, vfs.directories());
   }
 
   private void startServing(int count) {
@@ -220,7 +220,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
 
   private void serve(FuseRequest request) {
     if (request.opcode() == InitReply.OPCODE) {
-      InitReply.serve(fuse, session, channel, request, vfs.options().acls());
+      InitReply.serve(fuse, session, channel, request, vfs.options());
     } else if (!rawRequests.serve(request)) {
       request.maybeTurnIntoCreate();
       fuse.fuse_session_process(session, request.address(), request.length(), channel);

@@ -2,6 +2,7 @@ package io.lockstep.fs.fuse;
 
 import com.kenai.jffi.MemoryIO;
 import io.lockstep.core.Check;
+import io.lockstep.fs.vfs.VfsOptions;
 import jnr.ffi.Pointer;
 import jnr.ffi.Runtime;
 
@@ -36,6 +37,11 @@ final class InitReply {
    * The mount answers lookups of "." and ".." for every inode, so the kernel can make file handles.
    */
   private static final int EXPORT_SUPPORT = 1 << 4;
+
+  private static final int DO_READDIRPLUS = 1 << 13;
+
+  /** The kernel asks for attributes only at the start of a listing, and while programs use them. */
+  private static final int READDIRPLUS_AUTO = 1 << 14;
 
   private static final int ASYNC_DIO = 1 << 15;
   private static final int PARALLEL_DIROPS = 1 << 18;
@@ -79,18 +85,26 @@ final class InitReply {
   private final Pointer vector = memory(VECTOR_BYTES);
 
   /** Answers this request on {@code channel}. */
-  private InitReply(FuseLibrary fuse, Pointer channel, FuseRequest request, boolean acls) {
+  private InitReply(FuseLibrary fuse, Pointer channel, FuseRequest request, VfsOptions options) {
     this.fuse = fuse;
     this.channel = channel;
-    this.flags = request.offeredFlags() & (WANTED | (acls ? POSIX_ACL_AND_DONT_MASK : 0));
+    this.flags = request.offeredFlags() & wanted(options);
     this.flags2 = (flags & INIT_EXT) == 0 ? 0 : request.offeredFlags2() & DIRECT_IO_ALLOW_MMAP;
     this.minor = Math.min(request.offeredMinor(), MINOR);
   }
 
+  private static int wanted(VfsOptions options) {
+    int listings = DO_READDIRPLUS | (options.isSnapshot() ? 0 : READDIRPLUS_AUTO);
+    // A successor may be of a release that does not know READDIRPLUS (P17).
+    return WANTED
+        | (options.acls() ? POSIX_ACL_AND_DONT_MASK : 0)
+        | (options.process() == 0 ? listings : 0);
+  }
+
   /** Serves the kernel's first request. */
   static void serve(
-      FuseLibrary fuse, Pointer session, Pointer channel, FuseRequest request, boolean acls) {
-    new InitReply(fuse, channel, request, acls).serve(session, request);
+      FuseLibrary fuse, Pointer session, Pointer channel, FuseRequest request, VfsOptions options) {
+    new InitReply(fuse, channel, request, options).serve(session, request);
   }
 
   private void serve(Pointer session, FuseRequest request) {

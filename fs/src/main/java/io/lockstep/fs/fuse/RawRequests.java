@@ -5,6 +5,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.kernel.KernelCaches;
 import io.lockstep.fs.kernel.KernelCaches.Name;
+import io.lockstep.fs.vfs.Directories;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.RenameMode;
 import jnr.ffi.Pointer;
@@ -22,6 +23,7 @@ import jnr.ffi.Pointer;
  * once, and replies. Immutable.
  */
 final class RawRequests {
+  private static final int READDIRPLUS = 44;
   private static final int RENAME2 = 45;
   private static final int LSEEK = 46;
 
@@ -29,17 +31,25 @@ final class RawRequests {
   private final Pointer channel;
   private final RequestFrame frame;
   private final KernelCaches caches;
+  private final Directories directories;
 
-  RawRequests(FuseLibrary fuse, Pointer channel, RequestFrame frame, KernelCaches caches) {
+  RawRequests(
+      FuseLibrary fuse,
+      Pointer channel,
+      RequestFrame frame,
+      KernelCaches caches,
+      Directories directories) {
     this.fuse = fuse;
     this.channel = channel;
     this.frame = frame;
     this.caches = caches;
+    this.directories = directories;
   }
 
   /** Serves the request on the thread that received it; false if libfuse has to. */
   boolean serve(FuseRequest request) {
     switch (request.opcode()) {
+      case READDIRPLUS -> readdirplus(request);
       case RENAME2 -> rename2(request);
       case LSEEK -> lseek(request);
       default -> {
@@ -47,6 +57,19 @@ final class RawRequests {
       }
     }
     return true;
+  }
+
+  /** {@code fuse_read_in: handle 8 | cursor 8 | size 4 | ...}. */
+  private void readdirplus(FuseRequest request) {
+    serve(
+        Kind.READDIR,
+        request,
+        t -> {
+          DirectoryPlusBuffer entries =
+              new DirectoryPlusBuffer(request.data(request.intAt(16)), caches);
+          directories.read(request.longAt(0), request.longAt(8), false, entries);
+          reply(t, entries.finish(request.node()));
+        });
   }
 
   /** {@code fuse_rename2_in: new parent 8 | flags 4 | pad 4}, then both names. */

@@ -8,6 +8,8 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.StatFilesystemReply;
 import io.lockstep.wire.message.Timestamp;
+import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.function.Consumer;
 import jnr.ffi.Pointer;
 import jnr.ffi.Runtime;
@@ -110,6 +112,20 @@ final class StatLayout {
     putTime(address + ATIME, from.getAtime());
     putTime(address + MTIME, from.getMtime());
     putTime(address + CTIME, from.getCtime());
+  }
+
+  /** Writes the kernel's {@code struct fuse_attr}, which is the same on all machines. */
+  static void putAttr(ByteBuffer to, Attributes from) {
+    List<Timestamp> times = List.of(from.getAtime(), from.getMtime(), from.getCtime());
+    to.putLong(from.getInode()).putLong(from.getSize()).putLong(sectors(from));
+    times.forEach(time -> to.putLong(time.getSeconds()));
+    times.forEach(time -> to.putInt(time.getNanos()));
+    to.putInt(typeBits(from.getType()) | (from.getMode() & 07777)).putInt(from.getNlink());
+    to.putInt(from.getUid())
+        .putInt(from.getGid())
+        .putInt((int) device(from.getRdev()))
+        .putInt(BLOCK_BYTES)
+        .putInt(0);
   }
 
   private static void putTime(long address, Timestamp time) {

@@ -22,6 +22,7 @@ import java.nio.ByteBuffer;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongPredicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The operations of the vfs whose answers change what the kernel caches. Each method does what has
@@ -202,6 +203,23 @@ public final class KernelCaches {
     if (InlineXattr.named(name) == InlineXattr.ACCESS_ACL) {
       acls.onChanged(node);
     }
+  }
+
+  /**
+   * What a listing tells the kernel of an entry; null = nothing. It lends nothing (P14). But the
+   * kernel then knows the inode, so the next lookup may lend its attributes ({@link Timeouts}),
+   * which spares a request.
+   */
+  public @Nullable Answer listed(long parent, ByteString name, long inode) {
+    Attributes found = vfs.peek(inode(parent), name);
+    if (found == null || found.getInode() != inode) {
+      return null;
+    }
+    // A directory may have moved, and a new size of an open file may have to wait for its pages.
+    boolean needsLookup = found.getType() == FileType.DIRECTORY || vfs.files().mayBeOpen(inode);
+    return needsLookup && !vfs.options().isSnapshot()
+        ? null
+        : answer(node(inode), found, looseSeconds, looseSeconds);
   }
 
   /** The answer to a request that has made a name in a directory. */

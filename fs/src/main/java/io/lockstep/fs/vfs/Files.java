@@ -165,6 +165,11 @@ public final class Files {
     return file.underLocks(() -> file.content().read(offset, target));
   }
 
+  /** False if no program of this mount has the file open. */
+  public boolean mayBeOpen(long inode) {
+    return openInodes.contains(inode);
+  }
+
   /** How many files are open at the master, but in no program (P20). */
   public int keptInodes() {
     long inUse =

@@ -80,6 +80,15 @@ final class Lookups {
     return shown == null ? walk(parent, name) : shown;
   }
 
+  /** As {@link #lookup}, without a message. Null if the name is absent, or not cached. */
+  @Nullable Attributes peek(long parent, ByteString name) {
+    if (snapshots.contains(parent, name)) {
+      return snapshots.peek(parent, name);
+    }
+    NameCache.Found known = names.lookup(parent, name);
+    return known == null || known.attributes() == null ? null : current(known.attributes());
+  }
+
   /** Null if the master has to be asked. */
   private @Nullable Attributes cached(long parent, ByteString name) throws Outcome {
     NameCache.Found known = names.lookup(parent, name);

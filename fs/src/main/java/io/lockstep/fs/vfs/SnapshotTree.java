@@ -138,10 +138,16 @@ final class SnapshotTree {
     return contains(parent) || (parent == root && name.equals(NAME));
   }
 
-  Attributes lookup(long parent, ByteString name) throws Outcome {
+  /** Null if the name is not cached. */
+  @Nullable Attributes peek(long parent, ByteString name) {
     SnapshotCache.Known known = cache.find(parent, name);
-    if (known != null) {
-      return known.entry().getAttributes();
+    return known == null ? null : known.entry().getAttributes();
+  }
+
+  Attributes lookup(long parent, ByteString name) throws Outcome {
+    Attributes cached = peek(parent, name);
+    if (cached != null) {
+      return cached;
     }
     boolean above = name.equals(PARENT);
     if (above && parent == root) {

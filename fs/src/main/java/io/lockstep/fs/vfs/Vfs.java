@@ -29,6 +29,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.LongAdder;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The operations on names, attributes and extended attributes of one volume. {@link #files} and
@@ -141,6 +142,11 @@ public final class Vfs implements AutoCloseable {
   public Attributes lookup(long parent, ByteString name) throws Outcome {
     Lookups.checkName(name);
     return lookups.lookup(parent, name);
+  }
+
+  /** As {@link #lookup}, without a message. Null if the name is absent, or not cached. */
+  public @Nullable Attributes peek(long parent, ByteString name) {
+    return lookups.peek(parent, name);
   }
 
   /** Looks up one name after another in one message; symbolic links are not followed. */
