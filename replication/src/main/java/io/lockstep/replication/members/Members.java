@@ -8,9 +8,11 @@ import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.ReadObject;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.Collection;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -25,6 +27,17 @@ import org.jspecify.annotations.Nullable;
 public final class Members {
   /** A read over the network costs about as much as waiting for so many reads on this machine. */
   private static final int FAR = 4;
+
+  /**
+   * A read of this size is taken for a part of a stream. The kernel reads this much ahead, or more.
+   */
+  private static final int STREAM_BYTES_MIN = 128 << 10;
+
+  /** A stream stays on one member for so many bytes. */
+  private static final long STRIPE_BYTES = 64 << 20;
+
+  /** A member with more outstanding reads than one stream causes is slow, or busy. */
+  private static final int STREAM_READS_MAX = 8;
 
   private final PeerDirectory peers;
   private final ConfigCache configs;
@@ -90,6 +103,24 @@ public final class Members {
   }
 
   /**
+   * As {@link #leastLoaded}, but neighbouring large reads go to the same member. Its disk reads
+   * ahead, which would be wasted if another member got the next read.
+   */
+  public @Nullable Member choose(SetView view, Collection<Integer> except, ReadObject read) {
+    Member best = leastLoaded(view, except);
+    if (best == null || !except.isEmpty() || read.getLength() < STREAM_BYTES_MIN) {
+      return best;
+    }
+    List<Member> inStep =
+        view.config().members().stream().filter(member -> member.mode() == MemberMode.RW).toList();
+    List<Member> near = inStep.stream().filter(member -> isNear(view, member.id())).toList();
+    List<Member> candidates = near.isEmpty() ? inStep : near;
+    long stripe = read.getContext().getInode() + read.getOffset() / STRIPE_BYTES;
+    Member usual = candidates.get(Math.floorMod(stripe, candidates.size()));
+    return outstanding(view, usual.id()) < STREAM_READS_MAX ? usual : best;
+  }
+
+  /**
    * The RW member with the fewest outstanding reads, if possible on this machine (I4). Null if
    * there is none, or the set is closed.
    *
@@ -118,10 +149,17 @@ public final class Members {
   }
 
   private int load(SetView view, int member) {
-    AtomicInteger load = reads.get(view.address(member));
-    int outstanding = load == null ? 0 : load.get();
+    return outstanding(view, member) + (isNear(view, member) ? 0 : FAR);
+  }
+
+  private int outstanding(SetView view, int member) {
+    AtomicInteger count = reads.get(view.address(member));
+    return count == null ? 0 : count.get();
+  }
+
+  private boolean isNear(SetView view, int member) {
     Peer peer = peer(view, member);
-    return peer != null && peer.isNear() ? outstanding : outstanding + FAR;
+    return peer != null && peer.isNear();
   }
 
   /** As {@link #call}, for a read: it counts as outstanding until the reply. */

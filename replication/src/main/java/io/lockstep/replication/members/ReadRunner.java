@@ -14,9 +14,8 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Asks an RW member about the bytes of an object (I4). It prefers the member with the fewest
- * outstanding reads. If that one fails, it asks another. If it is slow, it asks one more at the
- * same time. Confined to the replication agent.
+ * Asks an RW member about the bytes of an object (I4). If it fails, it asks another. If it is slow,
+ * it asks one more at the same time. Confined to the replication agent.
  */
 public final class ReadRunner {
   /** Makes the request. The context names set, inode and epoch. */
@@ -82,38 +81,35 @@ public final class ReadRunner {
       nextRound();
       return;
     }
-    Member member = members.leastLoaded(view, tried);
-    if (member != null) {
-      ask(view, member);
-    } else if (outstanding == 0) {
+    if (!tryAsk(view) && outstanding == 0) {
       nextRound();
     }
   }
 
-  private void ask(SetView view, Member member) {
-    tried.add(member.id());
-    outstanding++;
+  /** False if no member is left. */
+  private boolean tryAsk(SetView view) {
     ObjectContext context =
         ObjectContext.newBuilder()
             .setSet(file.set())
             .setInode(file.inode())
             .setEpoch(view.config().epoch())
             .build();
+    Request request = question.request(context);
+    Member member = members.choose(view, tried, request.getReadObject());
+    if (member == null) {
+      return false;
+    }
+    tried.add(member.id());
+    outstanding++;
     members.read(
-        view,
-        member.id(),
-        question.request(context),
-        (reply, payload) -> session.run(() -> onReply(reply, payload)));
+        view, member.id(), request, (reply, payload) -> session.run(() -> onReply(reply, payload)));
     hedge = session.schedule(HEDGE_NS, this::maybeHedge);
+    return true;
   }
 
   private void maybeHedge() {
     if (!done && outstanding == 1) {
-      SetView view = configs.view(file.set());
-      Member other = members.leastLoaded(view, tried);
-      if (other != null) {
-        ask(view, other);
-      }
+      tryAsk(configs.view(file.set()));
     }
   }
 

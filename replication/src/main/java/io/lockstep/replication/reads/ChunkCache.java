@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
@@ -24,13 +25,19 @@ public final class ChunkCache {
    */
   record Key(Object file, long offset) {}
 
-  /** What a chunk was when this mount had this lease, and its bytes this version. Immutable. */
+  /**
+   * What a chunk was when this mount had this lease, and its bytes this version. Immutable but for
+   * its counter.
+   */
   static final class Chunk {
     final long lease;
     final long version;
 
     /** Up to the end of the file. Null if a piece was read, and the chunk was not fetched. */
     final byte @Nullable [] bytes;
+
+    /** How many pieces were read instead. */
+    final AtomicInteger misses = new AtomicInteger();
 
     Chunk(long lease, long version, byte @Nullable [] bytes) {
       this.lease = lease;
@@ -68,6 +75,10 @@ public final class ChunkCache {
   /** For the small files that were written last: compilers and git read them again at once. */
   public static ChunkCache forWrittenFiles() {
     return new ChunkCache(16 << 20, 4 << 10);
+  }
+
+  boolean hasRoomFor(long fileBytes) {
+    return fileBytes <= bytesMax;
   }
 
   @Nullable Chunk get(Key key) {

@@ -26,9 +26,8 @@ import org.jspecify.annotations.Nullable;
  * still has the same lease. If so, no other session has written meanwhile. In all other cases
  * {@link Read} does the work.
  *
- * <p>The second small read in a chunk fetches the whole chunk into the {@link ChunkCache}, and
- * later ones need no message. Waiting for the second one keeps that from costing anything where it
- * cannot help: in files that are far larger than the cache, or that change all the time.
+ * <p>Repeated small reads in a chunk fetch the whole chunk into the {@link ChunkCache}, and later
+ * ones need no message. The first one does not, because the file may change all the time.
  *
  * <p>A small file that this mount has written in one piece needs no message at all.
  *
@@ -130,10 +129,13 @@ final class QuickRead {
     }
     ChunkCache.Chunk kept = source.chunks().get(key);
     if (!isCurrent(kept, begun, version)) {
-      source.chunks().put(key, new ChunkCache.Chunk(begun.lease(), version, null));
-      return ask(begun, offset, count);
+      kept = new ChunkCache.Chunk(begun.lease(), version, null);
+      source.chunks().put(key, kept);
     }
     byte[] bytes = kept.bytes;
+    if (bytes == null && kept.misses.incrementAndGet() < missesToFetch()) {
+      return ask(begun, offset, count);
+    }
     if (bytes != null && inChunk + count <= bytes.length) {
       session.counters().add(Counters.Phase.READS_FROM_CHUNKS);
     } else {
@@ -144,6 +146,11 @@ final class QuickRead {
       source.chunks().put(key, new ChunkCache.Chunk(begun.lease(), version, bytes));
     }
     return Payload.of(ByteBuffer.wrap(bytes, inChunk, count));
+  }
+
+  /** In a file larger than the cache, two reads meet in a chunk by chance, and no third follows. */
+  private int missesToFetch() {
+    return source.chunks().hasRoomFor(source.buffer().size()) ? 2 : 4;
   }
 
   private byte @Nullable [] fetch(FileLease.ReadGrant begun, long offset, int count) {
@@ -165,11 +172,6 @@ final class QuickRead {
   private Payload ask(FileLease.ReadGrant begun, long offset, int count) {
     FileId file = source.lease().file();
     SetView view = source.members().configs().view(file.set());
-    boolean known = begun.epoch() <= view.config().epoch();
-    Member member = known ? source.members().leastLoaded(view, Set.of()) : null;
-    if (member == null) {
-      return null;
-    }
     ReadObject body =
         ReadObject.newBuilder()
             .setContext(
@@ -180,6 +182,11 @@ final class QuickRead {
             .setOffset(offset)
             .setLength(count)
             .build();
+    boolean known = begun.epoch() <= view.config().epoch();
+    Member member = known ? source.members().choose(view, Set.of(), body) : null;
+    if (member == null) {
+      return null;
+    }
     CompletableFuture<Answer> future = new CompletableFuture<>();
     source
         .members()

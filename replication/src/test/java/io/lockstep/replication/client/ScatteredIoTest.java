@@ -5,11 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.wire.message.Request.BodyCase;
+import java.util.Collections;
 import org.junit.jupiter.api.Test;
 
 /** How many messages small reads and writes at scattered places cost. */
 class ScatteredIoTest extends ClientCase {
   private static final int CHUNK = 128 << 10;
+  private static final long STRIPE = 64 << 20;
 
   private long readsOnMembers() {
     return cluster.members.stream()
@@ -55,6 +57,30 @@ class ScatteredIoTest extends ClientCase {
     assertThat(readsOnMembers()).isEqualTo(2 * 2);
     assertThat(file.read(CHUNK - 5, 10)).isEqualTo(text.substring(CHUNK - 5, CHUNK + 5));
     assertThat(file.read(text.length() - 5, 10)).isEqualTo("56789");
+  }
+
+  @Test
+  void inAFileLargerThanTheCacheTheFourthReadFetchesItsChunk() throws Outcome {
+    Opened file = openWith(cluster.mount(), "0123456789");
+    file.write(STRIPE, "end");
+    file.fsync();
+    for (int at = 0; at < 10; at++) {
+      assertThat(file.read(at, 1)).isEqualTo("" + at);
+    }
+    assertThat(readsOnMembers()).isEqualTo(4);
+  }
+
+  @Test
+  void streamChangesItsMemberOnlyWithTheStripe() throws Outcome {
+    Opened file = open(cluster.mount());
+    file.write(STRIPE + 2 * CHUNK, "end");
+    file.fsync();
+    for (long at = STRIPE - 3 * CHUNK; at < STRIPE + 2 * CHUNK; at += CHUNK) {
+      file.read(at, CHUNK);
+    }
+    assertThat(cluster.members)
+        .map(member -> Collections.frequency(member.log, BodyCase.READ_OBJECT))
+        .containsExactlyInAnyOrder(3, 2, 0);
   }
 
   /** Else the kernel would lose the pages of a file that is being read, every few seconds. */
