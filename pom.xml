@@ -347,6 +347,10 @@
             <argLine>${test.jvm} ${test.compiler} ${test.jvm.flags}</argLine>
             <!-- Classes that share a cluster come in the same order on every machine. -->
             <runOrder>alphabetical</runOrder>
+            <!-- As the launcher does, for commands that run inside the tests' JVM. -->
+            <environmentVariables>
+              <LOCKSTEP_HOME>${maven.multiModuleProjectDirectory}</LOCKSTEP_HOME>
+            </environmentVariables>
             <trimStackTrace>false</trimStackTrace>
             <systemPropertyVariables>
               <logback.configurationFile>${maven.multiModuleProjectDirectory}/config/logback-test.xml</logback.configurationFile>

@@ -25,7 +25,7 @@ import java.util.function.Consumer;
  * launcher and recorded, so that a later command finds it. Confined to its caller.
  */
 public final class LocalCluster {
-  private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(10);
+  private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(30);
   private static final long TERMINATE_NS = TimeUnit.SECONDS.toNanos(25);
   private static final long KILL_NS = TimeUnit.SECONDS.toNanos(5);
 

@@ -105,7 +105,6 @@ class BackupIT extends ClusterCase {
                   + target
                   + " | cut -d'\"' -f4");
       assertThat(Instant.parse(time)).isBetween(begun.minusSeconds(1200), begun);
-      storeBeyondQuota(doomed, live);
     }
     script(work, "mkdir into; setfacl -d -m u:999:rwx into");
     on(cluster, backup + "restore varied --path deep/er --into into --from " + target);
@@ -118,17 +117,6 @@ class BackupIT extends ClusterCase {
         .isEmpty();
     assertThat(script(restored, "sqlite3 db 'pragma integrity_check; select count(*) > 0 from t'"))
         .isEqualTo("ok\n1");
-  }
-
-  private void storeBeyondQuota(TestCluster doomed, Path live) throws Exception {
-    assertThat(doomed.ask("volume", "set", "varied", "--quota=1MiB").exitCode()).isZero();
-    script(
-        live,
-        """
-        dd if=/dev/zero of=young bs=1M count=2 2>&1 | grep 'quota exceeded'
-        python3 -c 'import mmap, os; m = mmap.mmap(os.open("sparse", os.O_RDWR), 0); m[:4] = b"kept"; m.flush()'
-        dd if=sparse iflag=direct bs=4K count=1 | grep -ac kept
-        """);
   }
 
   private void snapshotUnderSqlite(TestCluster doomed, Path live) throws Exception {

@@ -19,21 +19,18 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
-import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests that wrong input gets one clear line and exit code 1 or 2, and that nothing is started
  * half-way.
  */
+@SharedCluster
+@Order(SharedCluster.EARLY + 1) // It copies the directories of daemons, which are still small.
 class BadInputIT extends ClusterCase {
   /** The position of the version in an identity file, after "LSTP" and the kind of the file. */
   private static final int IDENTITY_VERSION_AT = 8;
-
-  @BeforeAll
-  static void start() throws Exception {
-    start("bad", 2);
-  }
 
   private static Path newDirectory(String name) throws Exception {
     return Files.createTempDirectory(cluster.top(), name);
@@ -58,22 +55,15 @@ class BadInputIT extends ClusterCase {
   @Test
   void unknownVolumeIsRefused() throws Exception {
     Path point = newDirectory("point");
-    refused(mount("nosuch", point), 1, "nosuch");
-    assertThat(MountTable.read().on(point)).isEmpty();
-    refused(cluster.lockstep("volume", "info", "nosuch"), 1, "nosuch");
-    refused(cluster.ask("volume", "check", "nosuch"), 1, "nosuch");
-    refused(cluster.ask("volume", "delete", "nosuch"), 1, "nosuch");
-  }
-
-  /**
-   * {@code --wait} waits for a master that does not answer, but not for a volume that is unknown.
-   */
-  @Test
-  void unknownVolumeIsRefusedWithoutWaiting() throws Exception {
-    Path point = newDirectory("point");
     long startNs = System.nanoTime();
     refused(cluster.lockstep("mount", "nosuch", point.toString(), "--wait=60"), 1, "nosuch");
-    assertThat(TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - startNs)).isLessThan(10);
+    assertThat(TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - startNs))
+        .as("--wait is for a master that does not answer")
+        .isLessThan(10);
+    assertThat(MountTable.read().on(point)).isEmpty();
+    refused(cluster.ask("volume", "info", "nosuch"), 1, "nosuch");
+    refused(cluster.ask("volume", "check", "nosuch"), 1, "nosuch");
+    refused(cluster.ask("volume", "delete", "nosuch"), 1, "nosuch");
   }
 
   /** The mount has a session of its own, which Ctrl-C does not reach. */
@@ -131,7 +121,7 @@ class BadInputIT extends ClusterCase {
 
   @Test
   void tooFewDaemonsForTheReplicasIsRefused() throws Exception {
-    refused(cluster.ask("volume", "create", "wide", "--replicas=5"), 1, "5", "2");
+    refused(cluster.ask("volume", "create", "wide", "--replicas=5"), 1, "5", "3");
     refused(cluster.ask("volume", "info", "wide"), 1, "wide");
   }
 
@@ -154,16 +144,15 @@ class BadInputIT extends ClusterCase {
 
   @Test
   void busyMountPointIsRefused() throws Exception {
-    Path point = cluster.mount("mount-busy", VOLUME);
+    Path point = mounted(TestCluster.MOUNT);
     refused(mount(VOLUME, point), 1, point.toString(), "already a mount point");
-    cluster.stop("mount-busy");
-    assertThat(MountTable.read().on(point)).isEmpty();
+    assertThat(point).isDirectory();
   }
 
   @Test
   void namesThatBreakLinesAreToldOnOneLine() throws Exception {
     refused(mount(VOLUME, Path.of("/none\nthere")), 1, "/none\\x0athere does not exist");
-    refused(cluster.lockstep("volume", "info", "a\nb"), 2, "a\\x0ab");
+    refused(cluster.ask("volume", "info", "a\nb"), 2, "a\\x0ab");
   }
 
   @Test
@@ -418,7 +407,7 @@ class BadInputIT extends ClusterCase {
     List<String> ports =
         TestCluster.shell("ss -H -ltnp")
             .lines()
-            .filter(line -> line.contains(process))
+            .filter(line -> line.contains(process) && !line.contains(SharedCluster.METRICS.host()))
             .map(line -> line.trim().split("\\s+", -1)[3].replaceFirst(".*:", ""))
             .toList();
     assertThat(ports).as("ports that the master listens on").containsExactly(address[1]);
@@ -428,9 +417,7 @@ class BadInputIT extends ClusterCase {
         .as(said.out() + said.err())
         .hasSize(RatisIntruder.ATTEMPTS * ports.size());
     assertThat(cluster.ask("cluster", "status").exitCode()).isZero();
-    cluster.stop(TestCluster.MASTER);
-    cluster.startMaster();
-    cluster.ready(TestCluster.MASTER);
+    cluster.restartMaster();
     cluster.eventually("all is well after a restart", 30, cluster::isClean);
   }
 
@@ -438,7 +425,7 @@ class BadInputIT extends ClusterCase {
   void wrongSecretIsRefused() throws Exception {
     Path secret = newDirectory("secret").resolve("secret");
     SecretFile.ensure(secret);
-    Said said = cluster.lockstep("cluster", "status", "--secret-file=" + secret);
+    Said said = cluster.ask("cluster", "status", "--secret-file=" + secret);
     refused(said, 1, "secret");
     refused(
         storage(newDirectory("data").resolve("s"), secret, cluster.directory().masterAddress()),
@@ -451,7 +438,7 @@ class BadInputIT extends ClusterCase {
   void masterThatIsNotThereIsReportedInTime() throws Exception {
     int port = new PortFile(newDirectory("port").resolve("port")).choose(ClusterDirectory.HOST);
     long startNs = System.nanoTime();
-    Said said = cluster.lockstep("cluster", "status", "--master=127.0.0.1:" + port);
+    Said said = cluster.ask("cluster", "status", "--master=127.0.0.1:" + port);
     refused(said, 1, "no master runs at 127.0.0.1:" + port, "repeat the command");
     assertThat(TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - startNs)).isLessThan(20);
   }
@@ -469,7 +456,7 @@ class BadInputIT extends ClusterCase {
       cluster.eventually(role + " logs the garbage", 10, () -> dropped(log) > before);
       assertThat(dropped(log) - before).as("lines for five of them in " + log).isEqualTo(1);
     }
-    assertThat(cluster.lockstep("volume", "check", VOLUME).exitCode()).isZero();
+    assertThat(cluster.ask("volume", "check", VOLUME).exitCode()).isZero();
   }
 
   /** Counts the log lines about dropped connections since the process started. */

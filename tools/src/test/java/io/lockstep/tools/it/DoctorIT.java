@@ -29,6 +29,8 @@ import org.junit.jupiter.api.TestMethodOrder;
  * {@link DoctorCuresIT} has more faults, and follows the advice.
  */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@SharedCluster
+@Order(SharedCluster.EARLY) // It expects a cluster in which nothing has gone wrong.
 class DoctorIT extends ClusterCase {
   /** Java needs these devices, and a mount needs /dev/fuse. */
   private static final String WITHOUT_FUSE =
@@ -45,14 +47,13 @@ class DoctorIT extends ClusterCase {
 
   @BeforeAll
   static void start() throws Exception {
-    start("doctor", 3);
-    here = cluster.mount(TestCluster.MOUNT, VOLUME);
-    there = cluster.mount(TestCluster.MOUNT + "-2", VOLUME);
+    here = mounted(TestCluster.MOUNT);
+    there = mounted("mount-b");
   }
 
   /** Returns what is found about a process, program or file. */
   private static List<JsonNode> about(String what) throws Exception {
-    Said said = cluster.lockstep("doctor", "--output=json");
+    Said said = cluster.ask("doctor", "--output=json");
     JsonNode found = said.json();
     assertThat(said.exitCode()).as(said.err()).isEqualTo(found.isEmpty() ? 0 : 1);
     return found
@@ -169,7 +170,7 @@ class DoctorIT extends ClusterCase {
 
   private static void mountDiesAndHangs() throws Exception {
     String mount = "the mount on " + there;
-    String role = TestCluster.MOUNT + "-2";
+    String role = "mount-b";
     cluster.freeze(role);
     finds(mount, "is not answering", "suspended", resume(role));
     cluster.resume(role);

@@ -42,7 +42,7 @@ class FileLocksIT extends ClusterCase {
 
   @BeforeAll
   void start() throws Exception {
-    here = mounted("mount-a");
+    here = mounted(TestCluster.MOUNT);
     there = mounted("mount-b");
   }
 

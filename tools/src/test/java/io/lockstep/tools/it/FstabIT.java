@@ -7,13 +7,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests mount(8) and umount(8) with a line in fstab. The helper and fstab are those of a private
  * mount namespace, so nothing of this machine changes.
  */
+@SharedCluster
 class FstabIT extends ClusterCase {
   private static final String SCRIPT =
       """
@@ -57,20 +57,15 @@ class FstabIT extends ClusterCase {
       wait $! || echo "exit code $?"
       """;
 
-  @BeforeAll
-  static void start() throws Exception {
-    start("fstab", 1);
-  }
-
   @Test
   void mountsADirectoryOfAVolumeOnceAndUmountReturnsWhenItIsWritten() throws Exception {
-    Path root = cluster.mount(TestCluster.MOUNT, VOLUME);
-    Files.createDirectories(root.resolve("a/b"));
-    Files.writeString(root.resolve("a/b/inside"), "here");
+    Path root = mounted(TestCluster.MOUNT);
+    Files.createDirectories(root.resolve("fstab/b"));
+    Files.writeString(root.resolve("fstab/b/inside"), "here");
     ClusterDirectory directory = cluster.directory();
     String masters = directory.masterAddress();
     // Two masters, as one has them in fstab. Both are the same here.
-    String source = masters + "," + masters + ":/" + VOLUME + "/a/b";
+    String source = masters + "," + masters + ":/" + VOLUME + "/fstab/b";
     Path point = Files.createDirectory(cluster.top().resolve("fstab-point"));
     Path fstab = cluster.top().resolve("fstab");
     Files.writeString(
@@ -102,11 +97,13 @@ class FstabIT extends ClusterCase {
             "inside",
             "unmounted",
             "ended");
-    assertThat(Files.readString(root.resolve("a/b/written"))).isEqualTo("new\n");
+    assertThat(Files.readString(root.resolve("fstab/b/written"))).isEqualTo("new\n");
   }
 
   @Test
   void lastUmountReportsALossWhicheverHomeAndPathTheMountHad() throws Exception {
+    // Other tests must not wait for a lease of the killed mount on the root.
+    Files.createDirectory(mounted(TestCluster.MOUNT).resolve("killed"));
     TestCluster.Said said =
         TestCluster.runProgram(
             Map.of(),
@@ -120,7 +117,7 @@ class FstabIT extends ClusterCase {
                 "sh",
                 TestCluster.launcher().toString(),
                 cluster.top().toString(),
-                cluster.directory().masterAddress() + ":" + VOLUME,
+                cluster.directory().masterAddress() + ":" + VOLUME + "/killed",
                 cluster.directory().secretFile().toString()));
 
     assertThat(said.out())

@@ -29,7 +29,7 @@ class FsxIT extends ClusterCase {
 
   @BeforeAll
   static void start() throws Exception {
-    here = mounted("mount-a");
+    here = mounted(TestCluster.MOUNT);
     there = mounted("mount-b");
   }
 

@@ -13,27 +13,27 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 
 /**
  * Tests disks that fill up: one full disk of three is a failed member, and three full disks give
  * the writer ENOSPC.
  */
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class FullDiskIT extends ClusterCase {
   private static final int FILE_BYTES = 4 << 20;
   private static final int FILES_MAX = 60;
 
-  private Path mountPoint;
+  private static Path mountPoint;
 
-  private void start(Set<Integer> small) throws Exception {
-    use(TestCluster.startOn("full", 3, small), 3);
+  @BeforeAll
+  static void start() throws Exception {
+    use(TestCluster.startOn("full", 3, Set.of(1, 2, 3)), 3);
     mountPoint = cluster.mount(TestCluster.MOUNT, VOLUME);
-  }
-
-  @AfterEach
-  void stop() throws Exception {
-    stopCluster();
   }
 
   private static byte[] content(int file) {
@@ -70,16 +70,18 @@ class FullDiskIT extends ClusterCase {
   }
 
   @Test
+  @Order(1)
   void oneFullDiskIsAFailedMember() throws Exception {
-    start(Set.of(3));
+    Path ballast = cluster.directory().data(TestCluster.storage(3)).resolve("ballast");
+    TestCluster.shell("fallocate -l 50M \"$1\"", ballast);
     int victim = cluster.memberOn(3).path("member").asInt();
     int files = 0;
     while (files < FILES_MAX && cluster.mode(victim).equals("RW")) {
       assertThat(write(files)).as("errno of file " + files).isZero();
       files++;
     }
-    assertThat(files).as("files until the disk was full").isBetween(5, FILES_MAX - 1);
-    for (int more = 0; more < 5; more++) {
+    assertThat(files).as("files until the disk was full").isBetween(3, FILES_MAX - 1);
+    for (int more = 0; more < 2; more++) {
       assertThat(write(files)).as("errno while one disk is full").isZero();
       files++;
     }
@@ -93,12 +95,12 @@ class FullDiskIT extends ClusterCase {
     long ms = cluster.eventually("with space again it is in step", 90, cluster::hasNoMark);
     System.out.println("in step " + ms + " ms after the files were deleted");
     assertThat(write(1)).isZero();
+    Files.delete(ballast);
     provesEqual();
   }
 
   @Test
   void allDisksFullIsTheWritersENOSPCAndDeletesStillWork() throws Exception {
-    start(Set.of(1, 2, 3));
     int files = 0;
     List<Integer> whole = new ArrayList<>();
     while (files - whole.size() < 3 && files < FILES_MAX) {

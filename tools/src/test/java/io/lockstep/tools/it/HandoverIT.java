@@ -182,11 +182,18 @@ class HandoverIT extends ClusterCase {
 
   @Test
   @Order(3)
-  void forcedUnmountEndsTheKeeperToo() throws Exception {
-    Said said = TestCluster.run(Map.of(), List.of("umount", "--force", here.toString()));
-    assertThat(said.exitCode()).as(said.err()).isZero();
-    assertThat(mount.hasEnded()).isTrue();
-    assertThat(new MountPoint(here).isThere()).isFalse();
+  void lazilyUnmountedMountEndsWithItsLastUser() throws Exception {
+    int fd = open(here.resolve("late"));
+    try {
+      Said said = TestCluster.run(Map.of(), List.of("umount", "--lazy", here.toString()));
+      assertThat(said.exitCode()).as(said.err()).isZero();
+      assertThat(new MountPoint(here).isThere()).isFalse();
+      write(fd, "after the unmount");
+    } finally {
+      Posix.C.close(fd);
+    }
+    cluster.eventually("the mount and its keeper end", 35, mount::hasEnded);
+    assertThat(there.resolve("late")).hasContent("after the unmount");
   }
 
   /** As {@code quickstart stop} does, which may not know the newest process. */
@@ -201,19 +208,12 @@ class HandoverIT extends ClusterCase {
 
   @Test
   @Order(5)
-  void lazilyUnmountedMountEndsWithItsLastUser() throws Exception {
+  void forcedUnmountEndsTheKeeperToo() throws Exception {
     mount = new KeptMount(cluster, HERE, "handover");
-    int fd = open(here.resolve("late"));
-    try {
-      Said said = TestCluster.run(Map.of(), List.of("umount", "--lazy", here.toString()));
-      assertThat(said.exitCode()).as(said.err()).isZero();
-      assertThat(new MountPoint(here).isThere()).isFalse();
-      write(fd, "after the unmount");
-    } finally {
-      Posix.C.close(fd);
-    }
-    cluster.eventually("the mount and its keeper end", 35, mount::hasEnded);
-    assertThat(there.resolve("late")).hasContent("after the unmount");
+    Said said = TestCluster.run(Map.of(), List.of("umount", "--force", here.toString()));
+    assertThat(said.exitCode()).as(said.err()).isZero();
+    assertThat(mount.hasEnded()).isTrue();
+    assertThat(new MountPoint(here).isThere()).isFalse();
   }
 
   @Test

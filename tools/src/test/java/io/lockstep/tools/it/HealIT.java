@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.lockstep.tools.it.TestCluster.Said;
-import io.lockstep.wire.HostPort;
 import java.io.IOException;
 import java.net.Socket;
 import java.nio.file.Path;
@@ -14,6 +13,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
@@ -23,6 +23,8 @@ import org.junit.jupiter.api.TestInstance;
  * into step.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@SharedCluster
+@Order(SharedCluster.EARLY + 2) // Each heal and check would grow with the files of other classes.
 class HealIT extends ClusterCase {
   /** The bound of docs/protocol.md: after a kill, work goes on within 1 s; plus 5 s. */
   private static final long KILL_STALL_MS_MAX = 6_000;
@@ -30,18 +32,11 @@ class HealIT extends ClusterCase {
   /** Calls to a frozen daemon time out after 4 s, and then its member turns ERR; plus 5 s. */
   private static final long FREEZE_STALL_MS_MAX = 10_000;
 
-  private static final long PID = ProcessHandle.current().pid();
-
-  /** Each run has its own loopback address, and the kernel does not hand out these ports. */
-  private static final HostPort METRICS =
-      new HostPort("127.17." + (PID / 256 % 256) + "." + (PID % 256), 19_400);
-
   private Path mountPoint;
 
   @BeforeAll
   void start() throws Exception {
-    use(TestCluster.startWithMetrics("heal", 3, METRICS.toString()), 3);
-    mountPoint = cluster.mount(TestCluster.MOUNT, VOLUME);
+    mountPoint = mounted(TestCluster.MOUNT);
   }
 
   @Test
@@ -69,7 +64,7 @@ class HealIT extends ClusterCase {
    * cannot be asked.
    */
   private void listsWhatItMissed(String name) throws Exception {
-    Said said = cluster.lockstep("heal", "list", VOLUME, "--output=json");
+    Said said = cluster.ask("heal", "list", VOLUME, "--output=json");
     assertThat(said.exitCode()).isEqualTo(1);
     assertThat(said.err()).contains("not listed: " + name);
     Set<Integer> tellers = new HashSet<>();
@@ -117,7 +112,8 @@ class HealIT extends ClusterCase {
         path + " has " + pattern,
         60,
         () -> {
-          try (Socket socket = new Socket(METRICS.host(), METRICS.port() + distance)) {
+          try (Socket socket =
+              new Socket(SharedCluster.METRICS.host(), SharedCluster.METRICS.port() + distance)) {
             socket.setSoTimeout(60_000);
             socket.getOutputStream().write(("GET " + path + " HTTP/1.0\r\n\r\n").getBytes(UTF_8));
             String page = new String(socket.getInputStream().readAllBytes(), UTF_8);

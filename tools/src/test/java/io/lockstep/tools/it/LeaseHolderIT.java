@@ -34,6 +34,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInfo;
 
@@ -41,7 +42,12 @@ import org.junit.jupiter.api.TestInfo;
  * Tests what happens to the exclusive lease of a file when its holder is busy, stopped or dead.
  * Other mounts wait no longer than the lease lives, and late writes of the holder reach no replica.
  */
+@SharedCluster
+@Order(SharedCluster.EARLY + 4) // It searches all files of the daemons.
 class LeaseHolderIT extends ClusterCase {
+  private static final String HOLDER = "mount-holder";
+  private static final String RIVAL = "mount-rival";
+
   /** The mount releases a lease that has not been used for a second. */
   private static final String IDLE = "lease-idle=1";
 
@@ -78,15 +84,16 @@ class LeaseHolderIT extends ClusterCase {
 
   @BeforeAll
   static void start() throws Exception {
-    start("holder", 3);
-    here = cluster.mount("mount-a", VOLUME, IDLE);
-    there = cluster.mount("mount-b", VOLUME, IDLE);
-    third = cluster.mount("mount-c", VOLUME, IDLE);
+    here = cluster.mount(HOLDER, VOLUME, IDLE);
+    there = cluster.mount(RIVAL, VOLUME, IDLE);
+    third = mounted("mount-b");
   }
 
   @AfterAll
-  static void endWaits() {
+  static void end() throws Exception {
     waits.shutdownNow();
+    cluster.stop(HOLDER);
+    cluster.stop(RIVAL);
   }
 
   @BeforeEach
@@ -154,7 +161,7 @@ class LeaseHolderIT extends ClusterCase {
       assertThat(said.exitCode()).as(said.out() + said.err()).isZero();
     }
     int readers = 0;
-    for (JsonNode mount : json("lock", "dump").path("mounts")) {
+    for (JsonNode mount : ownMounts()) {
       JsonNode counters = mount.path("counters");
       System.out.println(name + ": " + counters);
       assertThat(counters.path("late_drops").asInt(-1)).isZero();
@@ -202,7 +209,7 @@ class LeaseHolderIT extends ClusterCase {
 
   private static int lateDrops() throws Exception {
     int count = 0;
-    for (JsonNode mount : json("lock", "dump").path("mounts")) {
+    for (JsonNode mount : ownMounts()) {
       count += mount.path("counters").path("late_drops").asInt();
     }
     return count;
@@ -236,7 +243,7 @@ class LeaseHolderIT extends ClusterCase {
   private static void provesNoStaleLease() throws Exception {
     Set<String> listed = leases();
     Set<String> held = new HashSet<>();
-    for (JsonNode mount : json("lock", "dump").path("mounts")) {
+    for (JsonNode mount : ownMounts()) {
       assertThat(mount.path("problem").asText()).as(mount.toString()).isEmpty();
       for (JsonNode lock : mount.path("locks")) {
         boolean owned = !lock.path("owners").isEmpty();
@@ -258,10 +265,19 @@ class LeaseHolderIT extends ClusterCase {
     System.out.println("no lease is left after " + ms + " ms");
   }
 
+  /** False for a row about a mount that other classes share. It keeps its leases for longer. */
+  private static boolean isOwn(JsonNode row) {
+    return !row.toString().matches(".*/mount(-b)?-point.*");
+  }
+
+  private static List<JsonNode> ownMounts() throws Exception {
+    return json("lock", "dump").path("mounts").valueStream().filter(LeaseHolderIT::isOwn).toList();
+  }
+
   private static Set<String> leases() throws Exception {
     Set<String> leases = new HashSet<>();
     for (JsonNode row : json("lock", "list").path("leases")) {
-      if (row.path("mode").asText().equals("EXCLUSIVE")) {
+      if (isOwn(row) && row.path("mode").asText().equals("EXCLUSIVE")) {
         leases.add(row.path("session").asText() + "/" + row.path("lease").asText());
       }
     }
@@ -328,7 +344,7 @@ class LeaseHolderIT extends ClusterCase {
     waited("writer", ms);
     waited("creator of a file in its directory", changed.get(60, TimeUnit.SECONDS));
 
-    cluster.resume("mount-a");
+    cluster.resume(HOLDER);
     cluster.eventually("the mount that woke up sees the new name", 30, () -> seesNewName());
     long toldMs = timed(() -> toldOnce(first));
     toldOnce(second);
@@ -346,7 +362,7 @@ class LeaseHolderIT extends ClusterCase {
     assertThat(holds(other)).as("the search finds what is there").isTrue();
   }
 
-  /** Makes mount-a keep the names of the test's directory. */
+  /** Makes the holder keep the names of the test's directory. */
   private void leaseDirectory() throws IOException {
     Files.createDirectory(newIn(here).getParent());
     assertThat(newIn(here)).doesNotExist();
@@ -393,12 +409,12 @@ class LeaseHolderIT extends ClusterCase {
     for (int i = 0; i < TRIES; i++) {
       byte[] late = marked("late" + i);
       Posix.pwrite(fd, late, 0);
-      cluster.freeze("mount-a");
+      cluster.freeze(HOLDER);
       if (!holds(late)) {
         return late;
       }
       // The mount has sent the bytes already, so this tries again with others.
-      cluster.resume("mount-a");
+      cluster.resume(HOLDER);
       Posix.pwrite(fd, marked("base"), 0);
       check("fsync", C.fsync(fd));
     }
@@ -468,7 +484,7 @@ class LeaseHolderIT extends ClusterCase {
     // The holder writes under its exclusive lease again, which leaves a mark on the members.
     Posix.pwrite(fd, marked("again"), 8192);
     unpack(here.resolve(name + "-unpacked"));
-    cluster.kill("mount-a");
+    cluster.kill(HOLDER);
     assertThatThrownBy(lock::close).isInstanceOf(IOException.class);
     C.close(fd);
     Future<Long> locked = waits.submit(() -> timed(() -> lock(there).close()));
@@ -484,7 +500,7 @@ class LeaseHolderIT extends ClusterCase {
     // Before the check, which would recall a lease that its holder does not know of.
     provesNoStaleLease();
     provesEqual();
-    here = cluster.mount("mount-a", VOLUME, IDLE);
+    here = cluster.mount(HOLDER, VOLUME, IDLE);
     assertThat(Files.readAllBytes(here.resolve(name))).startsWith(base);
   }
 

@@ -27,7 +27,7 @@ class LinuxFeaturesIT extends ClusterCase {
   static void start() throws Exception {
     local = Files.createDirectory(cluster.top().resolve("linux"));
     Files.createSymbolicLink(
-        local.resolve("a"), Files.createDirectory(mounted("mount-a").resolve("linux")));
+        local.resolve("a"), Files.createDirectory(mounted(TestCluster.MOUNT).resolve("linux")));
     Files.createSymbolicLink(local.resolve("b"), mounted("mount-b").resolve("linux"));
   }
 

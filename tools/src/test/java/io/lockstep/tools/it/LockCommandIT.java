@@ -19,18 +19,20 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 
 /** Tests {@code lockstep lock list|dump|clear} on two real mounts. */
+@SharedCluster
+@Order(SharedCluster.EARLY + 3) // It counts the mounts.
 class LockCommandIT extends ClusterCase {
   private Path here;
   private Path there;
 
   @BeforeEach
   void start() throws Exception {
-    start("lock", 1);
-    here = cluster.mount(TestCluster.MOUNT + "-1", VOLUME);
-    there = cluster.mount(TestCluster.MOUNT + "-2", VOLUME);
+    here = mounted(TestCluster.MOUNT);
+    there = mounted("mount-b");
   }
 
   private static void write(FileChannel to, String text) throws IOException {
@@ -76,15 +78,15 @@ class LockCommandIT extends ClusterCase {
 
   @Test
   void listDumpAndClearOfWhatAMountHolds() throws Exception {
-    try (FileChannel open = open(here, "file");
-        FileChannel locked = open(here, "locked");
-        FileChannel other = open(there, "locked")) {
+    try (FileChannel open = open(here, "leased");
+        FileChannel locked = open(here, "cleared");
+        FileChannel other = open(there, "cleared")) {
       assertThat(locked.lock(0, 1, false)).isNotNull();
       assertThat(other.tryLock(0, 1, false)).isNull();
       boolean leaseCleared;
       Busy busy = new Busy(open);
       try {
-        long inode = (long) Files.getAttribute(here.resolve("file"), "unix:ino");
+        long inode = (long) Files.getAttribute(here.resolve("leased"), "unix:ino");
         JsonNode lease = shownOnBothSides(inode);
         JsonNode directories = json("lock", "list", "--output=json").path("directories");
         assertThat(has(directories, lease.path("session"))).as("%s", directories).isTrue();
@@ -93,7 +95,7 @@ class LockCommandIT extends ClusterCase {
         assertThat(exclusive(cleared.path("leases"), inode).path("lease"))
             .isEqualTo(lease.path("lease"));
         assertThat(has(cleared.path("directories"), lease.path("session"))).isTrue();
-        long lockedInode = (long) Files.getAttribute(here.resolve("locked"), "unix:ino");
+        long lockedInode = (long) Files.getAttribute(here.resolve("cleared"), "unix:ino");
         leaseCleared = !of(cleared.path("leases"), lockedInode).isEmpty();
         cluster.eventually("the descriptor is told", 10, () -> busy.failure.get() != null);
         assertThat(busy.failure.get()).hasMessageContaining("Input/output error");
@@ -104,7 +106,7 @@ class LockCommandIT extends ClusterCase {
       write(open, "kept");
       open.force(true);
     }
-    assertThat(Files.readString(there.resolve("file"))).isEqualTo("kept");
+    assertThat(Files.readString(there.resolve("leased"))).isEqualTo("kept");
     for (JsonNode row : json("lock", "list", "--output=json").path("leases")) {
       assertThat(row.path("state").asText()).isNotEqualTo("SETTLING");
     }
@@ -162,10 +164,9 @@ class LockCommandIT extends ClusterCase {
   private JsonNode shownOnBothSides(long inode) throws Exception {
     JsonNode lease = exclusive(json("lock", "list", "--output=json").path("leases"), inode);
     assertThat(lease.path("mountPoint").asText()).isEqualTo(here.toString());
-    assertThat(lease.path("pid").asLong())
-        .isEqualTo(cluster.process(TestCluster.MOUNT + "-1").pid());
+    assertThat(lease.path("pid").asLong()).isEqualTo(cluster.process(TestCluster.MOUNT).pid());
     assertThat(lease.path("volume").asText()).isEqualTo("demo");
-    assertThat(lease.path("file").asText()).isEqualTo("/file");
+    assertThat(lease.path("file").asText()).isEqualTo("/leased");
     assertThat(lease.path("owners").asInt()).isEqualTo(1);
     assertThat(lease.path("token").asText()).isNotEqualTo("0.0");
 
@@ -186,7 +187,7 @@ class LockCommandIT extends ClusterCase {
             .isTrue();
       }
     }
-    assertThat(cluster.lockstep("lock", "dump").out()).contains("FILE", "/file", here.toString());
+    assertThat(cluster.ask("lock", "dump").out()).contains("FILE", "/leased", here.toString());
     return lease;
   }
 }

@@ -46,7 +46,7 @@ class MachinesIT {
     for (int machine = 2; machine <= 3; machine++) {
       machines.succeed(machine, joinWords());
     }
-    for (int machine = 1; machine <= 3; machine++) {
+    for (int machine : List.of(1, 3)) {
       machines.succeed(machine, "mount", "demo", demo(machine).toString());
     }
   }
@@ -98,6 +98,7 @@ class MachinesIT {
   @Tag("soak")
   @Order(2)
   void workGoesOnWhateverHappensToOneMachine() throws Exception {
+    machines.succeed(2, "mount", "demo", demo(2).toString());
     Path secret = machines.home(1, ".lockstep").resolve("machine").resolve("secret");
     ClusterAddress cluster =
         new ClusterAddress(
@@ -189,6 +190,6 @@ class MachinesIT {
         .doesNotContain("no vote");
     assertThat(machines.succeed(1, "volume", "check", "demo")).contains("EQUAL");
     assertThat(machines.succeed(1, "storage", "list")).doesNotContain(Machines.address(3));
-    assertThat(demo(2).resolve("greeting")).hasContent("hello");
+    assertThat(demo(1).resolve("greeting")).hasContent("hello");
   }
 }

@@ -20,6 +20,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests real mounts that answer changes of names themselves (P18). */
+@SharedCluster
 class NamesBehindIT extends ClusterCase {
   private static final int KILLS = Integer.getInteger("behind.kills", 1);
 
@@ -57,12 +58,11 @@ class NamesBehindIT extends ClusterCase {
 
   @BeforeAll
   static void start() throws Exception {
-    start("behind", 2);
     tree = TarTree.make(cluster.top());
     byte[] whole = Files.readAllBytes(tree.archive());
     halfArchive =
         Files.write(cluster.top().resolve("half.tar"), Arrays.copyOf(whole, whole.length / 2));
-    other = cluster.mount("mount-other", VOLUME);
+    other = mounted("mount-b");
   }
 
   /** All mounts are killed first, so that their sessions run out together. */
@@ -131,10 +131,11 @@ class NamesBehindIT extends ClusterCase {
 
   @Test
   void twoMountsUnpackSideBySideAndEachSeesAllThatHasReturned() throws Exception {
-    Path first = cluster.mount("mount-first", VOLUME);
+    Path first = mounted(TestCluster.MOUNT);
     Files.createDirectories(first.resolve("both/a"));
     Files.createDirectories(first.resolve("both/b"));
     String sessions = sessions();
+    List<JsonNode> before = changesBehind();
     Threads threads = new Threads();
     threads.start("a", () -> unpackAndWatch(first.resolve("both/a"), other.resolve("both/a")));
     threads.start("b", () -> unpackAndWatch(other.resolve("both/b"), first.resolve("both/b")));
@@ -145,18 +146,22 @@ class NamesBehindIT extends ClusterCase {
         other.resolve("both/a"),
         first.resolve("both/b"));
     TestCluster.shell("rm -r \"$1\"/both/a/tree && test ! -e \"$2\"/both/a/tree", first, other);
-    List<JsonNode> behind =
-        cluster.ask("lock", "dump", "--output=json").json().findValues("changes_behind");
-    assertThat(behind).hasSize(2).allMatch(count -> count.asLong() > tree.order().size() / 2);
+    List<JsonNode> after = changesBehind();
+    for (int mount = 0; mount < 2; mount++) {
+      assertThat(after.get(mount).asLong() - before.get(mount).asLong())
+          .isGreaterThan(tree.order().size() / 2);
+    }
     assertThat(sessions()).as("no session has ended").isEqualTo(sessions);
-    Said umount = TestCluster.run(Map.of(), List.of("umount", first.toString()));
-    assertThat(umount.exitCode()).as(umount.err()).isZero();
+  }
+
+  private static List<JsonNode> changesBehind() throws IOException {
+    return cluster.ask("lock", "dump", "--output=json").json().findValues("changes_behind");
   }
 
   /** Each mount copies sources, and builds those of the other, in one directory and in two. */
   @Test
   void rsyncMakeLsAndFindAreRightOnTwoMountsAtOnce() throws Exception {
-    Path one = cluster.mount("mount-builder", VOLUME);
+    Path one = mounted(TestCluster.MOUNT);
     Files.createDirectories(one.resolve("build/same"));
     Files.writeString(one.resolve("build/Makefile"), MAKEFILE);
     Path here = one.resolve("build");
@@ -174,8 +179,6 @@ class NamesBehindIT extends ClusterCase {
     assertThat(shellIn(there, "make WHO=a")).isEqualToIgnoringNewLines("cp same/a3 same/a3.o");
     assertThat(here.resolve("same/a3.o")).content().endsWith("more\n");
     assertThat(sessions()).as("no session has ended").isEqualTo(sessions);
-    Said umount = TestCluster.run(Map.of(), List.of("umount", one.toString()));
-    assertThat(umount.exitCode()).as(umount.err()).isZero();
   }
 
   private static String shellIn(Path directory, String script) throws IOException {
@@ -232,9 +235,9 @@ class NamesBehindIT extends ClusterCase {
   /** The sessions of the two mounts that are not killed. */
   private static String sessions() throws Exception {
     List<String> found = new ArrayList<>();
-    Said status = cluster.lockstep("cluster", "status", "--output=json");
+    Said status = cluster.ask("cluster", "status", "--output=json");
     for (JsonNode session : status.json().path("mounts")) {
-      if (!session.toString().contains("killed")) {
+      if (session.toString().matches(".*/mount(-b)?-point.*")) {
         found.add(session.path("session").asText());
       }
     }

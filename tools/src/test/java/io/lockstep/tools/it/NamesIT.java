@@ -53,7 +53,7 @@ class NamesIT extends ClusterCase {
 
   @BeforeAll
   void start() throws Exception {
-    here = mounted("mount-a");
+    here = mounted(TestCluster.MOUNT);
     there = mounted("mount-b");
   }
 
@@ -80,7 +80,7 @@ class NamesIT extends ClusterCase {
   }
 
   private static String lockdTerm() throws Exception {
-    String status = cluster.lockstep("cluster", "status").out();
+    String status = cluster.ask("cluster", "status").out();
     Matcher term = Pattern.compile("lockd term [0-9]+").matcher(status);
     assertThat(term.find()).as(status).isTrue();
     return term.group();
@@ -163,6 +163,17 @@ class NamesIT extends ClusterCase {
       Files.delete(moved);
       Files.createDirectory(deep);
     }
+  }
+
+  @Test
+  void listingLendsNothing() throws Exception {
+    script(there.resolve(top), "mkfifo changed moved");
+    Path directory = here.resolve(top);
+    // Until 50 ms after a recall, a listing has no lease, and tells the kernel only names.
+    assertThat(script(directory, "sleep 0.1; ls")).isEqualTo("changed\nmoved");
+    script(there.resolve(top), "chmod 604 changed; mv moved elsewhere");
+    assertThat(Posix.stat(directory + "/changed").mode() & 0777).isEqualTo(0604);
+    assertThat(directory.resolve("moved")).doesNotExist();
   }
 
   /** Waits until a walk along the path does not put this thread to sleep. */

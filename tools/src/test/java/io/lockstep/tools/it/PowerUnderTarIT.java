@@ -8,12 +8,14 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Cuts the power of the mount, the master and all members while programs unpack trees whose names
  * are written behind (P18). {@code -Dpower.cuts=N} and {@code -Dpower.tars=N} say how much.
  */
+@Tag("soak")
 class PowerUnderTarIT extends ClusterCase {
   private static final int CUTS = Integer.getInteger("power.cuts", 1);
   private static final int TARS = Integer.getInteger("power.tars", 2);

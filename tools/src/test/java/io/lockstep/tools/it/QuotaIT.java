@@ -40,11 +40,13 @@ class QuotaIT extends ClusterCase {
         put of=big count=10
         refused put of=sparse count=20
         put of=sparse seek=1000 count=1
+        python3 -c 'import mmap, os; m = mmap.mmap(os.open("sparse", os.O_RDWR), 0); m[2 << 20] = 107; m.flush()'
+        dd if=sparse iflag=direct bs=4K skip=512 count=1 | grep -ac ^k
         refused fallocate -l 1M reserved
         refused touch {1..40}
         test $(ls | wc -l) = 20
         """);
-    TestCluster.Said doctor = cluster.lockstep("doctor");
+    TestCluster.Said doctor = cluster.ask("doctor");
     assertThat(doctor.out()).as(doctor.err()).contains("the quota of volume limited", "20 of 20");
 
     assertThat(cluster.ask("snapshot", "create", LIMITED, "full").exitCode()).isZero();

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(value = 5, unit = TimeUnit.MINUTES)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @SharedCluster
-@Order(Integer.MAX_VALUE) // Last, because a long run replaces the storage daemons.
+@Order(Integer.MAX_VALUE - 1) // Late, because a long run replaces the storage daemons.
 class SnapshotIT extends ClusterCase {
   private static final int FILES = 20;
   private static final int MIB = 1 << 20;
@@ -46,7 +46,7 @@ class SnapshotIT extends ClusterCase {
 
   @BeforeAll
   static void start() throws Exception {
-    here = mounted("mount-a");
+    here = mounted(TestCluster.MOUNT);
     there = mounted("mount-b");
   }
 
@@ -317,7 +317,7 @@ class SnapshotIT extends ClusterCase {
         "the session ends",
         60,
         () -> {
-          String status = cluster.lockstep("cluster", "status").out();
+          String status = cluster.ask("cluster", "status").out();
           return status.contains(VOLUME) && !status.contains(mount + "-point");
         });
   }

@@ -33,7 +33,7 @@ class SparseFilesIT extends ClusterCase {
 
   @BeforeAll
   static void start() throws Exception {
-    here = mounted("mount-a");
+    here = mounted(TestCluster.MOUNT);
     there = mounted("mount-b");
   }
 
@@ -144,7 +144,7 @@ class SparseFilesIT extends ClusterCase {
   }
 
   private static long capacityBytes() throws Exception {
-    JsonNode status = cluster.lockstep("cluster", "status", "--output=json").json();
+    JsonNode status = cluster.ask("cluster", "status", "--output=json").json();
     return status.path("daemons").path(0).path("capacityBytes").asLong();
   }
 }

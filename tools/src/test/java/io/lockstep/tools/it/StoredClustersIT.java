@@ -129,14 +129,12 @@ class StoredClustersIT extends ClusterCase {
     for (Map.Entry<String, JsonNode> released :
         new ObjectMapper().readTree(expected.resolve(file).toFile()).properties()) {
       String[] words = (released.getKey() + " --output=json").split(" ");
-      boolean needsLauncher = Set.of("quickstart", "cluster", "doctor").contains(words[0]);
       Awaitility.await()
           .atMost(30, TimeUnit.SECONDS)
           .pollDelay(Duration.ZERO)
           .untilAsserted(
               () -> {
-                TestCluster.Said said =
-                    needsLauncher ? cluster.lockstep(words) : cluster.ask(words);
+                TestCluster.Said said = cluster.ask(words);
                 Set<String> missing = keys("", released.getValue());
                 missing.removeAll(keys("", said.json()));
                 // A counter of lockd appears with its first event.

@@ -42,7 +42,7 @@ class TwoMountsIT extends ClusterCase {
 
   @BeforeAll
   static void start() throws Exception {
-    here = mounted("mount-a");
+    here = mounted(TestCluster.MOUNT);
     there = mounted("mount-b");
     third = mounted("mount-c");
   }

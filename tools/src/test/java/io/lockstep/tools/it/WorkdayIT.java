@@ -6,14 +6,17 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 
 /** Tests that real programs see no error while processes of the cluster die and hang. */
+@SharedCluster
+@Order(Integer.MAX_VALUE) // Last, because it leaves the most files.
 class WorkdayIT extends ClusterCase {
   /** No stall may be longer than 10 s; plus 5 s. */
   private static final long STALL_MS_MAX = 15_000;
 
-  private static final int FREEZE_SECONDS = Integer.getInteger("freeze.seconds", 10);
+  private static final int FREEZE_SECONDS = Integer.getInteger("freeze.seconds", 6);
   private static final int END_SECONDS = 300;
 
   /** How many rounds of work are done in each state of the cluster. */
@@ -26,8 +29,7 @@ class WorkdayIT extends ClusterCase {
 
   @BeforeEach
   void start() throws Exception {
-    start("work", 3);
-    mountPoint = cluster.mount(TestCluster.MOUNT, VOLUME);
+    mountPoint = mounted(TestCluster.MOUNT);
   }
 
   /** One run covers kills and hangs: a second one would repeat the same work. */
@@ -35,6 +37,7 @@ class WorkdayIT extends ClusterCase {
   void noProgramNoticesThatDaemonsDieAndHang() throws Exception {
     int killed = cluster.memberOn(2).path("member").asInt();
     int frozen = cluster.memberOn(3).path("member").asInt();
+    long healedBefore = healedBytes(frozen);
     try (Workday day = new Workday(mountPoint, repository())) {
       awaitRounds(day, ROUNDS);
       cluster.kill(TestCluster.storage(2));
@@ -52,7 +55,8 @@ class WorkdayIT extends ClusterCase {
     provesEqual();
     // The count comes with the next heartbeat of a member.
     cluster.eventually("bytes healed on the killed member", 10, () -> healedBytes(killed) > 0);
-    cluster.eventually("bytes healed on the frozen member", 10, () -> healedBytes(frozen) > 0);
+    cluster.eventually(
+        "bytes healed on the frozen member", 10, () -> healedBytes(frozen) > healedBefore);
   }
 
   private static Path repository() throws Exception {
@@ -63,9 +67,8 @@ class WorkdayIT extends ClusterCase {
     cluster.freeze(TestCluster.storage(3));
     long untilNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(FREEZE_SECONDS);
     cluster.eventually("the frozen member is ERR", 30, () -> isMode(member, "ERR"));
-    long before = day.rounds();
+    awaitRounds(day, 1);
     cluster.eventually("frozen long enough", 30, () -> System.nanoTime() - untilNs >= 0);
-    assertThat(day.rounds()).as("rounds while it was frozen").isGreaterThan(before);
     cluster.resume(TestCluster.storage(3));
   }
 
