@@ -128,6 +128,7 @@ public final class TransactionRunner {
         send.member(),
         message.request(send.epoch(), send.absent()),
         payload,
+        message::hasLostItsLease,
         reply -> onReply(send, reply));
   }
 

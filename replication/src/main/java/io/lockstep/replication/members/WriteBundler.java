@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
@@ -21,7 +22,7 @@ import java.util.function.Consumer;
  * for a timer. No request overtakes an earlier one to the same member.
  *
  * <p>A daemon of an older version refuses each bundle, and then gets its writes one by one. That is
- * a retry like any other: late, and fenced by token and epoch.
+ * a retry like any other: it needs a valid lease (P13).
  *
  * <p>Confined to the replication agent.
  */
@@ -34,7 +35,8 @@ final class WriteBundler {
   /** A member, as one configuration of its set shows it. */
   private record Target(long set, long epoch, int member) {}
 
-  private record Call(Request request, Payload payload, Consumer<Reply> onReply) {}
+  private record Call(
+      Request request, Payload payload, BooleanSupplier leaseLost, Consumer<Reply> onReply) {}
 
   private static final class Bundle {
     final SetView view;
@@ -61,9 +63,16 @@ final class WriteBundler {
    * Calls a member. {@code onReply} runs on the agent, after this has returned.
    *
    * @param payload the caller keeps its own reference
+   * @param leaseLost whether the request needs a lease that has ended
    */
-  void call(SetView view, int member, Request request, Payload payload, Consumer<Reply> onReply) {
-    Call call = new Call(request, payload.retain(), onReply);
+  void call(
+      SetView view,
+      int member,
+      Request request,
+      Payload payload,
+      BooleanSupplier leaseLost,
+      Consumer<Reply> onReply) {
+    Call call = new Call(request, payload.retain(), leaseLost, onReply);
     if (!mayShare(call)) {
       sendGathered();
       sendAlone(view, member, call);
@@ -113,6 +122,7 @@ final class WriteBundler {
         new Call(
             WriteBundle.request(parts),
             WriteBundle.payload(parts),
+            () -> false,
             reply -> onAnswered(bundle, reply));
     sendAlone(bundle.view, bundle.member, whole);
   }
@@ -122,7 +132,7 @@ final class WriteBundler {
     boolean unsupported = code == ErrorCode.BAD_REQUEST || code == ErrorCode.NOT_PERMITTED;
     for (int i = 0; i < bundle.calls.size(); i++) {
       Call call = bundle.calls.get(i);
-      if (unsupported) {
+      if (unsupported && !call.leaseLost.getAsBoolean()) {
         sendAlone(bundle.view, bundle.member, call);
       } else {
         call.payload.release();

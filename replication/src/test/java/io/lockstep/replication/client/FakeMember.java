@@ -166,7 +166,8 @@ final class FakeMember implements Peer {
   private void callBundle(Request bundle, Payload payload, long timeoutNs, ReplyHandler onReply) {
     if (!knowsBundles) {
       payload.release();
-      reply(Replies.failure(ErrorCode.BAD_REQUEST, ""), onReply);
+      cluster.time.schedule(
+          answerDelayNs, () -> reply(Replies.failure(ErrorCode.BAD_REQUEST, ""), onReply));
       return;
     }
     bundles.add(bundle.getWriteObjects().getPartsCount());
