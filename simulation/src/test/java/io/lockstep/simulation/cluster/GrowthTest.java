@@ -28,6 +28,7 @@ import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RetireDaemon;
+import io.lockstep.wire.message.Retirement;
 import io.lockstep.wire.message.RevertSnapshot;
 import io.lockstep.wire.message.VolumeRecord;
 import java.nio.ByteBuffer;
@@ -193,6 +194,41 @@ class GrowthTest {
     restore(backup);
 
     assertAllReadable();
+  }
+
+  @Test
+  void restoredSetWaitsForItsNewestReplicaUntilThatIsGone() {
+    start(5, Variants.production());
+    write(first, "old");
+    pass(3);
+    long backup = cluster.masters().leader().log().appliedIndex();
+    List<StorageNode> former = holders("old");
+    List<StorageNode> outdated = former.subList(0, 2);
+    outdated.forEach(node -> node.kill(false));
+    pass(12);
+    outdated.forEach(this::giveUp);
+    pass(20);
+    List<StorageNode> current = holders("old");
+    assertThat(current).hasSize(3).doesNotContainAnyElementsOf(outdated);
+    StorageNode newest = former.get(2);
+    current.stream().filter(node -> node != newest).forEach(node -> node.kill(false));
+    restore(backup);
+    newest.kill(false);
+    outdated.forEach(StorageNode::start);
+    pass(20);
+    assertThat(cluster.masters().config(sets.get("old")).epoch()).isZero();
+    giveUp(newest);
+    cluster.await("the set to open", 60, () -> cluster.masters().config(sets.get("old")).open());
+    assertAllReadable();
+  }
+
+  private void giveUp(StorageNode node) {
+    ask(
+        Request.newBuilder()
+            .setRetireDaemon(
+                RetireDaemon.newBuilder()
+                    .setDaemon(Convert.message(node.id()))
+                    .setRetirement(Retirement.newBuilder().setGone(true))));
   }
 
   @Test

@@ -209,7 +209,9 @@ public final class Placement {
     for (LoggedSet placed : held) {
       SetConfig config = placed.config();
       String volume = "the replica of volume '" + placed.volume().getName() + "' on ";
-      if (!place.heard() && config.members().size() == 1) {
+      // A set that a restore has found names only the first daemon that reported it.
+      boolean incomplete = config.epoch() == 0 && placed.volume().getReplicas() > 1;
+      if (!place.heard() && config.members().size() == 1 && !incomplete) {
         String name = placed.volume().getName();
         return "the only replica of volume '"
             + name

@@ -16,6 +16,7 @@ import io.lockstep.wire.message.AdoptObjects;
 import io.lockstep.wire.message.AdoptSet;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ChangeSet;
+import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.ListMarks;
 import io.lockstep.wire.message.ListMarksReply;
 import io.lockstep.wire.message.ListObjects;
@@ -29,6 +30,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.VolumeRecord;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -71,6 +73,8 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
 
   private record Found(long set, UUID daemon) {}
 
+  private record Report(long epoch, long heardNs) {}
+
   /** Up to which inode each pass has logged its findings. A set stays closed between two tries. */
   private final Map<Pass, Long> compared = new HashMap<>();
 
@@ -82,8 +86,10 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
   /** The replicas that heartbeats have shown, and that are being looked into. */
   private final Set<Found> examining = new HashSet<>();
 
-  /** By set. Replicas that were replaced may agree on an older epoch among themselves. */
-  private final Map<Long, Long> highestEpochs = new HashMap<>();
+  /**
+   * By set and daemon. Replicas that were replaced may agree on an older epoch among themselves.
+   */
+  private final Map<Long, Map<UUID, Report>> reports = new HashMap<>();
 
   /**
    * @param settler settles the dirty objects of any closed set
@@ -112,7 +118,12 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
   /** A daemon reports a replica of a set that is unknown, or at epoch 0. */
   public void onFound(UUID daemon, ReplicaRow replica) {
     Found found = new Found(replica.getSet(), daemon);
-    highestEpochs.merge(replica.getSet(), replica.getEpoch(), Math::max);
+    reports
+        .computeIfAbsent(replica.getSet(), set -> new HashMap<>())
+        .merge(
+            daemon,
+            new Report(replica.getEpoch(), ports.nowNs()),
+            (old, now) -> new Report(Math.max(old.epoch(), now.epoch()), now.heardNs()));
     if (replica.getEpoch() >= SetOperations.PUBLISHED_EPOCH && examining.add(found)) {
       maybeAdopt(daemon, replica);
       ports.after(gatherNs, () -> maybeFollow(found));
@@ -206,14 +217,32 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
     return members.stream().map(Member::daemon).collect(Collectors.toSet());
   }
 
+  /** The names of the daemons with a newer replica, but for silent ones that were given up. */
+  private List<String> daemonsAbove(long set, long epoch) {
+    List<String> names = new ArrayList<>();
+    reports
+        .getOrDefault(set, Map.of())
+        .forEach(
+            (id, report) -> {
+              DaemonRecord daemon = ports.catalogue(catalogue -> catalogue.daemon(id));
+              boolean silent = ports.nowNs() - report.heardNs() > gatherNs;
+              boolean givenUp = daemon == null || (silent && daemon.getRetirement().getGone());
+              if (report.epoch() > epoch && !givenUp) {
+                names.add(daemon.getName());
+              }
+            });
+    return names;
+  }
+
   private void takeOver(
       SetRecord record,
       SetConfig restored,
       SetConfig newest,
       Set<UUID> answered,
       Consumer<Boolean> then) {
-    if (newest.epoch() < highestEpochs.getOrDefault(restored.set(), 0L)) {
-      LOG.info("restored set {} waits: another daemon has a newer replica", restored.set());
+    List<String> newer = daemonsAbove(restored.set(), newest.epoch());
+    if (!newer.isEmpty()) {
+      LOG.info("restored set {} waits for the newer replicas on {}", restored.set(), newer);
       then.accept(false);
       return;
     }
