@@ -12,8 +12,8 @@ import java.util.UUID;
  * @param minReplicas writes need this many RW members
  * @param open false while the members settle after a restart of all of them (P3); a closed set
  *     serves nothing
- * @param reopenedEpoch the epoch at which the set last opened although no member had stayed in step
- *     (P3); data written before that and not synced may be lost; 0 = never
+ * @param reopenedEpoch the epoch at which the set last opened after settling may have begun (P3);
+ *     data written before that and not synced may be lost; 0 = never
  * @param members in order of their id
  */
 public record SetConfig(

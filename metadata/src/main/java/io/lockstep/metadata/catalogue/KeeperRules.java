@@ -26,6 +26,14 @@ public class KeeperRules {
   }
 
   /**
+   * P3: whether a closed set counts as reopened though a member was in step after all. Settling may
+   * have lowered sizes meanwhile, and only a reopening tells the mounts.
+   */
+  protected boolean opensAnew(boolean settlingMayHaveBegun) {
+    return settlingMayHaveBegun;
+  }
+
+  /**
    * P8: whether a member in step may be marked ERR because of a report.
    *
    * @param heard whether the master still hears the member, or hears no other member in step that

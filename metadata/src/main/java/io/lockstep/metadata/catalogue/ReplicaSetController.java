@@ -89,6 +89,9 @@ public final class ReplicaSetController {
   private long configNs;
   private List<Member> settling = List.of();
 
+  /** Since the set has closed, also under a former leader. */
+  private boolean settlingMayHaveBegun;
+
   /** The pause after a failed settle: another try at once would fail in the same way. */
   private final RetryPause settlePause = new RetryPause(SETTLE_PAUSE_NS, SETTLE_PAUSE_MAX_NS);
 
@@ -102,6 +105,7 @@ public final class ReplicaSetController {
     this.rules = rules;
     this.startNs = nowNs;
     this.configNs = nowNs;
+    this.settlingMayHaveBegun = !config.open();
     this.state = config.open() ? State.OPEN : State.GATHERING;
   }
 
@@ -245,6 +249,7 @@ public final class ReplicaSetController {
     if (wasOpen && !logged.open()) {
       become(State.GATHERING);
     } else if (!wasOpen && logged.open()) {
+      settlingMayHaveBegun = false;
       become(State.OPEN);
     }
     effects.add(new SetEffect.Push(config));
@@ -405,10 +410,12 @@ public final class ReplicaSetController {
         returned.add(member.id());
       }
     }
+    long reopenedEpoch =
+        rules.opensAnew(settlingMayHaveBegun) ? config.epoch() + 1 : config.reopenedEpoch();
     if (!returned.isEmpty()) {
-      propose(next, true, "members " + returned + " are back, to be healed");
+      propose(next, true, reopenedEpoch, "members " + returned + " are back, to be healed");
     } else if (!config.open()) {
-      propose(next, true, "a member is in step after all");
+      propose(next, true, reopenedEpoch, "a member is in step after all");
     }
   }
 
@@ -490,6 +497,7 @@ public final class ReplicaSetController {
     boolean ready = (all || enough) && adopted && !present.isEmpty();
     if (ready && settlePause.isOver(nowNs)) {
       become(State.SETTLING);
+      settlingMayHaveBegun = true;
       settling = present;
       effects.add(new SetEffect.SettleAll(++round, config, present));
     }

@@ -13,6 +13,7 @@ import io.lockstep.replication.eagerlock.Result;
 import io.lockstep.replication.eagerlock.State;
 import io.lockstep.replication.eagerlock.TimerKind;
 import io.lockstep.replication.members.FileId;
+import io.lockstep.replication.pages.CoherenceRules;
 import io.lockstep.replication.pages.KernelPages;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
@@ -118,6 +119,10 @@ public final class FileLease implements LeaseChannel.Holder {
   /** By any thread. A caller reads under the lease, which is therefore not idle. */
   public void onRead() {
     idle.onRead();
+  }
+
+  public CoherenceRules coherence() {
+    return hooks.coherence();
   }
 
   public IdleLease idle() {

@@ -29,6 +29,19 @@ public class CoherenceRules {
   }
 
   /**
+   * Whether a writer sends its size again when its set reopens (P3). Settling has logged the
+   * members' size, which lacks the writes that are still to arrive.
+   */
+  public boolean sendsSizeAgain(boolean writesWait) {
+    return writesWait;
+  }
+
+  /** Whether a lease is released when its set reopens (P3): the next grant has the settled size. */
+  public boolean releasesAtReopening() {
+    return true;
+  }
+
+  /**
    * Whether a chunk that the mount has kept is still right: no other mount can have written, since
    * the lease is the same, and this one has not, since the version of its buffer is the same.
    */

@@ -327,12 +327,11 @@ public final class FileWrites implements LeaseUser {
       losses.add(ErrorCode.IO_ERROR);
       lease.onLost();
     } else if (readable != null && readable.epoch() < config.reopenedEpoch()) {
-      if (!buffer.isEmpty()) {
-        // Settling has logged the members' size, which lacks the writes that are still to arrive.
+      if (lease.coherence().sendsSizeAgain(!buffer.isEmpty())) {
         buffer.markUntold();
       }
       // Writes of other sessions may be lost in the same way.
-      pages.drop(() -> {});
+      pages.dropFirst(lease.coherence().releasesAtReopening() ? lease::letGo : () -> {});
     }
   }
 

@@ -151,6 +151,11 @@ class KeptLeasesTest extends ReadersCase {
               public boolean keepsLease(boolean writable, boolean setUnbroken) {
                 return !writable;
               }
+
+              @Override
+              public boolean releasesAtReopening() {
+                return false;
+              }
             });
     long file = writtenAndRead("f");
     pass(7);
@@ -194,6 +199,32 @@ class KeptLeasesTest extends ReadersCase {
     assertThat(reader.vfs().openInodes())
         .containsExactlyInAnyOrderElementsOf(files.subList(4 - budget, 4));
     assertThat(reader.counters()).containsEntry("leases_released", 4L - budget);
+  }
+
+  @ParameterizedTest(name = "mutant: {0}")
+  @ValueSource(booleans = {false, true})
+  void readerLearnsTheSettledSize(boolean mutant) {
+    start(
+        !mutant
+            ? CoherenceRules.PRODUCTION
+            : new CoherenceRules() {
+              @Override
+              public boolean releasesAtReopening() {
+                return false;
+              }
+            });
+    long file = write(writer, root, "f", "old");
+    pass(3);
+    write(writer, root, "f", "old and lost");
+    long handle = on(reader, () -> open(file, OpenMode.READ));
+    assertThat(on(reader, () -> read(handle))).isEqualTo("old and lost");
+    on(reader, () -> BehindCase.list(reader, root));
+    on(reader, () -> reader.vfs().lookup(root, BehindCase.name("f")));
+    cluster.storages().forEach(node -> node.kill(true));
+    cluster.storages().forEach(StorageNode::start);
+    pass(3);
+    assertThat(on(reader, () -> reader.vfs().attributes(file)).getSize()).isEqualTo(3);
+    assertThat(on(reader, () -> read(handle))).isEqualTo("old" + "\0".repeat(mutant ? 9 : 0));
   }
 
   @Test

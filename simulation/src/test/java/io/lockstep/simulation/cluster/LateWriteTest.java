@@ -5,20 +5,27 @@ import static io.lockstep.simulation.cluster.Applications.read;
 import static io.lockstep.simulation.cluster.Applications.write;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
 import io.lockstep.core.Token;
+import io.lockstep.metadata.catalogue.KeeperRules;
 import io.lockstep.replication.leases.EagerLockHooks;
 import io.lockstep.replication.pages.CoherenceRules;
 import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.Request.BodyCase;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests writes that wait through an outage. If no master runs for longer than a lease lives, the
@@ -33,6 +40,16 @@ class LateWriteTest {
 
   private final List<Runnable> delayed = new ArrayList<>();
   private Path writes = Path.OPEN;
+
+  /** The next answer of this kind to the master waits in {@link #delayed}. */
+  private BodyCase answeredLate = BodyCase.BODY_NOT_SET;
+
+  /** The daemon whose heartbeats are lost. */
+  private ByteString unheard;
+
+  /** Whether mounts learn no configuration from the master. */
+  private boolean deaf;
+
   private Cluster cluster;
   private Applications applications;
   private MountNode reader;
@@ -62,19 +79,13 @@ class LateWriteTest {
 
   @Test
   void mutantThatFinishesItsWritesIsCaught() {
-    EagerLockHooks mutant =
-        new EagerLockHooks() {
+    start(
+        new CoherenceRules() {
           @Override
-          public CoherenceRules coherence() {
-            return new CoherenceRules() {
-              @Override
-              public boolean finishesWrite(boolean leaseValid) {
-                return true;
-              }
-            };
+          public boolean finishesWrite(boolean leaseValid) {
+            return true;
           }
-        };
-    start(Variants.production().withLeases(mount -> mutant));
+        });
     assertThat(writeAcrossAnOutage(Path.BROKEN)).isEqualTo(ErrorCode.OK);
     assertThat(readElsewhere()).as("what fsync has confirmed").isNotEqualTo("newest");
   }
@@ -101,9 +112,48 @@ class LateWriteTest {
   /**
    * The recall makes the writer report its size. Settling then lowers it to that of the members.
    */
-  @Test
-  void writeThatWaitsThroughAPowerCutKeepsItsSize() {
-    start(Variants.production());
+  @ParameterizedTest(name = "mutant: {0}")
+  @ValueSource(booleans = {false, true})
+  void writeThatWaitsThroughAPowerCutKeepsItsSize(boolean mutant) {
+    start(
+        !mutant
+            ? CoherenceRules.PRODUCTION
+            : new CoherenceRules() {
+              @Override
+              public boolean sendsSizeAgain(boolean writesWait) {
+                return false;
+              }
+            });
+    cutPowerUnderAWrite(cluster.storages());
+    assertThat(finishTheWrite()).isEqualTo(mutant ? "new" : "newest");
+  }
+
+  /** The third member has run all the time, and is heard again just before settling ends. */
+  @ParameterizedTest(name = "mutant: {0}")
+  @ValueSource(booleans = {false, true})
+  void writeKeepsItsSizeIfAMemberIsInStepAfterAll(boolean mutant) {
+    start(
+        Variants.production()
+            .with(
+                !mutant
+                    ? KeeperRules.PRODUCTION
+                    : new KeeperRules() {
+                      @Override
+                      protected boolean opensAnew(boolean settlingMayHaveBegun) {
+                        return false;
+                      }
+                    }));
+    unheard = Convert.message(cluster.storages().get(2).id());
+    answeredLate = BodyCase.CLEAR_DIRTY;
+    cutPowerUnderAWrite(cluster.storages().subList(0, 2));
+    cluster.await("settling to log the size", 10, () -> !delayed.isEmpty());
+    // Until the others have healed, the mount would fail its write for lack of replicas.
+    deaf = true;
+    unheard = null;
+    assertThat(finishTheWrite()).isEqualTo(mutant ? "new" : "newest");
+  }
+
+  private void cutPowerUnderAWrite(List<StorageNode> members) {
     MountNode writer = cluster.mounts().get(0);
     applications.on(
         writer,
@@ -116,15 +166,47 @@ class LateWriteTest {
           writer.vfs().files().fsync(handle, true);
         });
     cluster.await("the first sync", 10, () -> writes == Path.BROKEN);
-    cluster.storages().forEach(node -> node.kill(true));
+    members.forEach(node -> node.kill(true));
     pass(1);
     applications.on(reader, () -> read(reader, open(reader).handle()));
-    pass(1);
-    cluster.storages().forEach(StorageNode::start);
     pass(3);
+    members.forEach(StorageNode::start);
+  }
+
+  private String finishTheWrite() {
+    pass(4);
+    deaf = false;
     writes = Path.OPEN;
     applications.await(2);
+    return readElsewhere();
+  }
+
+  /** A member restarts while the set is being settled, so a second round opens the set. */
+  @Test
+  void abandonedSettlingLogsNoSize() {
+    start(Variants.production());
+    MountNode writer = cluster.mounts().get(0);
+    applications.on(writer, () -> writeDurably(writer, "old"));
+    applications.await(1);
+    cluster.storages().forEach(node -> node.kill(true));
+    answeredLate = BodyCase.SYNC_OBJECTS;
+    pass(4);
+    cluster.storages().forEach(StorageNode::start);
+    cluster.await("settling to sync", 10, () -> !delayed.isEmpty());
+    cluster.storages().get(2).kill(false);
+    cluster.storages().get(2).start();
+    applications.on(writer, () -> writeDurably(writer, "newest"));
+    applications.await(2);
+    pass(2);
+    cluster.masters().leader().host().after(0, "the late answer", delayed.get(0));
+    pass(1);
     assertThat(readElsewhere()).isEqualTo("newest");
+  }
+
+  private static void writeDurably(MountNode mount, String text) throws Outcome {
+    long handle = open(mount).handle();
+    write(mount, handle, text);
+    mount.vfs().files().fsync(handle, true);
   }
 
   private String overwriteBeforeALateWrite() {
@@ -134,8 +216,26 @@ class LateWriteTest {
     return readElsewhere();
   }
 
+  private void start(CoherenceRules rules) {
+    EagerLockHooks hooks =
+        new EagerLockHooks() {
+          @Override
+          public CoherenceRules coherence() {
+            return rules;
+          }
+        };
+    start(Variants.production().withLeases(mount -> hooks));
+  }
+
   private void start(Variants variants) {
-    cluster = new Cluster(1, 3, 2, variants.withPeers((role, peers) -> hindered(peers)));
+    variants.withPushes(push -> !deaf || !push.hasSetConfig());
+    cluster =
+        new Cluster(
+            1,
+            3,
+            2,
+            variants.withPeers(
+                (role, peers) -> role.equals("mount") ? hindered(peers) : betweenServers(peers)));
     cluster.start();
     applications = new Applications(cluster);
     reader = cluster.mounts().get(1);
@@ -185,11 +285,35 @@ class LateWriteTest {
     cluster.await("time to pass", seconds + 1, () -> cluster.time().nowNs() >= untilNs);
   }
 
+  private PeerDirectory betweenServers(PeerDirectory peers) {
+    return address ->
+        (request, payload, timeoutNs, onReply) -> {
+          if (request.getDaemonHeartbeat().getDaemon().equals(unheard)) {
+            onReply.onReply(Replies.failure(ErrorCode.TIMED_OUT, ""), payload);
+          } else if (request.getBodyCase() == answeredLate) {
+            answeredLate = BodyCase.BODY_NOT_SET;
+            peers
+                .peer(address)
+                .call(
+                    request,
+                    payload,
+                    timeoutNs,
+                    (reply, bytes) -> delayed.add(() -> onReply.onReply(reply, bytes)));
+          } else {
+            peers.peer(address).call(request, payload, timeoutNs, onReply);
+          }
+        };
+  }
+
   private PeerDirectory hindered(PeerDirectory peers) {
     return address ->
         (request, payload, timeoutNs, onReply) -> {
           Runnable call = () -> peers.peer(address).call(request, payload, timeoutNs, onReply);
-          switch (request.hasWriteObject() ? writes : Path.OPEN) {
+          boolean hindered =
+              request.hasWriteObject()
+                  || (unheard != null && request.hasSyncObjects())
+                  || (deaf && request.hasGetSetConfigs());
+          switch (hindered ? writes : Path.OPEN) {
             case OPEN -> call.run();
             case SLOW -> delayed.add(call);
             case BROKEN -> {

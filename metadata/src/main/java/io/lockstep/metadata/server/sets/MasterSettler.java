@@ -248,6 +248,20 @@ public final class MasterSettler {
     }
 
     @Override
+    public boolean isEpochCurrent() {
+      return isCurrent(config);
+    }
+
+    /** Mounts may have cached the old size (P14). Settling does not wait for a silent one. */
+    @Override
+    public void onRefreshed() {
+      Set<Long> covering = ports.read(state -> namespace.covering(state, inode));
+      if (covering != null) {
+        lockd.recallNames(0, covering, ports.times().operationNs(), code -> {});
+      }
+    }
+
+    @Override
     public void onEnded(ObjectSettling.Result result) {
       maybeLeave();
       if (result.code().isOk()) {

@@ -60,6 +60,12 @@ final class ObjectSettling {
     /** The members are still copying. The slowest has so many bytes left to compare. */
     void onProgress(long leftBytes);
 
+    /** Whether the set is still at the epoch of this try. */
+    boolean isEpochCurrent();
+
+    /** The log has another size or time for the file. */
+    void onRefreshed();
+
     void onEnded(Result result);
   }
 
@@ -382,6 +388,11 @@ final class ObjectSettling {
    * decided in the log, because a mount may report its choice meanwhile.
    */
   private void refresh(ObjectState settled, Runnable next) {
+    if (!seal && !then.isEpochCurrent()) {
+      // The set may be open again, and a writer may have sent a newer size under the same token.
+      then.onEnded(new Result(ErrorCode.STALE_EPOCH, null, "the set has a newer epoch"));
+      return;
+    }
     Attributes now = ports.read(state -> namespace.attributes(state, inode));
     if (now == null) {
       // The inode was deleted meanwhile. Its object will be deleted, too.
@@ -415,6 +426,7 @@ final class ObjectSettling {
                     .setRefreshInodes(RefreshInodes.newBuilder().addUpdates(update))),
         reply -> {
           if (Replies.isOk(reply)) {
+            then.onRefreshed();
             next.run();
           } else {
             then.onEnded(
