@@ -210,6 +210,10 @@
                     <include>*/src/*/java/**/*.java</include>
                   </testIncludes>
                   <outputDirectory>${project.build.directory}/checked</outputDirectory>
+                  <!-- Nobody needs the classes. -->
+                  <compilerArgs combine.children="append">
+                    <arg>--should-stop=ifNoError=FLOW</arg>
+                  </compilerArgs>
                   <useIncrementalCompilation>false</useIncrementalCompilation>
                   <createMissingPackageInfoClass>false</createMissingPackageInfoClass>
                 </configuration>

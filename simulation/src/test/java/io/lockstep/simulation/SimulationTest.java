@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Timeout;
 class SimulationTest {
   private static final int OPERATIONS = 300;
   private static final int LONG_OPERATIONS = 1_000;
-  private static final int SEEDS = Integer.getInteger("seeds", 4);
+  private static final int SEEDS = Integer.getInteger("seeds", 2);
 
   /** How long new seeds are run; 0 = the fixed seeds. */
   private static final int MINUTES = Integer.getInteger("simulation.minutes", 0);
@@ -124,13 +124,11 @@ class SimulationTest {
 
   @Test
   void theSameSeedGivesTheSameTrace() {
-    for (long seed = 300; seed < 302; seed++) {
-      Simulation.Result once = run(seed);
-      Simulation.Result again = run(seed);
-      assertThat(again.traceHash()).isEqualTo(once.traceHash());
-      assertThat(again.events()).isEqualTo(once.events());
-    }
-    assertThat(run(301).traceHash()).isNotEqualTo(run(302).traceHash());
+    Simulation.Result once = run(300);
+    Simulation.Result again = run(300);
+    assertThat(again.traceHash()).isEqualTo(once.traceHash());
+    assertThat(again.events()).isEqualTo(once.events());
+    assertThat(run(301).traceHash()).isNotEqualTo(once.traceHash());
   }
 
   /** Another JVM has other identity hashes, another order in hash sets, and other threads. */

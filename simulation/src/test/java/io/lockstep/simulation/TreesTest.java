@@ -63,7 +63,7 @@ class TreesTest {
   @Test
   void usingAGrantAfterItsRecallIsCaught() {
     noticed(
-        1,
+        2,
         Set.of(Fault.DELAY, Fault.BREAKAGE),
         () ->
             Variants.production()

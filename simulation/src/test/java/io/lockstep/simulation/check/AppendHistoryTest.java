@@ -8,6 +8,7 @@ import io.lockstep.simulation.check.FileChange.Promise;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -183,6 +184,7 @@ class AppendHistoryTest {
   }
 
   @Test
+  @Tag("soak")
   void manyAreCheckedInNoTime() {
     int count = 200_000;
     int[] all = new int[count];

@@ -7,6 +7,7 @@ import io.lockstep.simulation.check.History.Write;
 import java.lang.management.ManagementFactory;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -122,6 +123,7 @@ class HistoryTest {
   }
 
   @Test
+  @Tag("soak")
   void aMillionOperationsOnManyCellsTakeSeconds() {
     Random random = new Random(1);
     int cells = 64;

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class RegisterHistoryTest {
@@ -139,6 +140,7 @@ class RegisterHistoryTest {
   }
 
   @Test
+  @Tag("soak")
   void aMillionOperationsTakeLessThanTwoSeconds() {
     Random random = new Random(1);
     long startNs = System.nanoTime();

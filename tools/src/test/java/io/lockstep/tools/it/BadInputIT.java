@@ -47,7 +47,7 @@ class BadInputIT extends ClusterCase {
     List<String> words =
         new ArrayList<>(List.of("mount", volume, directory.toString(), "--wait=0"));
     words.addAll(List.of(more));
-    return cluster.lockstep(words.toArray(String[]::new));
+    return cluster.ask(words.toArray(String[]::new));
   }
 
   // ---- volumes and mount points
@@ -262,6 +262,9 @@ class BadInputIT extends ClusterCase {
   @Test
   void malformedYamlIsRefused() throws Exception {
     Path file = newDirectory("config").resolve("storage.yaml");
+    String[] master = {
+      "master", "--data=" + newDirectory("data"), "--secret-file=s", "--config=" + file
+    };
     Files.writeString(file, "data: /tmp/x\nreplicas: 3\n");
     refused(
         TestCluster.run(
@@ -271,9 +274,9 @@ class BadInputIT extends ClusterCase {
         file.toString(),
         "unknown key \"replicas\"");
     Files.writeString(file, "port: many\n");
-    refused(master(newDirectory("data"), "--config=" + file), 2, file + ": port is \"many\"");
+    refused(TestCluster.askAlone(List.of(master)), 2, file + ": port is \"many\"");
     Files.writeString(file, "- data\n- port\n");
-    refused(master(newDirectory("data"), "--config=" + file), 2, file + ": expected lines of KEY");
+    refused(TestCluster.askAlone(List.of(master)), 2, file + ": expected lines of KEY");
   }
 
   @Test

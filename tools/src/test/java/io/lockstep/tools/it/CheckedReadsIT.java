@@ -217,6 +217,7 @@ class CheckedReadsIT extends ClusterCase {
 
   private void read(Path mount, int file) throws IOException {
     Path path = path(mount, file);
+    check("listed sizes", path, versions.get(file), Files.size(path) - CELLS * CELL_BYTES);
     try (FileChannel channel = FileChannel.open(path)) {
       check("sizes", path, versions.get(file), channel.size() - CELLS * CELL_BYTES);
       for (int cell = 0; cell < CELLS; cell++) {

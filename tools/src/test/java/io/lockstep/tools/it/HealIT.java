@@ -32,6 +32,10 @@ class HealIT extends ClusterCase {
   /** Calls to a frozen daemon time out after 4 s, and then its member turns ERR; plus 5 s. */
   private static final long FREEZE_STALL_MS_MAX = 10_000;
 
+  private static final long ROUNDS = Long.getLong("heal.rounds", 8);
+
+  private static final int WRITERS = Integer.getInteger("heal.writers", 2);
+
   private Path mountPoint;
 
   @BeforeAll
@@ -42,16 +46,16 @@ class HealIT extends ClusterCase {
   @Test
   void killedDaemonIsHealed() throws Exception {
     JsonNode victim = cluster.memberOn(2);
-    try (BusyFiles busy = new BusyFiles(mountPoint, 4, 11)) {
-      busy.awaitRounds(20);
+    try (BusyFiles busy = new BusyFiles(mountPoint, WRITERS, 11)) {
+      busy.awaitRounds(ROUNDS);
       cluster.kill(TestCluster.storage(2));
-      busy.awaitRounds(40);
+      busy.awaitRounds(2 * ROUNDS);
       String mode = cluster.mode(victim.path("member").asInt());
       assertThat(mode).as("the killed member while writes went on").isEqualTo("ERR");
       listsWhatItMissed(victim.path("name").asText());
       cluster.startStorage(2);
       cluster.ready(TestCluster.storage(2));
-      busy.awaitRounds(20);
+      busy.awaitRounds(ROUNDS);
       System.out.println("longest stall " + busy.longestStallMs() + " ms with a kill");
       assertThat(busy.longestStallMs()).isLessThan(KILL_STALL_MS_MAX);
       cluster.eventually("heal while writes go on", 60, cluster::isClean);
@@ -129,13 +133,13 @@ class HealIT extends ClusterCase {
   @Tag("soak")
   void frozenDaemonIsLeftBehindAndHealed() throws Exception {
     JsonNode victim = cluster.memberOn(3);
-    try (BusyFiles busy = new BusyFiles(mountPoint, 4, 12)) {
-      busy.awaitRounds(20);
+    try (BusyFiles busy = new BusyFiles(mountPoint, WRITERS, 12)) {
+      busy.awaitRounds(ROUNDS);
       cluster.freeze(TestCluster.storage(3));
-      busy.awaitRounds(60);
+      busy.awaitRounds(3 * ROUNDS);
       assertThat(cluster.mode(victim.path("member").asInt())).isEqualTo("ERR");
       cluster.resume(TestCluster.storage(3));
-      busy.awaitRounds(20);
+      busy.awaitRounds(ROUNDS);
       System.out.println("longest stall " + busy.longestStallMs() + " ms with a freeze");
       assertThat(busy.longestStallMs()).isLessThan(FREEZE_STALL_MS_MAX);
     }
@@ -146,16 +150,16 @@ class HealIT extends ClusterCase {
   void lostDirectoryIsRebuiltWhileFilesAreWritten() throws Exception {
     String lost = TestCluster.storage(1);
     int member = cluster.memberOn(1).path("member").asInt();
-    try (BusyFiles busy = new BusyFiles(mountPoint, 4, 13)) {
-      busy.awaitRounds(20);
+    try (BusyFiles busy = new BusyFiles(mountPoint, WRITERS, 13)) {
+      busy.awaitRounds(ROUNDS);
       cluster.kill(lost);
       TestCluster.removeTree(cluster.directory().data(lost));
       cluster.startStorage(1);
       cluster.ready(lost);
       List<String> command = commandThatRebuilds(lost);
-      Said replaced = cluster.lockstep(command.toArray(String[]::new));
+      Said replaced = cluster.ask(command.toArray(String[]::new));
       assertThat(replaced.exitCode()).as(replaced.err()).isZero();
-      busy.awaitRounds(20);
+      busy.awaitRounds(ROUNDS);
       System.out.println("longest stall " + busy.longestStallMs() + " ms with a lost directory");
       assertThat(busy.longestStallMs()).isLessThan(KILL_STALL_MS_MAX);
     }

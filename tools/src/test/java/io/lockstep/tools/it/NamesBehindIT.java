@@ -16,11 +16,15 @@ import java.util.Random;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 
 /** Tests real mounts that answer changes of names themselves (P18). */
 @SharedCluster
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class NamesBehindIT extends ClusterCase {
   private static final int KILLS = Integer.getInteger("behind.kills", 1);
 
@@ -56,6 +60,9 @@ class NamesBehindIT extends ClusterCase {
   private static Path halfArchive;
   private static Path other;
 
+  /** For each kill: how many names tar had made before an fsync. */
+  private static final List<Integer> syncedNames = new ArrayList<>();
+
   @BeforeAll
   static void start() throws Exception {
     tree = TarTree.make(cluster.top());
@@ -63,28 +70,33 @@ class NamesBehindIT extends ClusterCase {
     halfArchive =
         Files.write(cluster.top().resolve("half.tar"), Arrays.copyOf(whole, whole.length / 2));
     other = mounted("mount-b");
+    killMounts();
   }
 
-  /** All mounts are killed first, so that their sessions run out together. */
-  @Test
-  void killedMountLeavesAPrefixOfWhatTarDid() throws Exception {
+  /** First, so that their sessions run out together, and during the other tests. */
+  private static void killMounts() throws Exception {
     long seed = Long.getLong("seed", Long.getLong("chance", 1));
     System.out.println("seed " + seed);
     Random random = new Random(seed);
+    // Later, a change of the root would wait for the lease of a killed mount.
+    script(other, "mkdir both build");
     for (int kill = 0; kill < KILLS; kill++) {
-      // Later, a change of the root would wait for the lease of a killed mount.
       Files.createDirectory(other.resolve("kill" + kill));
     }
     commitWithSqliteAndKill();
-    List<Integer> synced = new ArrayList<>();
     for (int kill = 0; kill < KILLS; kill++) {
-      synced.add(killUnderTar(kill, random));
+      syncedNames.add(killUnderTar(kill, random));
     }
+  }
+
+  @Test
+  @Order(Integer.MAX_VALUE)
+  void killedMountLeavesAPrefixOfWhatTarDid() throws Exception {
     for (int kill = 0; kill < KILLS; kill++) {
       Path into = other.resolve("kill" + kill);
-      int there = tree.assertPrefixIn(into, synced.get(kill));
+      int there = tree.assertPrefixIn(into, syncedNames.get(kill));
       System.out.println(
-          "kill " + kill + ": " + synced.get(kill) + " names synced, " + there + " there");
+          "kill " + kill + ": " + syncedNames.get(kill) + " names synced, " + there + " there");
       assertThat(into.resolve("renamed")).hasContent("whole");
     }
     assertThat(

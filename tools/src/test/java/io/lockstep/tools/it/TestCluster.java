@@ -458,9 +458,14 @@ final class TestCluster implements AutoCloseable {
 
   /** Runs a command about this cluster inside this JVM, for tests that need only its answer. */
   Said ask(String... words) {
+    return askAlone(aboutThis(words));
+  }
+
+  /** Runs a command inside this JVM. It must not become a daemon. */
+  static Said askAlone(List<String> words) {
     StringWriter out = new StringWriter();
     StringWriter err = new StringWriter();
-    int exitCode = Commands.run(aboutThis(words), out, err);
+    int exitCode = Commands.run(words, out, err);
     return new Said(exitCode, out.toString(), err.toString());
   }
 
