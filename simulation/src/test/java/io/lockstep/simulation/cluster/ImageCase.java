@@ -18,6 +18,7 @@ import io.lockstep.wire.message.HashObject;
 import io.lockstep.wire.message.ListMarks;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SyncObjects;
 import io.lockstep.wire.message.WriteObject;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
@@ -45,6 +46,7 @@ final class ImageCase implements AutoCloseable {
   private final Map<String, Files.Created> files = new HashMap<>();
   private final Random random = new Random(1);
   private BiPredicate<String, Request> refused = (host, request) -> false;
+  private ErrorCode refusal = ErrorCode.BUSY;
   private int refusals;
   private Predicate<Request> toHold = request -> false;
   private Held held;
@@ -66,7 +68,7 @@ final class ImageCase implements AutoCloseable {
       if (refused.test(host, request)) {
         refusals++;
         payload.release();
-        responder.fail(ErrorCode.BUSY, "refused by the test");
+        responder.fail(refusal, "refused by the test");
       } else if (held == null && toHold.test(request)) {
         held = new Held(host, () -> handler.onRequest(request, payload, responder));
       } else {
@@ -77,6 +79,11 @@ final class ImageCase implements AutoCloseable {
 
   /** From now on, the storage daemons refuse these requests, and no others. */
   void refuse(BiPredicate<String, Request> which) {
+    refuse(ErrorCode.BUSY, which);
+  }
+
+  void refuse(ErrorCode code, BiPredicate<String, Request> which) {
+    refusal = code;
     refused = which;
   }
 
@@ -210,6 +217,15 @@ final class ImageCase implements AutoCloseable {
             .distinct()
             .count()
         == 1;
+  }
+
+  /** Asks one member to sync the image, and returns whether it could. */
+  boolean syncsOn(int member) {
+    SetConfig config = cluster.masters().config();
+    SyncObjects.Builder sync =
+        SyncObjects.newBuilder().setSet(config.set()).setEpoch(config.epoch()).addInodes(inode());
+    Reply reply = ask(storage(member), Request.newBuilder().setSyncObjects(sync));
+    return reply.getSyncObjects().getFailuresCount() == 0;
   }
 
   private boolean isAtRest(StorageNode node) {

@@ -12,6 +12,7 @@ import io.lockstep.simulation.disk.SimMarkRules;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.Copy;
 import io.lockstep.storage.marks.MarkRules;
+import io.lockstep.storage.marks.ObjectMarks;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -159,6 +160,145 @@ class MissingObjectTest {
       image.pass(40);
       image.storage(1).start();
       image.pass(10);
+      return image.read(IMAGE).isOk();
+    }
+  }
+
+  private static void restart(ImageCase image, int member) {
+    image.storage(member).kill(false);
+    image.storage(member).start();
+    image.pass(10);
+  }
+
+  /** The first member is away, and a sync of the image has failed on the third. */
+  private static ImageCase syncFailsOnOneOfTwo(Variants variants) {
+    ImageCase image = new ImageCase(variants, BLOCK);
+    image.storage(1).kill(false);
+    image.write(IMAGE, 0, BLOCK, true);
+    image.storage(3).disk().failSyncs(1);
+    assertThat(image.tryWrite(IMAGE, 0, BLOCK, true)).isNotEqualTo(ErrorCode.OK);
+    return image;
+  }
+
+  @Test
+  void fileOutlivesAFailedSyncOnTheLastMemberInStep() {
+    try (ImageCase image = syncFailsOnOneOfTwo(Variants.production())) {
+      restart(image, 2);
+      restart(image, 3);
+      image.storage(1).start();
+      assertThat(image.endsEqual()).isTrue();
+      assertThat(image.read(IMAGE)).isEqualTo(ErrorCode.OK);
+    }
+  }
+
+  @Test
+  void givingUpThoughTheSourceCannotSyncIsCaught() {
+    HealRules mutant =
+        new HealRules() {
+          @Override
+          public boolean needsSyncedSources() {
+            return false;
+          }
+        };
+    assertThat(reopensAfterTheSourceLostWrites(Variants.production())).isTrue();
+    assertThat(reopensAfterTheSourceLostWrites(Variants.production().with(mutant))).isFalse();
+  }
+
+  /** Only a reopening tells the mounts that unsynced writes are lost (P3). */
+  private static boolean reopensAfterTheSourceLostWrites(Variants variants) {
+    try (ImageCase image = syncFailsOnOneOfTwo(variants)) {
+      long epoch = image.cluster.masters().config().epoch();
+      image.storage(2).kill(true);
+      image.storage(1).start();
+      image.pass(20);
+      restart(image, 3);
+      return image.cluster.masters().config().reopenedEpoch() > epoch;
+    }
+  }
+
+  @Test
+  void givingUpAGoodCopyForABadSourceIsCaught() {
+    HealRules mutant =
+        new HealRules() {
+          @Override
+          public boolean waitsForBadSources() {
+            return false;
+          }
+        };
+    assertThat(waitsWhileTheSourceCannotRead(Variants.production())).isTrue();
+    assertThat(waitsWhileTheSourceCannotRead(Variants.production().with(mutant))).isFalse();
+  }
+
+  private static boolean waitsWhileTheSourceCannotRead(Variants variants) {
+    try (ImageCase image = new ImageCase(variants, BLOCK)) {
+      image.storage(1).kill(false);
+      image.write(IMAGE, 0, BLOCK, true);
+      image.refuse(ErrorCode.CORRUPT, (host, request) -> request.hasHashObject());
+      restart(image, 2);
+      boolean waits = image.cluster.masters().config().readers().size() == 1;
+      image.refuseNothing();
+      image.storage(1).start();
+      assertThat(image.endsEqual()).isTrue();
+      return waits;
+    }
+  }
+
+  @Test
+  void emptyingTheLastCopyIsCaught() {
+    HealRules mutant =
+        new HealRules() {
+          @Override
+          public boolean asksBeforeEmptying() {
+            return false;
+          }
+        };
+    assertThat(readsAfterASyncOfTheLastCopyFailed(Variants.production())).isTrue();
+    assertThat(readsAfterASyncOfTheLastCopyFailed(Variants.production().with(mutant))).isFalse();
+  }
+
+  private static boolean readsAfterASyncOfTheLastCopyFailed(Variants variants) {
+    try (ImageCase image = twoMissIt(variants)) {
+      image.storage(1).disk().failSyncs(1);
+      image.dieWriting(0, "storage1");
+      assertThat(image.syncsOn(1)).isFalse();
+      image.storage(1).kill(false);
+      image.storage(1).start();
+      image.pass(2);
+      // A sync would empty the lost copy of a member that is being healed.
+      image.syncsOn(1);
+      image.pass(45);
+      return image.read(IMAGE).isOk();
+    }
+  }
+
+  @Test
+  void keepingAnEmptiedCopyIsCaught() {
+    MarkRules mutant =
+        new SimMarkRules() {
+          @Override
+          public ObjectMarks onEmptying(ObjectMarks marks) {
+            return marks;
+          }
+        };
+    assertThat(readsFromAnEmptiedCopy(Variants.production())).isFalse();
+    assertThat(readsFromAnEmptiedCopy(Variants.production().with(mutant))).isTrue();
+  }
+
+  private static boolean readsFromAnEmptiedCopy(Variants variants) {
+    try (ImageCase image = syncFailsOnOneOfTwo(variants)) {
+      // Settling empties the lost copy, and cannot fill it before its source is gone.
+      image.refuse((host, request) -> request.hasPullObject());
+      image.writer().host().crash();
+      image.storage(2).kill(false);
+      image.storage(3).kill(false);
+      image.pass(4);
+      image.storage(2).start();
+      image.storage(3).start();
+      image.pass(25);
+      image.storage(2).kill(false);
+      image.refuseNothing();
+      image.storage(1).start();
+      image.pass(25);
       return image.read(IMAGE).isOk();
     }
   }

@@ -3,6 +3,7 @@ package io.lockstep.storage.heal;
 import io.lockstep.core.Range;
 import io.lockstep.core.Token;
 import io.lockstep.storage.marks.DirtyMark;
+import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -35,14 +36,20 @@ public sealed interface HealEffect {
       implements HealEffect {}
 
   /**
-   * Durably marks the local object as missing (I14): {@code onDone}.
+   * Durably marks the local object as missing, unless it may be the last good copy (I14): {@code
+   * onDone}, CONFLICT = the heal must go on trying.
    *
    * @param missedBy members that a source has a pending mark about
-   * @param last whether no source has the object, and this member has missed no write of it. Then a
-   *     whole copy stays as it is
+   * @param holders the sources that do not miss the object
+   * @param missedNothing whether this member has received every write of it
    */
   record GiveUp(
-      long inode, long task, @Nullable DirtyMark sourceDirty, Set<Integer> missedBy, boolean last)
+      long inode,
+      long task,
+      @Nullable DirtyMark sourceDirty,
+      Set<Integer> missedBy,
+      List<Integer> holders,
+      boolean missedNothing)
       implements HealEffect {}
 
   /** Deletes the local object with this token, as the source has done: {@code onDone}. */

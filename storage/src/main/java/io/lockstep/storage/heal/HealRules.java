@@ -60,8 +60,23 @@ public class HealRules {
     return inStep ? unsettled : unsettled.union(own.missed()).union(source.missed());
   }
 
-  /** I14: whether a copy that has missed no write stays whole if all sources miss the object. */
+  /** I14: whether a copy that has missed no write stays as it is if all sources miss the object. */
   public boolean keepsLastCopy() {
+    return true;
+  }
+
+  /** I14: whether heal goes on trying if only the sources fail a copy that has missed no write. */
+  public boolean waitsForBadSources() {
+    return true;
+  }
+
+  /** I14: whether heal gives up on a dirty object only after its sources have synced it. */
+  public boolean needsSyncedSources() {
+    return true;
+  }
+
+  /** I14: whether a client's request empties a lost copy only if a source has the object. */
+  public boolean asksBeforeEmptying() {
     return true;
   }
 

@@ -78,7 +78,7 @@ public final class Healer {
     @Nullable DirtyMark ownDirty;
     @Nullable DirtyMark sourceDirty;
     final Set<Integer> missedBy = new TreeSet<>();
-    int missingSources;
+    final Set<Integer> missingSources = new TreeSet<>();
 
     /** The lowest inode of its family, and a source that says so; 0 = none. */
     long eldest;
@@ -184,7 +184,9 @@ public final class Healer {
             item.sharingSource = member;
           }
           item.missedBy.addAll(found.missedBy());
-          item.missingSources += found.missing() ? 1 : 0;
+          if (found.missing()) {
+            item.missingSources.add(member);
+          }
           if (found.pendingVersion() != 0) {
             item.pendingVersions.put(member, found.pendingVersion());
           }
@@ -355,7 +357,7 @@ public final class Healer {
       repairs.put(task, repair);
       effects.add(
           givingUp && failed.containsKey(repair.inode())
-              ? repair.giveUp(item.missedBy, item.missingSources == sources.size())
+              ? repair.giveUp(item.missedBy, item.missingSources)
               : repair.start());
     }
     return repairs.isEmpty() ? onWindowDone() : effects;

@@ -189,13 +189,13 @@ final class ObjectRepair {
   /**
    * In place of {@link #start}. The local mark then stands for the pending marks of the sources.
    */
-  HealEffect giveUp(Set<Integer> missedBy, boolean missingAtAllSources) {
+  HealEffect giveUp(Set<Integer> missedBy, Set<Integer> missingSources) {
     state = State.GIVE_UP;
     endsWhole = false;
     // A missed write leaves a pending mark on every source (P2).
     boolean missedNothing = !whole && pendingVersions.size() < sources.size();
-    return new HealEffect.GiveUp(
-        inode, task, sourceDirty, missedBy, missingAtAllSources && missedNothing);
+    List<Integer> holders = sources.stream().filter(id -> !missingSources.contains(id)).toList();
+    return new HealEffect.GiveUp(inode, task, sourceDirty, missedBy, holders, missedNothing);
   }
 
   @Nullable HealEffect onStat(ErrorCode code, SourceState found) {

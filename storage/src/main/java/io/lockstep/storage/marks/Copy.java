@@ -12,8 +12,8 @@ public enum Copy {
    */
   LOST,
   /**
-   * Heal has given up (I14). The bytes are as little to be trusted as lost ones, and may also lack
-   * writes that were synced. Stored from feature level 2 on.
+   * Heal has given up, or a lost copy was emptied (I14). The bytes are as little to be trusted as
+   * lost ones, and may also lack writes that were synced. Stored from feature level 2 on.
    */
   MISSING;
 

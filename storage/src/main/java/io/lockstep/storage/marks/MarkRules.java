@@ -248,6 +248,11 @@ public class MarkRules {
     return new Admit(next, !next.equals(marks));
   }
 
+  /** I14: a copy that is about to be emptied must never be kept as the last one. */
+  public ObjectMarks onEmptying(ObjectMarks marks) {
+    return marks.withCopy(Copy.MISSING);
+  }
+
   /** A sync of the bytes failed. Neither this run nor a later one may trust them. */
   public final Decision onSyncFailed(ObjectMarks marks) {
     ObjectMarks next =

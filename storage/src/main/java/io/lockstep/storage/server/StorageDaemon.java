@@ -11,6 +11,7 @@ import io.lockstep.storage.heal.Healer;
 import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskAgent;
+import io.lockstep.storage.server.disk.OtherCopies;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.Listings;
 import io.lockstep.storage.server.objects.RequestOperation;
@@ -126,6 +127,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     LayerSweeper sweeper = new LayerSweeper(context);
     this.leftovers = new LeftoverSweeper(context, quarantine, sweeper);
     context.disks().forEach(disk -> disk.table().whenForeign(quarantine::takeObject));
+    context.disks().forEach(disk -> disk.use(new OtherCopies(context)));
     context.layers().whenReleased(family -> context.toControl(() -> sweeper.onReleased(family)));
     context
         .disks()

@@ -93,6 +93,7 @@ public final class DiskAgent {
   private final ReentrantLock lock = new ReentrantLock();
 
   private volatile @Nullable FilesystemSync filesystem;
+  private volatile OtherCopies otherCopies;
 
   @GuardedBy("lock")
   private final ArrayDeque<DiskOperation> inbox = new ArrayDeque<>();
@@ -155,6 +156,20 @@ public final class DiskAgent {
       agent.schedule(0, this::drain);
     }
     return true;
+  }
+
+  /** Called before the first operation. */
+  public void use(OtherCopies copies) {
+    otherCopies = copies;
+  }
+
+  public OtherCopies otherCopies() {
+    return otherCopies;
+  }
+
+  /** Whether the feature level allows missing copies (I14). */
+  public boolean marksMissing() {
+    return tools.data().level() >= FeatureLevel.SECOND;
   }
 
   public ObjectTable table() {

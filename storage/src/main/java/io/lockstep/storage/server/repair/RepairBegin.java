@@ -8,6 +8,7 @@ import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.heal.SourceState;
 import io.lockstep.storage.marks.Decision;
+import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.store.DbBatch;
@@ -23,16 +24,20 @@ import org.jspecify.annotations.Nullable;
 final class RepairBegin extends RepairOperation {
   private final HealEffect.Begin begin;
   private final SourceState source;
+  private final boolean copy;
   private final BiConsumer<ErrorCode, Regions> then;
   private Regions scope = Regions.ALL;
 
   /**
+   * @param copy whether the source is another object
    * @param then gets the bytes that are still to be compared
    */
-  RepairBegin(Owner owner, HealEffect.Begin begin, BiConsumer<ErrorCode, Regions> then) {
+  RepairBegin(
+      Owner owner, HealEffect.Begin begin, boolean copy, BiConsumer<ErrorCode, Regions> then) {
     super(owner, begin.inode(), (code, sums, object) -> then.accept(code, Regions.ALL));
     this.begin = begin;
     this.source = begin.source();
+    this.copy = copy;
     this.then = then;
   }
 
@@ -72,9 +77,13 @@ final class RepairBegin extends RepairOperation {
     if (decision instanceof Decision.Refuse refuse) {
       throw new Outcome(refuse.code(), "object " + object().key() + " is dead here");
     }
-    Decision.Admit admit = (Decision.Admit) decision;
-    if (admit.persist()) {
-      agent.putMarks(owner.replica(), object(), admit.marks(), batch, true);
+    ObjectMarks next = ((Decision.Admit) decision).marks();
+    // The master makes an unfinished copy of another object anew, and never keeps it.
+    if (object().isLost() && !copy && agent.marksMissing()) {
+      next = agent.markRules().onEmptying(next);
+    }
+    if (!next.equals(object().marks())) {
+      agent.putMarks(owner.replica(), object(), next, batch, true);
     }
     return true;
   }

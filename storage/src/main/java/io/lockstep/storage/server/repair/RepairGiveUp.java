@@ -1,7 +1,10 @@
 package io.lockstep.storage.server.repair;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.heal.HealEffect;
+import io.lockstep.storage.heal.HealRules;
+import io.lockstep.storage.marks.Copy;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.store.DbBatch;
@@ -9,17 +12,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Marks an object that cannot be healed as missing (I14). Does not touch its file. Confined to one
- * disk agent once it is submitted.
+ * Marks an object that cannot be healed as missing, unless this copy may be the last one with all
+ * fsynced bytes (I14). Does not touch its file. Confined to one disk agent once it is submitted.
  */
 final class RepairGiveUp extends RepairOperation {
   private static final Logger LOG = LoggerFactory.getLogger(RepairGiveUp.class);
 
   private final HealEffect.GiveUp giveUp;
+  private final boolean bad;
 
-  RepairGiveUp(Owner owner, HealEffect.GiveUp giveUp, Listener listener) {
+  /**
+   * @param bad whether the local copy has failed a step of this heal
+   */
+  RepairGiveUp(Owner owner, HealEffect.GiveUp giveUp, boolean bad, Listener listener) {
     super(owner, giveUp.inode(), listener);
     this.giveUp = giveUp;
+    this.bad = bad;
   }
 
   @Override
@@ -32,8 +40,7 @@ final class RepairGiveUp extends RepairOperation {
     checkNotSettling();
     object().repair().end();
     ObjectMarks marks = object().marks();
-    boolean stays = giveUp.last() && !marks.healing() && agent.healRules().keepsLastCopy();
-    if (!stays && !marks.tombstone()) {
+    if (!marks.tombstone() && !stays(agent.healRules())) {
       LOG.warn("object {} is missing here; {}", object().key(), owner.replica().note());
       ObjectMarks missing =
           agent
@@ -46,6 +53,27 @@ final class RepairGiveUp extends RepairOperation {
       agent.putMarks(owner.replica(), object(), missing, batch, true);
     }
     return true;
+  }
+
+  /** Whether the member gets in step with this copy as it is. CONFLICT if it must wait instead. */
+  private boolean stays(HealRules rules) throws Outcome {
+    ObjectMarks marks = object().marks();
+    if (!giveUp.missedNothing() || marks.isMissing()) {
+      return false;
+    }
+    boolean last = giveUp.holders().isEmpty();
+    if (last && marks.copy() != Copy.HALF) {
+      // Settling rewrites a lost copy before anybody reads it.
+      return rules.keepsLastCopy();
+    }
+    if ((last || !bad) && rules.waitsForBadSources()) {
+      throw new Outcome(
+          ErrorCode.CONFLICT,
+          "no source can deliver object "
+              + object().key()
+              + ", and this may be its last good copy");
+    }
+    return false;
   }
 
   @Override

@@ -24,6 +24,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.LongConsumer;
 import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -46,13 +47,15 @@ abstract class RepairOperation extends DiskOperation {
    * @param seal for settling, the token that the object is sealed with. A newer token means a new
    *     lease holder, whose writes must not be overwritten. Null for a heal
    * @param onFailure gets the cause and the inode of each failed step, on any thread
+   * @param onBadCopy gets the inode if the local copy has failed a step, on any thread
    */
   record Owner(
       Replica replica,
       long epoch,
       long task,
       @Nullable Token seal,
-      ObjLongConsumer<String> onFailure) {
+      ObjLongConsumer<String> onFailure,
+      LongConsumer onBadCopy) {
     boolean settling() {
       return seal != null;
     }
@@ -98,6 +101,9 @@ abstract class RepairOperation extends DiskOperation {
   @Override
   public final void onFailed(ErrorCode code, String message) {
     owner.onFailure().accept(message, inode);
+    if (code == ErrorCode.IO_ERROR || code == ErrorCode.CORRUPT) {
+      owner.onBadCopy().accept(inode);
+    }
     listener.onEnded(code, NO_SUMS, object);
   }
 

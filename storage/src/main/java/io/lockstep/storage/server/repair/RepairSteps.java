@@ -31,6 +31,7 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.StatObject;
 import io.lockstep.wire.message.SyncObjects;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -83,6 +84,9 @@ final class RepairSteps {
   private final OwnReads own;
   private final Machine machine;
 
+  /** The unfinished objects whose local copy has failed a step. */
+  private final Set<Long> badCopies = new HashSet<>();
+
   /**
    * @param seal the token of a settling, or null for a heal
    */
@@ -112,10 +116,11 @@ final class RepairSteps {
           new RepairBegin(
               owner(begin.task()),
               begin,
+              copiesOther(begin.inode()),
               (code, scope) ->
                   context.toControl(() -> machine.onBegun(begin.task(), code, scope))));
     } else if (effect instanceof HealEffect.GiveUp giveUp) {
-      giveUp(giveUp, replica.view().others().iterator());
+      giveUp(giveUp, giveUp.holders().iterator());
     } else if (effect instanceof HealEffect.DeleteLocal delete) {
       submit(
           delete.inode(),
@@ -133,6 +138,7 @@ final class RepairSteps {
     } else if (effect instanceof HealEffect.ClearPendingAt clear) {
       clearPending(clear);
     } else if (effect instanceof HealEffect.Finish finish) {
+      badCopies.remove(finish.inode());
       submit(
           finish.inode(),
           RepairOperation.finish(
@@ -140,7 +146,7 @@ final class RepairSteps {
               finish.inode(),
               finish.ownDirty(),
               finish.keepsDirty(),
-              source.inode(finish.inode()) != finish.inode() || sourceSet != replica.set,
+              copiesOther(finish.inode()),
               done(finish.task())));
     } else {
       throw Check.unreachable("%s is no step on an object", effect);
@@ -173,12 +179,22 @@ final class RepairSteps {
             owner(task), inode, (code, sums, object) -> context.toControl(onEnded)));
   }
 
+  private boolean copiesOther(long inode) {
+    return source.inode(inode) != inode || sourceSet != replica.set;
+  }
+
   private void submit(long inode, DiskOperation operation) {
     context.disk(inode).submit(operation);
   }
 
   private RepairOperation.Owner owner(long task) {
-    return new RepairOperation.Owner(replica, epoch, task, seal, this::onFailure);
+    return new RepairOperation.Owner(
+        replica,
+        epoch,
+        task,
+        seal,
+        this::onFailure,
+        inode -> context.toControl(() -> badCopies.add(inode)));
   }
 
   /** On any thread. */
@@ -334,7 +350,7 @@ final class RepairSteps {
         });
   }
 
-  /** The sources sync first, as far as they can: this copy will not make up for their power cut. */
+  /** The sources sync first: this copy will not make up for their power cut. */
   private void giveUp(HealEffect.GiveUp effect, Iterator<Integer> unsynced) {
     if (unsynced.hasNext()) {
       SyncObjects.Builder sync =
@@ -343,9 +359,21 @@ final class RepairSteps {
           effect.inode(),
           unsynced.next(),
           Request.newBuilder().setSyncObjects(sync),
-          reply -> giveUp(effect, unsynced));
+          reply -> {
+            boolean synced = Replies.isOk(reply) && reply.getSyncObjects().getFailuresCount() == 0;
+            boolean needed =
+                effect.sourceDirty() != null
+                    && context.disks().get(0).healRules().needsSyncedSources();
+            if (synced || !needed) {
+              giveUp(effect, unsynced);
+            } else {
+              machine.onDone(effect.task(), ErrorCode.CONFLICT);
+            }
+          });
     } else {
-      submit(effect.inode(), new RepairGiveUp(owner(effect.task()), effect, done(effect.task())));
+      boolean bad = badCopies.contains(effect.inode());
+      submit(
+          effect.inode(), new RepairGiveUp(owner(effect.task()), effect, bad, done(effect.task())));
     }
   }
 
