@@ -32,6 +32,7 @@ import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -52,6 +53,11 @@ public final class DiskAgent {
   public interface SyncListener {
     /** {@code code} is OK or CLOSING, or says why the object stopped. */
     void onSynced(ErrorCode code, String message);
+  }
+
+  /** Looks for a copy of an object on other members. */
+  public interface CopyFinder {
+    void find(Replica replica, long inode, Consumer<Boolean> then);
   }
 
   /** What the agent's operations use. */
@@ -93,7 +99,7 @@ public final class DiskAgent {
   private final ReentrantLock lock = new ReentrantLock();
 
   private volatile @Nullable FilesystemSync filesystem;
-  private volatile OtherCopies otherCopies;
+  private volatile CopyFinder otherCopies;
 
   @GuardedBy("lock")
   private final ArrayDeque<DiskOperation> inbox = new ArrayDeque<>();
@@ -159,11 +165,11 @@ public final class DiskAgent {
   }
 
   /** Called before the first operation. */
-  public void use(OtherCopies copies) {
+  public void use(CopyFinder copies) {
     otherCopies = copies;
   }
 
-  public OtherCopies otherCopies() {
+  public CopyFinder otherCopies() {
     return otherCopies;
   }
 

@@ -8,7 +8,7 @@ import java.util.Iterator;
 import java.util.function.Consumer;
 
 /** Asks the other members in step whether an object can be healed from one of them. Immutable. */
-public final class OtherCopies {
+public final class OtherCopies implements DiskAgent.CopyFinder {
   private final DaemonContext context;
 
   public OtherCopies(DaemonContext context) {
@@ -16,6 +16,7 @@ public final class OtherCopies {
   }
 
   /** Any thread may call this. {@code then} hears on the control agent whether a copy was found. */
+  @Override
   public void find(Replica replica, long inode, Consumer<Boolean> then) {
     Request stat =
         Request.newBuilder()
