@@ -107,4 +107,8 @@ public final class ConfigCache {
     then.forEach(Runnable::run);
     pump();
   }
+
+  long nowNs() {
+    return session.nowNs();
+  }
 }

@@ -15,7 +15,6 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -36,15 +35,12 @@ public final class Members {
   /** A stream stays on one member for so many bytes. */
   private static final long STRIPE_BYTES = 64 << 20;
 
-  /** A member with more outstanding reads than one stream causes is slow, or busy. */
-  private static final int STREAM_READS_MAX = 8;
-
   private final PeerDirectory peers;
   private final ConfigCache configs;
   private final long timeoutNs;
 
   /** Outstanding reads by address. */
-  private final Map<String, AtomicInteger> reads = new ConcurrentHashMap<>();
+  private final Map<String, ReadLoad> reads = new ConcurrentHashMap<>();
 
   public Members(PeerDirectory peers, ConfigCache configs, Times times) {
     this.peers = peers;
@@ -117,7 +113,7 @@ public final class Members {
     List<Member> candidates = near.isEmpty() ? inStep : near;
     long stripe = read.getContext().getInode() + read.getOffset() / STRIPE_BYTES;
     Member usual = candidates.get(Math.floorMod(stripe, candidates.size()));
-    return outstanding(view, usual.id()) < STREAM_READS_MAX ? usual : best;
+    return readsAt(view, usual.id()).keepsUp(configs.nowNs()) ? usual : best;
   }
 
   /**
@@ -149,12 +145,11 @@ public final class Members {
   }
 
   private int load(SetView view, int member) {
-    return outstanding(view, member) + (isNear(view, member) ? 0 : FAR);
+    return readsAt(view, member).outstanding() + (isNear(view, member) ? 0 : FAR);
   }
 
-  private int outstanding(SetView view, int member) {
-    AtomicInteger count = reads.get(view.address(member));
-    return count == null ? 0 : count.get();
+  private ReadLoad readsAt(SetView view, int member) {
+    return reads.computeIfAbsent(view.address(member), address -> new ReadLoad(configs.nowNs()));
   }
 
   private boolean isNear(SetView view, int member) {
@@ -164,16 +159,15 @@ public final class Members {
 
   /** As {@link #call}, for a read: it counts as outstanding until the reply. */
   public void read(SetView view, int member, Request request, BiConsumer<Reply, Payload> onReply) {
-    AtomicInteger load =
-        reads.computeIfAbsent(view.address(member), address -> new AtomicInteger());
-    load.incrementAndGet();
+    ReadLoad load = readsAt(view, member);
+    load.onSent(configs.nowNs());
     call(
         view,
         member,
         request,
         Payload.EMPTY,
         (reply, payload) -> {
-          load.decrementAndGet();
+          load.onEnded(configs.nowNs());
           onReply.accept(reply, payload);
         });
   }

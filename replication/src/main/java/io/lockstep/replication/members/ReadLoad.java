@@ -1,0 +1,49 @@
+package io.lockstep.replication.members;
+
+import java.util.concurrent.TimeUnit;
+
+/** The reads of this mount at one storage daemon. Guarded by its own monitor. */
+final class ReadLoad {
+  /** More reads than one stream has under way. */
+  private static final int STREAM_READS_MAX = 8;
+
+  /** A daemon that answers none of its reads for so long is slow. */
+  private static final long SLOW_NS = TimeUnit.MILLISECONDS.toNanos(100);
+
+  private static final long AVOIDED_NS = TimeUnit.SECONDS.toNanos(10);
+
+  private int outstanding;
+  private long silentSinceNs;
+  private long avoidedUntilNs;
+
+  ReadLoad(long nowNs) {
+    this.avoidedUntilNs = nowNs;
+  }
+
+  synchronized void onSent(long nowNs) {
+    if (outstanding++ == 0) {
+      silentSinceNs = nowNs;
+    }
+  }
+
+  synchronized void onEnded(long nowNs) {
+    if (isSlow(nowNs)) {
+      avoidedUntilNs = nowNs + AVOIDED_NS;
+    }
+    outstanding--;
+    silentSinceNs = nowNs;
+  }
+
+  synchronized int outstanding() {
+    return outstanding;
+  }
+
+  /** Whether a stream may stay here, though another daemon has fewer reads. */
+  synchronized boolean keepsUp(long nowNs) {
+    return outstanding < STREAM_READS_MAX && !isSlow(nowNs) && nowNs - avoidedUntilNs >= 0;
+  }
+
+  private boolean isSlow(long nowNs) {
+    return outstanding > 0 && nowNs - silentSinceNs > SLOW_NS;
+  }
+}

@@ -1,0 +1,32 @@
+package io.lockstep.replication.members;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+
+class ReadLoadTest {
+  private static final long MS = 1_000_000;
+  private final ReadLoad load = new ReadLoad(0);
+
+  @Test
+  void silentDaemonLosesItsStreamsUntilWellAfterItsAnswer() {
+    load.onSent(1_000 * MS);
+    assertThat(load.keepsUp(1_050 * MS)).isTrue();
+    assertThat(load.keepsUp(1_300 * MS)).isFalse();
+    load.onEnded(5_000 * MS);
+    assertThat(load.keepsUp(6_000 * MS)).isFalse();
+    assertThat(load.keepsUp(15_000 * MS)).isTrue();
+  }
+
+  @Test
+  void daemonThatAnswersSteadilyKeepsOneStream() {
+    for (int i = 0; i < 8; i++) {
+      load.onSent(0);
+    }
+    assertThat(load.keepsUp(0)).isFalse();
+    for (long i = 1; i <= 8; i++) {
+      load.onEnded(i * 50 * MS);
+      assertThat(load.keepsUp(i * 50 * MS)).isTrue();
+    }
+  }
+}
