@@ -69,9 +69,10 @@
     <!--
       Without the second compiler of the JVM: most tests end before it has paid off, and it would be
       two thirds of their work. A long run of `verify` takes both. With one compiler the JVM would
-      keep only 48 MiB for compiled code, which all tests of a module share.
+      keep only 48 MiB for compiled code, which all tests of a module share. Byte code is verified
+      only in the processes of clusters.
     -->
-    <test.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.compiler>
+    <test.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote</test.compiler>
     <!-- Tests with this tag are for long runs only. -DexcludedGroups=none runs them, too. -->
     <excludedGroups>soak</excludedGroups>
     <!-- Where unit tests keep their files. -->

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# smoke LOCKSTEP DIR [--once]: a quickstart under DIR starts, takes a file, gives it back, and stops. Without --once, it gives the
-# file back after a restart of everything, too.
+# smoke LOCKSTEP DIR: a quickstart under DIR starts, takes a file, gives it back before and after a restart of everything, and stops.
 set -euo pipefail
 lockstep=$1 dir=$2
 at=(--dir "$dir/q")
@@ -9,11 +8,9 @@ trap '"$lockstep" quickstart stop "${at[@]}" >/dev/null 2>&1 || true' EXIT
 head -c 3000000 /dev/urandom >"$dir/original"
 cp "$dir/original" "$dir/m/copy"
 cmp "$dir/original" "$dir/m/copy"
-if [[ ${3:-} != --once ]]; then
-  "$lockstep" quickstart stop "${at[@]}"
-  "$lockstep" quickstart "${at[@]}" --mount "$dir/m"
-  cmp "$dir/original" "$dir/m/copy"
-fi
+"$lockstep" quickstart stop "${at[@]}"
+"$lockstep" quickstart "${at[@]}" --mount "$dir/m"
+cmp "$dir/original" "$dir/m/copy"
 "$lockstep" quickstart stop "${at[@]}"
 trap - EXIT
 echo "smoke: the file came back whole"

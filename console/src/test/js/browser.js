@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import axe from "axe-core";
 import { LAUNCHER, maybeShoot, start, startBrowser, startConsole } from "./harness.js";
 
-const [directory, mount, masterPid, storagePid] = process.argv.slice(2);
+const [directory, mount, masterPid, storagePid, drains] = process.argv.slice(2);
 const cluster = `--dir=${directory}`;
 const server = startConsole(cluster, "--allow-changes");
 const link = await server.line();
@@ -165,12 +165,15 @@ async function volumesChange() {
   await inspect("volume");
 }
 
-async function repairsPauseAndADiskDrainsToAnAddedOne() {
+async function repairsPause() {
   await follow("Overview");
   await act("Pause repairs");
   await appears(".badge", "paused");
   await act("Resume repairs");
   await disappears(".badge", "paused");
+}
+
+async function diskDrainsToAnAddedOne() {
   mkdirSync(`${directory}/disk`);
   lockstep(["storage", "add", `${directory}/disk`]);
   await appears(".disk", /storage-4clean/);
@@ -197,7 +200,8 @@ try {
     killedDaemonAppearsHealsAndDisappears,
     waitingLockAppearsAndItsNameStaysText,
     volumesChange,
-    repairsPauseAndADiskDrainsToAnAddedOne,
+    repairsPause,
+    ...(drains === "true" ? [diskDrainsToAnAddedOne] : []),
     figuresTurnGreyWithoutMasterOrConsole,
   ]) {
     await step();

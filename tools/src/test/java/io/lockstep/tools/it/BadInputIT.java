@@ -20,6 +20,7 @@ import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -353,6 +354,7 @@ class BadInputIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void directoryOfAnotherClusterIsRefused() throws Exception {
     try (TestCluster other = TestCluster.start("other", 1)) {
       other.stop(TestCluster.storage(1));

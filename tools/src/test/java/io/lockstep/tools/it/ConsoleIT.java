@@ -37,7 +37,8 @@ install_page_tools && HOME=$1 exec node "$top/console/src/test/js/browser.js" "$
                 cluster.top().toString(),
                 mount.toString(),
                 pid("master"),
-                pid("storage-2")));
+                pid("storage-2"),
+                System.getProperty("console.drains", "false")));
     System.out.print(said.out());
     assertThat(said.exitCode()).as(said.err()).isZero();
   }

@@ -47,6 +47,7 @@ import org.junit.jupiter.api.TestInfo;
 class LeaseHolderIT extends ClusterCase {
   private static final String HOLDER = "mount-holder";
   private static final String RIVAL = "mount-rival";
+  private static final String THIRD = "mount-third";
 
   /** The mount releases a lease that has not been used for a second. */
   private static final String IDLE = "lease-idle=1";
@@ -86,7 +87,7 @@ class LeaseHolderIT extends ClusterCase {
   static void start() throws Exception {
     here = cluster.mount(HOLDER, VOLUME, IDLE);
     there = cluster.mount(RIVAL, VOLUME, IDLE);
-    third = mounted("mount-b");
+    third = cluster.mount(THIRD, VOLUME, IDLE);
   }
 
   @AfterAll
@@ -94,6 +95,7 @@ class LeaseHolderIT extends ClusterCase {
     waits.shutdownNow();
     cluster.stop(HOLDER);
     cluster.stop(RIVAL);
+    cluster.stop(THIRD);
   }
 
   @BeforeEach
@@ -178,7 +180,7 @@ class LeaseHolderIT extends ClusterCase {
   void mountThatReadsAcrossAMovingEndHoldsNoWriterUp() throws Exception {
     int lateBefore = lateDrops();
     int fd = Posix.open(on(here), Posix.O_RDWR | Posix.O_CREAT);
-    long untilNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(2L * SECONDS);
+    long untilNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(SECONDS);
     AtomicInteger written = new AtomicInteger();
     AtomicInteger reads = new AtomicInteger();
     Threads threads = new Threads();

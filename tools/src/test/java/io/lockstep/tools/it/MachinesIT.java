@@ -190,6 +190,6 @@ class MachinesIT {
         .doesNotContain("no vote");
     assertThat(machines.succeed(1, "volume", "check", "demo")).contains("EQUAL");
     assertThat(machines.succeed(1, "storage", "list")).doesNotContain(Machines.address(3));
-    assertThat(demo(1).resolve("greeting")).hasContent("hello");
+    assertThat(demo(2).resolve("greeting")).hasContent("hello");
   }
 }

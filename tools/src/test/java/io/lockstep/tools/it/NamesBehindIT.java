@@ -115,6 +115,12 @@ class NamesBehindIT extends ClusterCase {
         "sqlite3 \"$1\" 'create table t(x);" + "insert into t values(1);".repeat(20) + "'",
         database);
     cluster.kill("mount-killed-sqlite");
+    detach("mount-killed-sqlite");
+  }
+
+  /** Later classes must not meet a dead mount. */
+  private static void detach(String role) throws IOException {
+    TestCluster.shell("fusermount -uz \"$1\"", cluster.top().resolve(role + "-point"));
   }
 
   /** Returns how many names tar had made before an fsync. */
@@ -138,6 +144,7 @@ class NamesBehindIT extends ClusterCase {
         process.destroyForcibly().waitFor();
       }
     }
+    detach(role);
     return synced;
   }
 

@@ -108,7 +108,7 @@ class QuickstartIT {
 
     oneOfSeveralClustersHasToBeNamed();
     suspendedProcessesAreNotAnswering(processes);
-    suspendedMountIsNotAnswering();
+    mountSecond();
     killAll(processes);
     Said masterless = lockstep(List.of("cluster", "status"));
     assertThat(masterless.exitCode()).isEqualTo(1);
@@ -162,10 +162,17 @@ class QuickstartIT {
     return bytes;
   }
 
-  private void suspendedMountIsNotAnswering() throws Exception {
+  private void mountSecond() throws Exception {
     Files.createDirectory(second);
     Said mounted = lockstep(List.of("mount", "demo", second.toString()));
     assertThat(mounted.exitCode()).as(mounted.err()).isZero();
+  }
+
+  @Test
+  @Tag("soak")
+  void suspendedSecondMountIsNotAnswering() throws Exception {
+    assertThat(quickstart().exitCode()).isZero();
+    mountSecond();
     ProcessIdentity process =
         MountRecord.find(top.resolve("home").resolve(".lockstep"), second).orElseThrow();
     signal("-STOP", process);

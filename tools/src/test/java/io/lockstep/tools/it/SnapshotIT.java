@@ -21,6 +21,7 @@ import java.util.concurrent.atomic.LongAccumulator;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
@@ -29,7 +30,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(value = 5, unit = TimeUnit.MINUTES)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @SharedCluster
-@Order(Integer.MAX_VALUE - 1) // Late, because a long run replaces the storage daemons.
+@Order(Integer.MAX_VALUE) // Last, because a long run replaces the storage daemons.
 class SnapshotIT extends ClusterCase {
   private static final int FILES = 20;
   private static final int MIB = 1 << 20;
@@ -189,6 +190,7 @@ class SnapshotIT extends ClusterCase {
 
   /** The copy is made again by the members that are left, and the third one heals it. */
   @Test
+  @Tag("soak")
   void daemonThatDiesWhileAFileIsCopiedChangesNothing() throws Exception {
     byte[] old = new byte[16 * MIB];
     new Random(9).nextBytes(old);

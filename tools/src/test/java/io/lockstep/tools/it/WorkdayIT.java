@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests that real programs see no error while processes of the cluster die and hang. */
 @SharedCluster
-@Order(Integer.MAX_VALUE) // Last, because it leaves the most files.
+@Order(Integer.MAX_VALUE - 1) // Late, because it leaves the most files.
 class WorkdayIT extends ClusterCase {
   /** No stall may be longer than 10 s; plus 5 s. */
   private static final long STALL_MS_MAX = 15_000;
