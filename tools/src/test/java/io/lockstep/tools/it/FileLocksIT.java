@@ -90,13 +90,18 @@ class FileLocksIT extends ClusterCase {
       one.write(ByteBuffer.allocate(Long.BYTES), 0);
       List<Callable<Integer>> counters = List.of(() -> count(one), () -> count(other));
       int waited = 0;
-      for (Future<Integer> done : threads.invokeAll(counters)) {
-        waited += done.get();
+      long counted = 0;
+      // A mount with delegated locks may finish before the other one has begun.
+      for (int round = 0; waited == 0 && round < 20; round++) {
+        for (Future<Integer> done : threads.invokeAll(counters)) {
+          waited += done.get();
+          counted += COUNTS;
+        }
       }
       ByteBuffer number = ByteBuffer.allocate(Long.BYTES);
       one.read(number, 0);
-      assertThat(number.getLong(0)).isEqualTo(2L * COUNTS);
-      System.out.println("counted " + 2 * COUNTS + " times, waited " + waited + " times");
+      assertThat(number.getLong(0)).isEqualTo(counted);
+      System.out.println("counted " + counted + " times, waited " + waited + " times");
       assertThat(waited).as("somebody waited for a lock").isPositive();
     }
   }

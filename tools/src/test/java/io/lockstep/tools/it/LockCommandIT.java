@@ -90,6 +90,9 @@ class LockCommandIT extends ClusterCase {
         JsonNode lease = shownOnBothSides(inode);
         JsonNode directories = json("lock", "list", "--output=json").path("directories");
         assertThat(has(directories, lease.path("session"))).as("%s", directories).isTrue();
+        // A write that meets the clearing may fail by itself, before the loss is reported.
+        busy.stop();
+        assertThat(busy.failure.get()).isNull();
         JsonNode cleared =
             json("lock", "clear", "--output=json", "--client=" + lease.path("session").asText());
         assertThat(exclusive(cleared.path("leases"), inode).path("lease"))
@@ -97,12 +100,13 @@ class LockCommandIT extends ClusterCase {
         assertThat(has(cleared.path("directories"), lease.path("session"))).isTrue();
         long lockedInode = (long) Files.getAttribute(here.resolve("cleared"), "unix:ino");
         leaseCleared = !of(cleared.path("leases"), lockedInode).isEmpty();
-        cluster.eventually("the descriptor is told", 10, () -> busy.failure.get() != null);
-        assertThat(busy.failure.get()).hasMessageContaining("Input/output error");
       } finally {
         busy.stop();
       }
+      // The other mount can read only when the cleared lease has ended everywhere.
+      assertThat(Files.readString(there.resolve("leased"))).isIn("", "lost");
       lockIsLostAndTold(locked, other, leaseCleared);
+      assertThatThrownBy(() -> write(open, "told")).hasMessageContaining("Input/output error");
       write(open, "kept");
       open.force(true);
     }
