@@ -1,10 +1,9 @@
 package io.lockstep.simulation;
 
-import io.lockstep.simulation.cluster.Variants;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
-import java.util.function.Supplier;
+import java.util.function.BiFunction;
 
 /**
  * Looks for a smaller run that still fails: first with fewer operations, then with fewer kinds of
@@ -14,14 +13,20 @@ import java.util.function.Supplier;
 final class Shrink {
   private static final int OPERATIONS_MIN = 20;
 
-  private final Supplier<Variants> variants;
+  /** Makes the same simulation with this many operations and exactly these faults. */
+  private final BiFunction<Integer, Set<Fault>, Simulation> maker;
+
   private final long endNs;
   private Simulation.Result smallest;
   private int operations;
   private int tries;
 
-  Shrink(Supplier<Variants> variants, Simulation.Result failed, int operations, long endNs) {
-    this.variants = variants;
+  Shrink(
+      BiFunction<Integer, Set<Fault>, Simulation> maker,
+      Simulation.Result failed,
+      int operations,
+      long endNs) {
+    this.maker = maker;
     this.smallest = failed;
     this.operations = operations;
     this.endNs = endNs;
@@ -72,8 +77,7 @@ final class Shrink {
       return false;
     }
     tries++;
-    Simulation.Result result =
-        new Simulation(smallest.seed(), count, variants.get(), Set.of(), faults).run(note -> {});
+    Simulation.Result result = maker.apply(count, faults).run(note -> {});
     if (!result.isOk()) {
       smallest = result;
     }

@@ -42,8 +42,8 @@ public final class Simulate {
           "  --snapshots     some applications make snapshots",
           "  --trees         the applications build trees, and the mounts write names behind",
           "  --images        the applications scatter small writes over large files",
+          "  --scans         the applications read a whole tree, and change its files and names",
           "  --sets          tiny replica sets on three to six daemons: the volume keeps growing",
-          "  --scans         the applications read a whole tree, and overwrite its files",
           "  --moves         the same on five daemons, with early repairs, moves, and a lost disk",
           "  --keep-going    do not stop at the first violation",
           "  --trace         tell everything that happens",
@@ -140,10 +140,16 @@ public final class Simulate {
   }
 
   private Simulation simulation(long seed) {
-    Simulation simulation =
-        all
-            ? new Simulation(seed, operations, variants(), Set.of(), possible)
-            : new Simulation(seed, operations, variants(), possible);
+    return all
+        ? exactly(seed, operations, possible)
+        : withWork(new Simulation(seed, operations, variants(), possible));
+  }
+
+  private Simulation exactly(long seed, int count, Set<Fault> faults) {
+    return withWork(new Simulation(seed, count, variants(), Set.of(), faults));
+  }
+
+  private Simulation withWork(Simulation simulation) {
     if (trees) {
       simulation.withTrees();
     }
@@ -184,7 +190,12 @@ public final class Simulate {
   private void tell(Simulation.Result result) {
     tellProblems(result);
     out.println("looking for less that still fails ...");
-    Shrink shrink = new Shrink(this::variants, result, operations, System.nanoTime() + SHRINK_NS);
+    Shrink shrink =
+        new Shrink(
+            (count, faults) -> exactly(result.seed(), count, faults),
+            result,
+            operations,
+            System.nanoTime() + SHRINK_NS);
     Simulation.Result smallest = shrink.run();
     out.println();
     smallest.story().forEach(out::println);
@@ -192,19 +203,24 @@ public final class Simulate {
     tellProblems(smallest);
     out.printf(
         "replay:      lockstep simulate --seed %d --seeds 1 --operations %d%s --trace%n",
-        result.seed(), operations, faultOptions(all ? result.faults() : possible, all));
+        result.seed(), operations, options(all ? result.faults() : possible, all));
     out.printf(
         "a smaller one, of %d tries: lockstep simulate --seed %d --seeds 1 --operations %d%s%n",
-        shrink.tries(), result.seed(), shrink.operations(), faultOptions(smallest.faults(), true));
+        shrink.tries(), result.seed(), shrink.operations(), options(smallest.faults(), true));
   }
 
-  private String faultOptions(Set<Fault> faults, boolean all) {
-    String cluster = moves ? " --moves" : sets ? " --sets" : "";
+  private String options(Set<Fault> faults, boolean all) {
+    String work =
+        (moves ? " --moves" : sets ? " --sets" : "")
+            + (trees ? " --trees" : "")
+            + (scans ? " --scans" : "")
+            + (images ? " --images" : "")
+            + (snapshots ? " --snapshots" : "");
     if (!all && faults.equals(Fault.usual())) {
-      return cluster;
+      return work;
     }
     String names = faults.stream().map(Fault::name).collect(Collectors.joining(","));
-    return cluster + " --faults " + (names.isEmpty() ? "\"\"" : names) + (all ? " --all" : "");
+    return work + " --faults " + (names.isEmpty() ? "\"\"" : names) + (all ? " --all" : "");
   }
 
   private static String kinds(Set<Fault> faults) {
