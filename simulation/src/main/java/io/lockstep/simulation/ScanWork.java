@@ -2,10 +2,16 @@ package io.lockstep.simulation;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.names.NameCacheRules;
+import io.lockstep.fs.vfs.AttributeChange;
+import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
+import io.lockstep.fs.vfs.RenameMode;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.simulation.check.FileChange.Promise;
 import io.lockstep.simulation.check.History;
+import io.lockstep.simulation.check.RegisterHistory;
+import io.lockstep.simulation.cluster.ModelKernel;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.FileType;
@@ -18,8 +24,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Walks a tree and reads all its files, while others overwrite some of them. So mounts fetch ahead,
- * and keep leases and pages (P20). Each file is one register, which has its value in its bytes.
- * Confined to the fiber of its application.
+ * and keep leases and pages (P20). They also lend attributes to a {@link ModelKernel} (P14). The
+ * bytes of a file are one register, and its owner is another. So is one name in each directory,
+ * which gets replaced by a pipe of another owner. Confined to the fiber of its application.
  */
 final class ScanWork implements Application.Work {
   /** The tree, and what the kernels keep of it. Confined to the simulation. */
@@ -34,21 +41,41 @@ final class ScanWork implements Application.Work {
     private final Map<Page, Content> pages = new HashMap<>();
 
     private final List<Long> files = new ArrayList<>();
+    private final List<Long> directories = new ArrayList<>();
+    private final Map<String, ModelKernel> kernels = new HashMap<>();
+    private final NameCacheRules loans;
     private long top;
+    private int lastOwner;
+
+    Board(NameCacheRules loans) {
+      this.loans = loans;
+    }
   }
 
   private static final Caller CALLER = Application.CALLER;
   private static final int DIRECTORIES = 6;
   private static final int FILES = 4;
+  private static final ByteString PIPE = Application.bytes("pipe");
+  private static final long DELAY_NS_MAX = 100_000_000;
 
   private final Application app;
   private final Vfs vfs;
   private final Board board;
+  private final ModelKernel kernel;
 
   ScanWork(Application app, Board board) {
     this.app = app;
     this.vfs = app.vfs();
     this.board = board;
+    this.kernel =
+        board.kernels.computeIfAbsent(
+            app.client, client -> new ModelKernel(vfs, board.loans, this::maybeDelay));
+  }
+
+  private void maybeDelay() {
+    if (app.chance.nextInt(8) == 0) {
+      app.sleep(1 + app.chance.nextLong(DELAY_NS_MAX));
+    }
   }
 
   /** Creates the tree, before the faults begin. */
@@ -58,6 +85,8 @@ final class ScanWork implements Application.Work {
       for (int d = 0; d < DIRECTORIES; d++) {
         long directory =
             vfs.makeDirectory(CALLER, board.top, Application.bytes("d" + d), 0755).getInode();
+        board.directories.add(directory);
+        replacePipe(directory);
         for (int f = 0; f < FILES; f++) {
           long file =
               vfs.makeNode(CALLER, directory, Application.bytes("f" + f), FileType.REGULAR, 0644, 0)
@@ -74,10 +103,13 @@ final class ScanWork implements Application.Work {
   @Override
   public void step() {
     try {
-      if (app.chance.nextInt(4) == 0) {
-        scan(board.top);
-      } else {
-        write(board.files.get(app.chance.nextInt(board.files.size())));
+      switch (app.chance.nextInt(12)) {
+        case 0, 1 -> scan(board.top);
+        case 2, 3 -> lookWithoutListing();
+        case 4, 5 -> replacePipe(oneOf(board.directories));
+        case 6, 7 -> changeOwner(oneOf(board.files));
+        case 8 -> kernel.evict();
+        default -> write(oneOf(board.files));
       }
     } catch (Outcome e) {
       app.fail("work in the scanned tree", e);
@@ -86,6 +118,43 @@ final class ScanWork implements Application.Work {
 
   @Override
   public void end() {}
+
+  private long oneOf(List<Long> inodes) {
+    return inodes.get(app.chance.nextInt(inodes.size()));
+  }
+
+  private interface Change {
+    void make(AttributeChange chown) throws Outcome;
+  }
+
+  /** Records a change to a new owner. All mounts must see it once it has returned (P14). */
+  private void record(String register, Change change) throws Outcome {
+    int owner = ++board.lastOwner;
+    long startNs = app.time.nowNs();
+    long endNs = RegisterHistory.NEVER;
+    try {
+      change.make(new AttributeChange().uid(owner));
+      endNs = app.time.nowNs();
+    } finally {
+      app.history.loose().written(app.client, register, owner, startNs, endNs);
+    }
+  }
+
+  private void changeOwner(long inode) throws Outcome {
+    record("owner" + inode, chown -> vfs.setAttributes(CALLER, inode, Files.NO_HANDLE, chown));
+  }
+
+  private void replacePipe(long directory) throws Outcome {
+    record(
+        "pipe" + directory,
+        chown -> {
+          ByteString draft = Application.bytes("draft" + board.lastOwner);
+          long pipe = vfs.makeNode(CALLER, app.root(), draft, FileType.FIFO, 0644, 0).getInode();
+          vfs.setAttributes(CALLER, pipe, Files.NO_HANDLE, chown);
+          vfs.rename(CALLER, app.root(), draft, directory, PIPE, RenameMode.PLAIN);
+          kernel.onReplaced(directory, PIPE);
+        });
+  }
 
   private void write(long inode) throws Outcome {
     long handle = vfs.files().open(CALLER, inode, OpenMode.READ_WRITE);
@@ -101,21 +170,39 @@ final class ScanWork implements Application.Work {
   }
 
   private void scan(long directory) throws Outcome {
-    List<ByteString> names = new ArrayList<>();
-    long handle = vfs.directories().open(directory);
-    try {
-      vfs.directories().read(handle, 2, false, (name, inode, type, next, shown) -> names.add(name));
-    } finally {
-      vfs.directories().release(handle);
-    }
-    for (ByteString name : names) {
-      Attributes found = vfs.lookup(directory, name);
-      if (found.getType() == FileType.DIRECTORY) {
-        scan(found.getInode());
-      } else {
-        read(found.getInode());
+    for (ByteString name : kernel.list(directory)) {
+      long startNs = app.time.nowNs();
+      Attributes found = kernel.lookup(directory, name);
+      switch (found.getType()) {
+        case DIRECTORY -> scan(found.getInode());
+        case FIFO -> sawOwner("pipe" + directory, found, startNs);
+        default -> {
+          read(found.getInode());
+          stat(found.getInode());
+        }
       }
     }
+  }
+
+  private void lookWithoutListing() throws Outcome {
+    for (long directory : board.directories) {
+      long startNs = app.time.nowNs();
+      sawOwner("pipe" + directory, kernel.lookup(directory, PIPE), startNs);
+    }
+    for (long file : board.files) {
+      stat(file);
+    }
+  }
+
+  private void stat(long file) throws Outcome {
+    long startNs = app.time.nowNs();
+    sawOwner("owner" + file, kernel.stat(file), startNs);
+  }
+
+  private void sawOwner(String register, Attributes seen, long startNs) {
+    app.history
+        .loose()
+        .read(app.client, register, app.name(), seen.getUid(), startNs, app.time.nowNs());
   }
 
   private void read(long inode) throws Outcome {

@@ -196,7 +196,7 @@ public final class Simulation {
       workload.buildTrees();
     }
     if (scans) {
-      workload.scanTree();
+      workload.scanTree(variants.loans());
     }
     if (images) {
       workload.writeImages();

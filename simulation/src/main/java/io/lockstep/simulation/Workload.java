@@ -1,5 +1,6 @@
 package io.lockstep.simulation;
 
+import io.lockstep.fs.names.NameCacheRules;
 import io.lockstep.simulation.check.History;
 import io.lockstep.simulation.check.Violation;
 import io.lockstep.simulation.cluster.Cluster;
@@ -55,8 +56,8 @@ final class Workload {
     images = true;
   }
 
-  void scanTree() {
-    scans = new ScanWork.Board();
+  void scanTree(NameCacheRules loans) {
+    scans = new ScanWork.Board(loans);
   }
 
   void buildTrees() {

@@ -3,6 +3,7 @@ package io.lockstep.simulation;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.fs.names.NameCacheRules;
 import io.lockstep.simulation.cluster.Variants;
 import io.lockstep.wire.message.Request.BodyCase;
 import java.nio.file.Path;
@@ -112,14 +113,32 @@ class SimulationTest {
               sent.add(request.getBodyCase());
               return request;
             });
-    Set<Fault> faults =
-        EnumSet.of(Fault.DELAY, Fault.BREAKAGE, Fault.MOUNT_KILL, Fault.MASTER_KILL);
     Simulation.Result result =
-        new Simulation(1, OPERATIONS / 3, watched, Set.of(), faults).withScans().run(note -> {});
+        scan(watched, Fault.DELAY, Fault.BREAKAGE, Fault.MOUNT_KILL, Fault.MASTER_KILL);
     assertThat(result.problems()).isEmpty();
     assertThat(result.faultsHappened()).isPositive();
     assertThat(sent)
         .contains(BodyCase.READ_DIRECTORIES, BodyCase.OPEN_AHEAD, BodyCase.READ_OBJECTS);
+  }
+
+  @Test
+  void scansNoticeAListingThatLends() {
+    NameCacheRules mutant =
+        new NameCacheRules() {
+          @Override
+          public boolean listingLends() {
+            return true;
+          }
+        };
+    assertThat(scan(Variants.production()).problems()).isEmpty();
+    assertThat(scan(Variants.production().withLoans(mutant)).problems())
+        .anyMatch(problem -> problem.startsWith("pipe"));
+  }
+
+  private static Simulation.Result scan(Variants variants, Fault... faults) {
+    return new Simulation(1, OPERATIONS / 3, variants, Set.of(), Set.of(faults))
+        .withScans()
+        .run(note -> {});
   }
 
   @Test

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.fs.names.NameCacheRules;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.InlineXattr;
@@ -67,6 +68,17 @@ public final class KernelCaches {
       double looseSeconds,
       BooleanSupplier mountsBelow,
       LongPredicate known) {
+    this(vfs, kernel, looseSeconds, mountsBelow, known, NameCacheRules.PRODUCTION);
+  }
+
+  /** The same, with the rules of a test. */
+  public KernelCaches(
+      Vfs vfs,
+      KernelCache kernel,
+      double looseSeconds,
+      BooleanSupplier mountsBelow,
+      LongPredicate known,
+      NameCacheRules rules) {
     this.vfs = vfs;
     this.kernel = kernel;
     this.looseSeconds = looseSeconds;
@@ -74,7 +86,7 @@ public final class KernelCaches {
     this.sizes = new SizeNotices(vfs, kernel);
     this.moved = new MovedDirectories(PLACES_MAX, mountsBelow);
     this.acls = new KernelAcls(kernel::dropAttributes);
-    this.timeouts = new Timeouts(vfs, nodes, moved, acls, known, looseSeconds);
+    this.timeouts = new Timeouts(vfs, nodes, moved, acls, known, looseSeconds, rules);
     // Reads of a descriptor that lost a lock must fail, so the kernel may not answer them from its
     // pages.
     vfs.locks().onLost(inode -> kernel.drop(node(inode)));
@@ -217,9 +229,11 @@ public final class KernelCaches {
     }
     // A directory may have moved, and a new size of an open file may have to wait for its pages.
     boolean needsLookup = found.getType() == FileType.DIRECTORY || vfs.files().mayBeOpen(inode);
-    return needsLookup && !vfs.options().isSnapshot()
-        ? null
-        : answer(node(inode), found, looseSeconds, looseSeconds);
+    if (needsLookup && !vfs.options().isSnapshot()) {
+      return null;
+    }
+    double seconds = timeouts.ofListing(node(inode), found);
+    return answer(node(inode), found, seconds, seconds);
   }
 
   /** The answer to a request that has made a name in a directory. */

@@ -37,6 +37,16 @@ public class NameCacheRules {
     return true;
   }
 
+  /** Whether the kernel may keep the names and attributes that a listing brings. */
+  public boolean listingLends() {
+    return false;
+  }
+
+  /** Whether a lookup lends the attributes of an inode that the kernel does not have yet. */
+  public boolean lendsNewInodes() {
+    return false;
+  }
+
   /** Whether a stat of a directory waits while the kernel may have a wrong name in it. */
   public boolean waitsForWrongNames() {
     return true;

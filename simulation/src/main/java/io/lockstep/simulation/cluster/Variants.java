@@ -6,6 +6,7 @@ import io.lockstep.core.Times;
 import io.lockstep.fs.behind.BehindRules;
 import io.lockstep.fs.behind.ChangeQueue;
 import io.lockstep.fs.locks.LockDelegationRules;
+import io.lockstep.fs.names.NameCacheRules;
 import io.lockstep.fs.vfs.Names;
 import io.lockstep.lockd.server.LockdServer;
 import io.lockstep.metadata.catalogue.KeeperRules;
@@ -43,6 +44,7 @@ public final class Variants {
   Times mountTimes = Times.DEFAULT;
   LockDelegationRules locks = LockDelegationRules.PRODUCTION;
   NamesMaker names = Names::new;
+  private NameCacheRules loans = NameCacheRules.PRODUCTION;
   private boolean tinySets;
   private boolean moves;
   private PlacementRules placement = PlacementRules.PRODUCTION;
@@ -176,6 +178,16 @@ public final class Variants {
   public Variants withNames(NamesMaker maker) {
     names = maker;
     return this;
+  }
+
+  /** Changes what mounts lend to a {@link ModelKernel} (P14). */
+  public Variants withLoans(NameCacheRules rules) {
+    loans = rules;
+    return this;
+  }
+
+  public NameCacheRules loans() {
+    return loans;
   }
 
   /** Lets the mounts answer changes of names themselves (P18). */

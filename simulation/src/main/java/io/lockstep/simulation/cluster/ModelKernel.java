@@ -1,0 +1,173 @@
+package io.lockstep.simulation.cluster;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
+import io.lockstep.fs.kernel.KernelCaches;
+import io.lockstep.fs.kernel.KernelCaches.Answer;
+import io.lockstep.fs.kernel.KernelCaches.Name;
+import io.lockstep.fs.names.NameCacheRules;
+import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.replication.pages.KernelCache;
+import io.lockstep.wire.message.Attributes;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * A model of the names and attributes that Linux keeps of one mount, above the production {@link
+ * KernelCaches}. As in fs/fuse/inode.c, a notice voids the answers under way, but only if the
+ * kernel has the inode. Callers have no thread id, so names of directories are not lent.
+ *
+ * <p>Confined to the thread of the simulation and the fibers of its mount.
+ */
+public final class ModelKernel {
+  private static final int NO_THREAD = 0;
+  private static final long BEHIND_DOTS = 2;
+
+  private record Dentry(Attributes found, long untilNs) {}
+
+  private record Inode(Attributes attributes, long untilNs, long version) {}
+
+  private final Vfs vfs;
+  private final KernelCaches caches;
+  private final Runnable delay;
+  private final Map<Name, Dentry> dentries = new HashMap<>();
+  private final Map<Long, Inode> inodes = new HashMap<>();
+  private long version;
+  private long evictedVersion;
+  private int requests;
+
+  /**
+   * @param delay runs after the mount has answered, and before the kernel takes that answer
+   */
+  public ModelKernel(Vfs vfs, NameCacheRules rules, Runnable delay) {
+    this.vfs = vfs;
+    this.delay = delay;
+    KernelCache notices = new KernelCache(new Notices());
+    this.caches = new KernelCaches(vfs, notices, 0, () -> false, inodes::containsKey, rules);
+  }
+
+  /** Lists a directory with READDIRPLUS. */
+  public List<ByteString> list(long directory) throws Outcome {
+    long asked = ask();
+    Map<ByteString, Long> entries = new LinkedHashMap<>();
+    long handle = vfs.directories().open(directory);
+    try {
+      vfs.directories()
+          .read(
+              handle,
+              BEHIND_DOTS,
+              false,
+              (name, inode, type, next, shown) -> {
+                entries.put(name, inode);
+                return true;
+              });
+    } finally {
+      vfs.directories().release(handle);
+    }
+    long parent = caches.node(directory);
+    Map<Name, Answer> answers = new LinkedHashMap<>();
+    entries.forEach(
+        (name, inode) -> {
+          Answer answer = caches.listed(parent, name, inode);
+          if (answer != null) {
+            answers.put(new Name(parent, name), answer);
+          }
+        });
+    delay.run();
+    answers.forEach((name, answer) -> takeEntry(name, answer, asked));
+    return List.copyOf(entries.keySet());
+  }
+
+  /** Follows a name. Returns the attributes with which the kernel has found it. */
+  public Attributes lookup(long directory, ByteString called) throws Outcome {
+    Name name = new Name(caches.node(directory), called);
+    Dentry kept = dentries.get(name);
+    if (kept != null && kept.untilNs > nowNs()) {
+      return kept.found;
+    }
+    long asked = ask();
+    Answer answer = caches.lookup(NO_THREAD, name.parent(), called);
+    delay.run();
+    takeEntry(name, answer, asked);
+    return answer.attributes();
+  }
+
+  /** fstat(2). */
+  public Attributes stat(long inode) throws Outcome {
+    long node = caches.node(inode);
+    // A descriptor keeps its inode in the kernel.
+    inodes.putIfAbsent(node, new Inode(Attributes.getDefaultInstance(), nowNs(), ++version));
+    Inode kept = inodes.get(node);
+    if (kept.untilNs > nowNs()) {
+      return kept.attributes;
+    }
+    long asked = ask();
+    Answer answer = caches.attributes(NO_THREAD, node, false);
+    delay.run();
+    takeAttributes(answer, asked);
+    return answer.attributes();
+  }
+
+  /** Forgets a name that a program of this mount has replaced. */
+  public void onReplaced(long directory, ByteString name) {
+    dentries.remove(new Name(caches.node(directory), name));
+  }
+
+  /** Forgets everything. From Linux 6.13 on, that also voids the answers under way. */
+  public void evict() {
+    dentries.clear();
+    inodes.clear();
+    evictedVersion = ++version;
+  }
+
+  /** How often the kernel has asked the mount. */
+  int requests() {
+    return requests;
+  }
+
+  private long ask() {
+    requests++;
+    return version;
+  }
+
+  private void takeEntry(Name name, Answer answer, long asked) {
+    dentries.put(name, new Dentry(answer.attributes(), after(answer.nameSeconds())));
+    takeAttributes(answer, asked);
+  }
+
+  private void takeAttributes(Answer answer, long asked) {
+    Inode kept = inodes.get(answer.node());
+    if (kept == null || kept.version <= asked) {
+      double seconds = evictedVersion <= asked ? answer.attributeSeconds() : 0;
+      inodes.put(answer.node(), new Inode(answer.attributes(), after(seconds), ++version));
+    }
+  }
+
+  private long after(double seconds) {
+    return nowNs() + (long) (seconds * 1e9);
+  }
+
+  private long nowNs() {
+    return vfs.clock().nowNs();
+  }
+
+  private final class Notices implements KernelCache.Invalidation {
+    @Override
+    public void attributes(long node) {
+      inodes.computeIfPresent(node, (same, kept) -> new Inode(kept.attributes, nowNs(), ++version));
+    }
+
+    @Override
+    public void pages(long node, Range pages) {
+      attributes(node);
+    }
+
+    @Override
+    public void size(long node, long atLeast) {
+      attributes(node);
+    }
+  }
+}
