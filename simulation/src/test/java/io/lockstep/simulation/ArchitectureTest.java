@@ -153,7 +153,12 @@ class ArchitectureTest {
     classes()
         .that()
         .resideInAnyPackage(
-            "io.lockstep.fs.names..", "io.lockstep.fs.vfs..", "io.lockstep.fs.kernel..")
+            "io.lockstep.fs.names..",
+            "io.lockstep.fs.calls..",
+            "io.lockstep.fs.handles..",
+            "io.lockstep.fs.snapshots..",
+            "io.lockstep.fs.vfs..",
+            "io.lockstep.fs.kernel..")
         .should()
         .onlyDependOnClassesThat(
             DescribedPredicate.describe(

@@ -358,12 +358,12 @@ public final class Mutants {
           new ByTest(
               "P16",
               "a mount does not ask where the bytes are after it has read them",
-              "fs/src/test/java/io/lockstep/fs/vfs/SnapshotTreeTest.java",
+              "fs/src/test/java/io/lockstep/fs/snapshots/SnapshotTreeTest.java",
               "mutantThatDoesNotAskAgainAfterAReadIsCaught"),
           new ByTest(
               "P24",
               "a mounted snapshot shows the stored ctime",
-              "fs/src/test/java/io/lockstep/fs/vfs/MountedSnapshotTest.java",
+              "fs/src/test/java/io/lockstep/fs/snapshots/MountedSnapshotTest.java",
               "writeUnderAClockThatIsBehindChangesTheCtime"),
           new ByTest(
               "I12",

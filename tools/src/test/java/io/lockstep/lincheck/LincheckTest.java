@@ -44,7 +44,7 @@ class LincheckTest {
           "replication.pages.KernelSizes",
           "fs.names.LentNames",
           "fs.names.NameCache",
-          "fs.vfs.OpenInodes",
+          "fs.handles.OpenInodes",
           "lockd.server.NameServer",
           "wire.master.Leader",
           "wire.master.Sequences",

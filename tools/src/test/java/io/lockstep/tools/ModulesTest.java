@@ -72,11 +72,23 @@ class ModulesTest {
           parts("metadata.server", "context", "sessions", "sets", "snapshots", "names"),
           parts("storage.server", "disk", "objects", "replicas", "repair"),
           parts("tools.cli", "output", "options", "views", "doctor"),
-          List.of("fs.names", "fs.vfs", "fs.kernel", "fs.fuse"));
+          List.of(
+              "fs.names",
+              "fs.calls",
+              "fs.handles",
+              "fs.snapshots",
+              "fs.vfs",
+              "fs.kernel",
+              "fs.fuse"));
 
   /** Options and ports that any part may use. They are released, so they keep their package. */
   private static final Set<String> PORTS =
       Set.of(
+          "fs.vfs.Contents",
+          "fs.vfs.MasterPort",
+          "fs.vfs.OperationLog",
+          "fs.vfs.Threads",
+          "fs.vfs.VfsOptions",
           "metadata.server.MasterAgents",
           "storage.server.DaemonCounters",
           "storage.server.StorageDaemonOptions",

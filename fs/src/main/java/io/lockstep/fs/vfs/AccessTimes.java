@@ -2,6 +2,8 @@ package io.lockstep.fs.vfs;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.calls.MasterCalls;
+import io.lockstep.fs.snapshots.SnapshotTree;
 import io.lockstep.wire.message.MarkRead;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.posix.Inodes;

@@ -3,6 +3,7 @@ package io.lockstep.fs.vfs;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.handles.HandleTable;
 import io.lockstep.fs.names.LeasedNames;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.DirectoryEntry;

@@ -4,6 +4,7 @@ import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.behind.ChangeQueue;
+import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.names.NameCache;
 import io.lockstep.fs.names.PendingMutation;
 import io.lockstep.wire.message.Attributes;

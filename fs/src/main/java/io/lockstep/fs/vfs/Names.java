@@ -5,6 +5,7 @@ import io.lockstep.core.Clock;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.fs.behind.ChangeQueue;
+import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.names.NameCache;
 import io.lockstep.fs.names.PendingLookup;
 import io.lockstep.wire.SessionEvents;

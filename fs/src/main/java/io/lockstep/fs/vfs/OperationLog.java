@@ -2,6 +2,7 @@ package io.lockstep.fs.vfs;
 
 import io.lockstep.core.Tally;
 import io.lockstep.core.Totals;
+import io.lockstep.fs.calls.KernelQueues;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.EnumSet;
@@ -171,7 +172,7 @@ public final class OperationLog {
     }
   }
 
-  static void onProgress(long nowNs) {
+  public static void onProgress(long nowNs) {
     Slot slot = CURRENT.get();
     if (slot != null) {
       slot.stepNs = nowNs;
@@ -180,7 +181,7 @@ public final class OperationLog {
   }
 
   /** How much of this time the operation of the calling thread has left; all if there is none. */
-  static long leftNs(long operationNs, long nowNs) {
+  public static long leftNs(long operationNs, long nowNs) {
     Slot slot = CURRENT.get();
     if (slot == null || slot.kind == null) {
       return operationNs;

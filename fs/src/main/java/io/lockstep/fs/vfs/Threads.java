@@ -2,6 +2,7 @@ package io.lockstep.fs.vfs;
 
 import io.lockstep.core.Clock;
 import io.lockstep.core.SystemClock;
+import io.lockstep.fs.calls.OperationWaits;
 import io.lockstep.replication.session.Waits;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
@@ -33,7 +34,7 @@ public record Threads(Clock clock, Waits waits, BiConsumer<String, Runnable> sta
   }
 
   /** Waits for this long. */
-  void pause(long durationNs) {
+  public void pause(long durationNs) {
     waits.await(new CompletableFuture<>(), durationNs);
   }
 }

@@ -1,6 +1,7 @@
 package io.lockstep.fs.vfs;
 
 import io.lockstep.core.Times;
+import io.lockstep.fs.snapshots.SnapshotTree;
 
 /**
  * Which tree a {@link Vfs} serves, and its limits. Immutable.

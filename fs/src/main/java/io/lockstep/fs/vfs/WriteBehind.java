@@ -6,6 +6,7 @@ import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.behind.ChangeQueue;
 import io.lockstep.fs.behind.UnreportedLosses;
+import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.names.NameCache;
 import io.lockstep.fs.names.PendingMutation;
 import io.lockstep.replication.leases.LeaseProposal;

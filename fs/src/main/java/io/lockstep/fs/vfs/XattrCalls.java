@@ -5,6 +5,8 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.calls.MasterCalls;
+import io.lockstep.fs.snapshots.SnapshotTree;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;

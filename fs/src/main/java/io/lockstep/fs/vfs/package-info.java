@@ -6,9 +6,8 @@
  * <p>{@link io.lockstep.fs.vfs.Vfs} is the entry point. It asks the master for names and attributes
  * through a {@link io.lockstep.fs.vfs.MasterPort} and leaves the bytes of files to {@link
  * io.lockstep.fs.vfs.Contents}. All calls may come from any thread at the same time. {@link
- * io.lockstep.fs.vfs.HandleTable} and {@link io.lockstep.fs.vfs.OpenInodes} record what is open. No
- * lock is held while a message is under way. The one thread of this package tells the master which
- * inodes were closed.
+ * io.lockstep.fs.handles.HandleTable} and {@link io.lockstep.fs.handles.OpenInodes} record what is
+ * open. No lock is held while a message is under way.
  *
  * <p>Entries and attributes are kept only under directory leases ({@link io.lockstep.fs.vfs.Names},
  * {@link io.lockstep.fs.names.NameCache}). The master is asked for everything else. Sizes and times

@@ -7,6 +7,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.ManualAgent;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
+import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.names.CachedEntries;
 import io.lockstep.fs.names.LeasedNames;
 import io.lockstep.fs.names.NameCache;

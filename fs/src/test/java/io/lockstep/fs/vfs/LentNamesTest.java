@@ -7,6 +7,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.ManualAgent;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
+import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.names.LentNames;
 import io.lockstep.fs.names.NameCache;
 import io.lockstep.fs.names.NameCacheRules;

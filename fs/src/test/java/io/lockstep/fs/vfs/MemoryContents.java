@@ -36,7 +36,7 @@ public final class MemoryContents implements Contents {
   private final ConcurrentHashMap<Long, MemoryFile> files = new ConcurrentHashMap<>();
   private final Runnable afterRead;
 
-  MemoryContents(MemoryMaster master) {
+  public MemoryContents(MemoryMaster master) {
     this(master, () -> {});
   }
 

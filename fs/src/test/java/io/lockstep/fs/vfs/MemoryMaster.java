@@ -32,7 +32,7 @@ import java.util.TreeMap;
  * The real namespace over a store in memory, with what the master adds: open files, and the end of
  * those that have neither a name nor a descriptor. Guarded by its own monitor.
  */
-final class MemoryMaster implements MasterPort {
+public final class MemoryMaster implements MasterPort {
   static final long VOLUME = 7;
   static final long SET = 9;
 
@@ -51,7 +51,7 @@ final class MemoryMaster implements MasterPort {
   private Runnable beforeAnswer = () -> {};
   private boolean heldElsewhere;
 
-  MemoryMaster() {
+  public MemoryMaster() {
     try (KvStore.Batch batch = store.begin()) {
       root = namespace.createVolumeRoot(batch, VOLUME, stamp());
       batch.commit();
@@ -62,7 +62,7 @@ final class MemoryMaster implements MasterPort {
     return new Stamp(SystemClock.INSTANCE.wallTimeNs(), SET);
   }
 
-  long root() {
+  public long root() {
     return root;
   }
 
@@ -87,18 +87,18 @@ final class MemoryMaster implements MasterPort {
   }
 
   /** Makes a snapshot, named after its slot. */
-  synchronized int cut() {
+  public synchronized int cut() {
     int slot = snapshots.size() + 1;
     snapshots.put(slot, store.snapshot());
     return slot;
   }
 
-  synchronized void keep(long inode, long object) {
+  public synchronized void keep(long inode, long object) {
     kept.put(inode, object);
   }
 
   /** How many messages of a kind came so far. */
-  synchronized int asked(BodyCase kind) {
+  public synchronized int asked(BodyCase kind) {
     return asked.getOrDefault(kind, 0);
   }
 

@@ -5,7 +5,7 @@ import io.lockstep.fs.locks.FileLocks;
 
 /** A vfs over a master and contents in memory. Immutable. */
 public final class MemoryVfs implements AutoCloseable {
-  final MemoryMaster master = new MemoryMaster();
+  public final MemoryMaster master = new MemoryMaster();
   private final MemoryLockd lockd = new MemoryLockd();
   private final Vfs vfs;
 

@@ -8,6 +8,8 @@ import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.ManualAgent;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.calls.MasterCalls;
+import io.lockstep.fs.handles.OpenInodes;
 import io.lockstep.replication.client.FileContent;
 import io.lockstep.replication.members.FileId;
 import io.lockstep.wire.message.Attributes;
@@ -143,7 +145,7 @@ class OpenFilesFuzzTest {
       tellMasterAndCompare();
     }
 
-    /** Does the work of {@link OpenInodeCloser} first. */
+    /** Does the work of {@code OpenInodeCloser} first. */
     private void tellMasterAndCompare() throws Outcome {
       List<Long> due = openInodes.takeDue(Integer.MAX_VALUE);
       CloseInodes close = CloseInodes.newBuilder().addAllInodes(due).build();

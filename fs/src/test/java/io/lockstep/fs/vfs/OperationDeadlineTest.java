@@ -7,6 +7,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.ManualAgent;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
+import io.lockstep.fs.calls.OperationWaits;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.replication.client.FileContent;
 import io.lockstep.replication.members.FileId;

@@ -1,10 +1,15 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.snapshots;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
+import io.lockstep.fs.calls.MasterCalls;
+import io.lockstep.fs.vfs.MemoryContents;
+import io.lockstep.fs.vfs.MemoryMaster;
+import io.lockstep.fs.vfs.Threads;
+import io.lockstep.fs.vfs.VfsOptions;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.CreateInode;
 import io.lockstep.wire.message.FileType;

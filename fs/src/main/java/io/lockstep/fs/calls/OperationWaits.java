@@ -1,6 +1,7 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.calls;
 
 import io.lockstep.core.Clock;
+import io.lockstep.fs.vfs.OperationLog;
 import io.lockstep.replication.session.Waits;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -11,7 +12,7 @@ import java.util.concurrent.TimeUnit;
  *
  * @param waits blocks the thread
  */
-record OperationWaits(Waits waits, Clock clock) implements Waits {
+public record OperationWaits(Waits waits, Clock clock) implements Waits {
   /** An operation that is too late still takes back what it has begun, which may ask the master. */
   private static final long LEFT_MIN_NS = TimeUnit.SECONDS.toNanos(1);
 

@@ -1,7 +1,8 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.snapshots;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.wire.message.Attributes;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

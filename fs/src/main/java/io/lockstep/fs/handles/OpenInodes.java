@@ -1,9 +1,10 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.handles;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.vfs.Threads;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -30,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Guarded by its own lock.
  */
-final class OpenInodes {
+public final class OpenInodes {
   private enum State {
     /** Its first descriptor is asking the master. */
     OPENING,
@@ -87,7 +88,7 @@ final class OpenInodes {
   @GuardedBy("lock")
   private CompletableFuture<Void> due = new CompletableFuture<>();
 
-  OpenInodes(Threads threads) {
+  public OpenInodes(Threads threads) {
     this.threads = threads;
   }
 
@@ -97,7 +98,7 @@ final class OpenInodes {
    * @return true if it is the first: the caller has to ask the master, and then call {@link
    *     #registered} or {@link #abandon}
    */
-  boolean enter(long inode, long deadlineNs) throws Outcome {
+  public boolean enter(long inode, long deadlineNs) throws Outcome {
     while (true) {
       CompletableFuture<Void> change;
       lock.lock();
@@ -129,7 +130,7 @@ final class OpenInodes {
   }
 
   /** As {@link #enter} if the inode is absent. Otherwise counts nothing, and returns false. */
-  boolean tryEnterFirst(long inode) {
+  public boolean tryEnterFirst(long inode) {
     lock.lock();
     try {
       return entries.putIfAbsent(inode, new Entry()) == null;
@@ -138,7 +139,7 @@ final class OpenInodes {
     }
   }
 
-  int count() {
+  public int count() {
     lock.lock();
     try {
       return entries.size();
@@ -147,7 +148,7 @@ final class OpenInodes {
     }
   }
 
-  boolean contains(long inode) {
+  public boolean contains(long inode) {
     lock.lock();
     try {
       return entries.containsKey(inode);
@@ -157,7 +158,7 @@ final class OpenInodes {
   }
 
   /** What {@link #enterCreated} wants to know: to be taken before the file is created. */
-  long reports() {
+  public long reports() {
     lock.lock();
     try {
       return reports;
@@ -176,7 +177,7 @@ final class OpenInodes {
    *     again, or a new leader was sent the list of open inodes before this answer came. Nothing is
    *     counted then, and the caller has to register the file anew
    */
-  boolean enterCreated(long inode, long reportsBefore) {
+  public boolean enterCreated(long inode, long reportsBefore) {
     lock.lock();
     try {
       Entry entry = entries.get(inode);
@@ -201,7 +202,7 @@ final class OpenInodes {
     }
   }
 
-  void registered(long inode) {
+  public void registered(long inode) {
     CompletableFuture<Void> change;
     lock.lock();
     try {
@@ -221,7 +222,7 @@ final class OpenInodes {
    *
    * @param unanswered whether it may have registered it: it is then told that the inode is closed
    */
-  void abandon(long inode, boolean unanswered) {
+  public void abandon(long inode, boolean unanswered) {
     CompletableFuture<Void> change;
     lock.lock();
     try {
@@ -241,7 +242,7 @@ final class OpenInodes {
   }
 
   /** The master has counted the inode as open for a call that then failed. */
-  void disown(long inode) {
+  public void disown(long inode) {
     lock.lock();
     try {
       Entry entry = entries.get(inode);
@@ -257,7 +258,7 @@ final class OpenInodes {
   }
 
   /** One descriptor less. */
-  void leave(long inode) {
+  public void leave(long inode) {
     CompletableFuture<Void> change = null;
     lock.lock();
     try {
@@ -277,7 +278,7 @@ final class OpenInodes {
   }
 
   /** As {@link #leave}, but after 2 to 3 s. Until then, an open of the inode costs no message. */
-  void leaveLater(long inode) {
+  public void leaveLater(long inode) {
     lock.lock();
     try {
       lingering.add(new Lingering(inode, threads.clock().nowNs() + LINGER_NS));
@@ -339,7 +340,7 @@ final class OpenInodes {
   }
 
   /** Takes up to {@code max} closed inodes that were not opened again. */
-  List<Long> takeDue(int max) {
+  public List<Long> takeDue(int max) {
     lock.lock();
     try {
       List<Long> taken = new ArrayList<>();
@@ -380,7 +381,7 @@ final class OpenInodes {
   }
 
   /** The master knows that these are closed, or will know it when the session ends. */
-  void closed(List<Long> inodes) {
+  public void closed(List<Long> inodes) {
     CompletableFuture<Void> change;
     lock.lock();
     try {
@@ -397,7 +398,7 @@ final class OpenInodes {
    * is not in it: the leader may have been told of that before. Nor are the due ones, which are
    * thousands after a loss of leases; their next open asks again.
    */
-  List<Long> all() {
+  public List<Long> all() {
     lock.lock();
     try {
       reports++;

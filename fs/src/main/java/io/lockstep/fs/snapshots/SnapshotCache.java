@@ -1,4 +1,4 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.snapshots;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;

@@ -1,8 +1,10 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.snapshots;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.calls.MasterCalls;
+import io.lockstep.fs.vfs.Contents;
 import io.lockstep.replication.client.FileContent;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.AttributesReply;
@@ -44,7 +46,7 @@ import org.jspecify.annotations.Nullable;
  * <p>No lease is needed, because a snapshot never changes. A mount of one snapshot has such a
  * number as its root, and no {@code .snapshots}. Only that mount caches. Immutable.
  */
-final class SnapshotTree {
+public final class SnapshotTree {
   static final ByteString NAME = ByteString.copyFromUtf8(".snapshots");
 
   private static final int SLOT_SHIFT = 48;
@@ -66,7 +68,7 @@ final class SnapshotTree {
   /** The number of {@code .snapshots}. */
   private final long top;
 
-  SnapshotTree(MasterCalls master, Contents contents, long root) {
+  public SnapshotTree(MasterCalls master, Contents contents, long root) {
     this.master = master;
     this.contents = contents;
     this.root = root;
@@ -78,11 +80,11 @@ final class SnapshotTree {
   // ---- numbers
 
   /** Whether this is {@code .snapshots} or something in it. */
-  static boolean contains(long inode) {
+  public static boolean contains(long inode) {
     return inode < 0;
   }
 
-  static long number(int slot, long inode) {
+  public static long number(int slot, long inode) {
     return Long.MIN_VALUE | (long) slot << SLOT_SHIFT | inode;
   }
 
@@ -91,12 +93,12 @@ final class SnapshotTree {
   }
 
   /** The number that the master knows. */
-  static long plain(long inode) {
+  public static long plain(long inode) {
     return contains(inode) ? inode & INODE_MASK : inode;
   }
 
   /** A query about the inode, which may be in a snapshot or not. Its body names {@link #plain}. */
-  static Request.Builder query(long inode) {
+  public static Request.Builder query(long inode) {
     return Request.newBuilder().setSnapshot(slot(inode));
   }
 
@@ -118,14 +120,14 @@ final class SnapshotTree {
   }
 
   /** Refuses to change an inode in a snapshot. */
-  static void checkChange(long inode) throws Outcome {
+  public static void checkChange(long inode) throws Outcome {
     if (contains(inode)) {
       throw new Outcome(ErrorCode.READ_ONLY, "a snapshot cannot be changed");
     }
   }
 
   /** Refuses to make, change or remove {@code .snapshots} itself. */
-  void checkName(long parent, ByteString name) throws Outcome {
+  public void checkName(long parent, ByteString name) throws Outcome {
     if (contains(parent, name)) {
       throw new Outcome(ErrorCode.READ_ONLY, "the name .snapshots is taken by the snapshots");
     }
@@ -134,17 +136,17 @@ final class SnapshotTree {
   // ---- names
 
   /** Whether the name leads to {@code .snapshots} or to something in it. */
-  boolean contains(long parent, ByteString name) {
+  public boolean contains(long parent, ByteString name) {
     return contains(parent) || (parent == root && name.equals(NAME));
   }
 
   /** Null if the name is not cached. */
-  @Nullable Attributes peek(long parent, ByteString name) {
+  public @Nullable Attributes peek(long parent, ByteString name) {
     SnapshotCache.Known known = cache.find(parent, name);
     return known == null ? null : known.entry().getAttributes();
   }
 
-  Attributes lookup(long parent, ByteString name) throws Outcome {
+  public Attributes lookup(long parent, ByteString name) throws Outcome {
     Attributes cached = peek(parent, name);
     if (cached != null) {
       return cached;
@@ -175,12 +177,12 @@ final class SnapshotTree {
   }
 
   /** Whether a listing has said that the inode has no extended attribute. */
-  boolean lacksXattrs(long inode) {
+  public boolean lacksXattrs(long inode) {
     SnapshotCache.Known known = contains(inode) ? cache.find(inode) : null;
     return known != null && known.entry().getLacksXattrs();
   }
 
-  Attributes attributes(long inode) throws Outcome {
+  public Attributes attributes(long inode) throws Outcome {
     SnapshotCache.Known known = cache.find(inode);
     if (known != null) {
       return known.entry().getAttributes();
@@ -220,7 +222,7 @@ final class SnapshotTree {
   }
 
   /** The entries behind {@code cursor}. */
-  ReadDirectoryReply list(long inode, long cursor, int entriesMax) throws Outcome {
+  public ReadDirectoryReply list(long inode, long cursor, int entriesMax) throws Outcome {
     if (inode == top) {
       return listAll(cursor);
     }
@@ -293,7 +295,7 @@ final class SnapshotTree {
   // ---- bytes
 
   /** Opens a regular file of a snapshot. */
-  FileContent open(long inode) throws Outcome {
+  public FileContent open(long inode) throws Outcome {
     SnapshotCache.Known known = cache.find(inode);
     // Most bytes are still in the file itself. The first read finds out if not.
     AttributesReply file =

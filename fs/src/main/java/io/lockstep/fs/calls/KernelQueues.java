@@ -1,4 +1,4 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.calls;
 
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -16,7 +16,7 @@ import java.util.concurrent.TimeUnit;
  *
  * <p>Any thread may call this class.
  */
-final class KernelQueues {
+public final class KernelQueues {
   private static final long LONG_WAIT_NS = TimeUnit.SECONDS.toNanos(20);
   private static final long GAP_MAX_NS = TimeUnit.MILLISECONDS.toNanos(500);
   private static final long QUEUE_MAX_NS = TimeUnit.SECONDS.toNanos(30);
@@ -31,7 +31,7 @@ final class KernelQueues {
   private final Map<Long, Failures> byInode = new ConcurrentHashMap<>();
 
   /** Whether a request that arrives now counts as late. */
-  boolean isLate(long inode, long nowNs) {
+  public boolean isLate(long inode, long nowNs) {
     Failures failures = byInode.get(inode);
     return failures != null && failures.goOnAt(nowNs);
   }
@@ -41,7 +41,7 @@ final class KernelQueues {
    *
    * @param late what {@link #isLate} said of this request
    */
-  void onFailed(long inode, boolean late, long startNs, long nowNs) {
+  public void onFailed(long inode, boolean late, long startNs, long nowNs) {
     long waitedNs = nowNs - startNs;
     if (waitedNs >= LONG_WAIT_NS) {
       byInode.values().removeIf(failures -> nowNs - failures.firstNs() >= QUEUE_MAX_NS);

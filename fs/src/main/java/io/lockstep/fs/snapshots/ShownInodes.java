@@ -1,4 +1,4 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.snapshots;
 
 import java.util.concurrent.atomic.AtomicLongArray;
 

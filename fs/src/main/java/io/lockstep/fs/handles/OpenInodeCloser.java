@@ -1,6 +1,7 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.handles;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.wire.message.CloseInodes;
 import io.lockstep.wire.message.Request;
 import java.util.List;
@@ -13,7 +14,7 @@ import org.slf4j.LoggerFactory;
  * Tells the master which inodes this mount has closed, many in one message. If a message fails, the
  * master counts those inodes as open until the session ends or renews. Runs a loop of its own.
  */
-final class OpenInodeCloser implements AutoCloseable {
+public final class OpenInodeCloser implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(OpenInodeCloser.class);
   private static final int BATCH_MAX = 512;
   private static final long WAIT_NS = TimeUnit.SECONDS.toNanos(1);
@@ -23,16 +24,16 @@ final class OpenInodeCloser implements AutoCloseable {
   private final MasterCalls master;
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
-  OpenInodeCloser(OpenInodes openInodes, MasterCalls master) {
+  public OpenInodeCloser(OpenInodes openInodes, MasterCalls master) {
     this.openInodes = openInodes;
     this.master = master;
   }
 
-  void start() {
+  public void start() {
     master.threads().starter().accept("lockstep-close-inodes", this::loop);
   }
 
-  List<Long> openInodes() {
+  public List<Long> openInodes() {
     return openInodes.all();
   }
 

@@ -1,4 +1,4 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.snapshots;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,10 +1,13 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.calls;
 
 import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.behind.Backlog;
 import io.lockstep.fs.behind.ChangeQueue;
+import io.lockstep.fs.vfs.MasterPort;
+import io.lockstep.fs.vfs.OperationLog;
+import io.lockstep.fs.vfs.Threads;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -19,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * question waits for the changes that this mount has answered itself, if they concern it (P18).
  * Immutable.
  */
-final class MasterCalls {
+public final class MasterCalls {
   private static final long PAUSE_MIN_NS = TimeUnit.MILLISECONDS.toNanos(1);
   private static final long PAUSE_MAX_NS = TimeUnit.MILLISECONDS.toNanos(100);
 
@@ -30,19 +33,20 @@ final class MasterCalls {
   /** Null if the mount answers no change itself. */
   private final @Nullable ChangeQueue queue;
 
-  MasterCalls(MasterPort master, Threads threads, long operationNs, @Nullable ChangeQueue queue) {
+  public MasterCalls(
+      MasterPort master, Threads threads, long operationNs, @Nullable ChangeQueue queue) {
     this.queue = queue;
     this.master = master;
     this.threads = threads;
     this.operationNs = operationNs;
   }
 
-  Reply ask(Request request) throws Outcome {
+  public Reply ask(Request request) throws Outcome {
     return Replies.orThrow(askAny(request));
   }
 
   /** Like {@link #ask}, but a final refusal is returned as a reply, not thrown. */
-  Reply askAny(Request request) throws Outcome {
+  public Reply askAny(Request request) throws Outcome {
     Backlog backlog = queue == null ? Backlog.NONE : queue.backlog();
     if (!backlog.concerns(request)) {
       Reply reply = askNow(request);
@@ -55,14 +59,14 @@ final class MasterCalls {
   }
 
   /** Whether the master lacks changes that this mount has answered. */
-  boolean hasBacklog() {
+  public boolean hasBacklog() {
     return queue != null && !queue.backlog().isEmpty();
   }
 
   /**
    * Like {@link #askAny}, for a guess. The operation goes on without it, unless its time is over.
    */
-  Reply askAhead(Request request) throws Outcome {
+  public Reply askAhead(Request request) throws Outcome {
     Reply reply = askAny(request);
     return Replies.code(reply) == ErrorCode.TIMED_OUT ? Replies.orThrow(reply) : reply;
   }
@@ -80,7 +84,7 @@ final class MasterCalls {
    *
    * @param relies whether the caller builds on them, so that it fails if they are lost
    */
-  void awaitChanges(boolean relies) throws Outcome {
+  public void awaitChanges(boolean relies) throws Outcome {
     if (queue != null && !await(queue.beforeRequest(relies)) && relies) {
       throw new Outcome(ErrorCode.IO_ERROR, "earlier changes are lost");
     }
@@ -95,25 +99,25 @@ final class MasterCalls {
   }
 
   /** Does not wait for earlier changes: see {@link #awaitChanges}. */
-  Reply mutate(Request.Builder request) throws Outcome {
+  public Reply mutate(Request.Builder request) throws Outcome {
     return call(timeoutNs -> master.mutate(request, timeoutNs));
   }
 
   /** The deadline of the calling thread's operation, or of one that begins now. */
-  long deadlineNs() {
+  public long deadlineNs() {
     return clock().nowNs() + leftNs();
   }
 
   /** How long the operation of the calling thread may still last. */
-  long leftNs() {
+  public long leftNs() {
     return threads.waits().leftNs(operationNs);
   }
 
-  Clock clock() {
+  public Clock clock() {
     return threads.clock();
   }
 
-  Threads threads() {
+  public Threads threads() {
     return threads;
   }
 
@@ -147,7 +151,7 @@ final class MasterCalls {
   }
 
   /** Fails with NOT_SUPPORTED until the cluster is at this feature level (P19). */
-  void requireLevel(int level) throws Outcome {
+  public void requireLevel(int level) throws Outcome {
     if (master.level() < level) {
       throw new Outcome(ErrorCode.NOT_SUPPORTED, "this needs feature level " + level);
     }

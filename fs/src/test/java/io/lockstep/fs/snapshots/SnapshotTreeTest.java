@@ -1,4 +1,4 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.snapshots;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
@@ -8,6 +8,15 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SystemClock;
 import io.lockstep.core.Times;
+import io.lockstep.fs.calls.MasterCalls;
+import io.lockstep.fs.vfs.AttributeChange;
+import io.lockstep.fs.vfs.Files;
+import io.lockstep.fs.vfs.MemoryContents;
+import io.lockstep.fs.vfs.MemoryMaster;
+import io.lockstep.fs.vfs.MemoryVfs;
+import io.lockstep.fs.vfs.OpenMode;
+import io.lockstep.fs.vfs.Threads;
+import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.client.FileContent;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.AttributesReply;

@@ -1,8 +1,9 @@
-package io.lockstep.fs.vfs;
+package io.lockstep.fs.handles;
 
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.vfs.VfsOptions;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -14,7 +15,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * Gives numbers to open files and directories, up to a limit. A number is never used twice, so a
  * released handle is never taken for an open one. Guarded by its concurrent map and its counters.
  */
-final class HandleTable<T> {
+public final class HandleTable<T> {
   /** The bits above these say which process of the mount gave the number. */
   private static final int PROCESS_SHIFT = 44;
 
@@ -22,37 +23,37 @@ final class HandleTable<T> {
   private final AtomicLong last;
   private final Semaphore free;
 
-  HandleTable(VfsOptions options) {
+  public HandleTable(VfsOptions options) {
     this.last = new AtomicLong(options.process() << PROCESS_SHIFT);
     this.free = new Semaphore(options.handlesMax());
   }
 
   /** Adds a handle that an earlier process of the mount gave. */
-  void inherit(long handle, T opened) throws Outcome {
+  public void inherit(long handle, T opened) throws Outcome {
     reserve();
     open.put(handle, opened);
   }
 
   /** Takes a place, to be filled by {@link #add} or given back by {@link #cancel}. */
-  void reserve() throws Outcome {
+  public void reserve() throws Outcome {
     if (!free.tryAcquire()) {
       throw new Outcome(ErrorCode.TOO_MANY_OPEN_FILES, "too many files are open on this mount");
     }
   }
 
-  void cancel() {
+  public void cancel() {
     free.release();
   }
 
   /** Fills a reserved place; the handle is above 0. */
-  long add(T opened) {
+  public long add(T opened) {
     long handle = last.incrementAndGet();
     T other = open.put(handle, opened);
     Check.that(other == null, "handle %d is in use", handle);
     return handle;
   }
 
-  T get(long handle) throws Outcome {
+  public T get(long handle) throws Outcome {
     T opened = open.get(handle);
     if (opened == null) {
       throw new Outcome(ErrorCode.BAD_HANDLE, "handle " + handle + " is not open");
@@ -61,11 +62,11 @@ final class HandleTable<T> {
   }
 
   /** Null if it is not open. */
-  T find(long handle) {
+  public T find(long handle) {
     return open.get(handle);
   }
 
-  T remove(long handle) throws Outcome {
+  public T remove(long handle) throws Outcome {
     T opened = open.remove(handle);
     if (opened == null) {
       throw new Outcome(ErrorCode.BAD_HANDLE, "handle " + handle + " is not open");
@@ -74,11 +75,11 @@ final class HandleTable<T> {
     return opened;
   }
 
-  Collection<T> all() {
+  public Collection<T> all() {
     return open.values();
   }
 
-  List<T> removeAll() {
+  public List<T> removeAll() {
     List<T> removed = new ArrayList<>();
     for (Long handle : open.keySet()) {
       T opened = open.remove(handle);
