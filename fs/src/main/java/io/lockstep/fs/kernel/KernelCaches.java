@@ -83,7 +83,7 @@ public final class KernelCaches {
     this.kernel = kernel;
     this.looseSeconds = looseSeconds;
     this.nodes = new Nodes(vfs.options().root());
-    this.sizes = new SizeNotices(vfs, kernel);
+    this.sizes = new SizeNotices(vfs, kernel, nodes);
     this.moved = new MovedDirectories(PLACES_MAX, mountsBelow);
     this.acls = new KernelAcls(kernel::dropAttributes);
     this.timeouts = new Timeouts(vfs, nodes, moved, acls, known, looseSeconds, rules);

@@ -12,6 +12,7 @@ import io.lockstep.replication.pages.KernelSizes;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 
 /**
  * Keeps a size that the kernel knows from doing harm after another mount has changed the file.
@@ -28,10 +29,13 @@ final class SizeNotices {
   private final KernelCache kernel;
   private final KernelSizes sizes;
 
-  SizeNotices(Vfs vfs, KernelCache kernel) {
+  SizeNotices(Vfs vfs, KernelCache kernel, Nodes nodes) {
     this.vfs = vfs;
     this.kernel = kernel;
-    this.sizes = new KernelSizes(vfs.clock());
+    this.sizes =
+        new KernelSizes(
+            vfs.clock(),
+            () -> vfs.files().inodesInUse().map(nodes::node).collect(Collectors.toSet()));
   }
 
   /**
@@ -107,7 +111,7 @@ final class SizeNotices {
    */
   void onRead(long node, OpenFile file, Range bytes, boolean endOfFile) {
     long size = file.content().knownSize();
-    if (sizes.hasGrownElsewhere(node, size)
+    if (sizes.mayHaveGrownElsewhere(node, size)
         && !file.mode().write()
         && !vfs.files().isOpenToWrite(file.inode())) {
       raise(node, size);

@@ -21,6 +21,7 @@ import java.nio.ByteBuffer;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -174,10 +175,14 @@ public final class Files {
     return openInodes.contains(inode);
   }
 
+  /** The inode of each open handle. */
+  public Stream<Long> inodesInUse() {
+    return handles.all().stream().map(OpenFile::inode);
+  }
+
   /** How many files are open at the master, but in no program (P20). */
   public int keptInodes() {
-    long inUse =
-        handles.all().stream().map(OpenFile::inode).filter(openInodes::contains).distinct().count();
+    long inUse = inodesInUse().filter(openInodes::contains).distinct().count();
     return (int) Math.max(0, openInodes.count() - inUse);
   }
 

@@ -90,6 +90,11 @@ public final class MemoryContents implements Contents {
     }
 
     @Override
+    public synchronized long knownSize() {
+      return size;
+    }
+
+    @Override
     public Descriptor newDescriptor(boolean direct) {
       return new Descriptor(direct, 0);
     }

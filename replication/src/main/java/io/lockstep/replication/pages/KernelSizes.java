@@ -9,9 +9,11 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 
 /**
  * Tracks the file sizes that the kernel knows. Such a size is too small after another mount has
@@ -95,6 +97,7 @@ public final class KernelSizes {
   }
 
   private final Clock clock;
+  private final Supplier<Set<Long>> openNodes;
   private final ReentrantLock lock = new ReentrantLock();
 
   @GuardedBy("lock")
@@ -104,12 +107,24 @@ public final class KernelSizes {
   @GuardedBy("lock")
   private int forgetAt = FILES_MAX;
 
+  /** Whether there are {@link #forgetAt} files. Written under the lock. */
+  private volatile boolean full;
+
   public KernelSizes(Clock clock) {
+    this(clock, Set::of);
+  }
+
+  /**
+   * @param openNodes the files that programs have open, which are not forgotten
+   */
+  public KernelSizes(Clock clock, Supplier<Set<Long>> openNodes) {
+    this.openNodes = openNodes;
     this.clock = clock;
   }
 
   /** A write of the kernel is under way, which ends at this offset. */
   public void writeBegins(long node, long end) {
+    maybeForget();
     lock.lock();
     try {
       File file = file(node);
@@ -147,6 +162,7 @@ public final class KernelSizes {
 
   /** An answer tells the kernel this size. The kernel may ignore it. */
   public void told(long node, long size) {
+    maybeForget();
     lock.lock();
     try {
       File file = file(node);
@@ -217,6 +233,16 @@ public final class KernelSizes {
     try {
       File file = files.get(node);
       return file != null && file.reaches(size);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The same, but also true if the file was forgotten before its open, or at a handover. */
+  public boolean mayHaveGrownElsewhere(long node, long size) {
+    lock.lock();
+    try {
+      return file(node).reaches(size);
     } finally {
       lock.unlock();
     }
@@ -318,24 +344,43 @@ public final class KernelSizes {
   private File file(long node) {
     File file = files.get(node);
     if (file == null) {
-      if (files.size() >= forgetAt) {
-        forgetSome();
-        forgetAt = Math.max(FILES_MAX, 2 * files.size());
-      }
       file = new File();
       files.put(node, file);
+      full = files.size() >= forgetAt;
     }
     return file;
   }
 
+  /** Called without the lock, because it asks which files are open. */
+  private void maybeForget() {
+    if (!full) {
+      return;
+    }
+    Set<Long> open = openNodes.get();
+    lock.lock();
+    try {
+      if (full) {
+        forgetSome(open);
+        forgetAt = Math.max(FILES_MAX, 2 * files.size());
+        full = false;
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** Files that were written go last: the next write to a forgotten file drops its pages. */
   @GuardedBy("lock")
-  private void forgetSome() {
+  private void forgetSome(Set<Long> open) {
     long sinceNs = clock.nowNs() - RECENT_NS;
-    Predicate<File> idle = file -> file.writes == 0 && !file.hasChangedSince(sinceNs);
-    files.values().removeIf(idle.and(file -> !file.written));
+    Predicate<Map.Entry<Long, File>> idle =
+        file ->
+            !open.contains(file.getKey())
+                && file.getValue().writes == 0
+                && !file.getValue().hasChangedSince(sinceNs);
+    files.entrySet().removeIf(idle.and(file -> !file.getValue().written));
     if (files.size() >= FILES_MAX / 2) {
-      files.values().removeIf(idle);
+      files.entrySet().removeIf(idle);
     }
   }
 }
