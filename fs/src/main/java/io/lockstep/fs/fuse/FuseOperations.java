@@ -7,6 +7,7 @@ import io.lockstep.core.Range;
 import io.lockstep.fs.kernel.KernelCaches;
 import io.lockstep.fs.kernel.KernelCaches.Answer;
 import io.lockstep.fs.kernel.KernelCaches.Name;
+import io.lockstep.fs.kernel.KernelCaches.NewFile;
 import io.lockstep.fs.kernel.Write;
 import io.lockstep.fs.kernel.Write.Route;
 import io.lockstep.fs.vfs.AttributeChange;
@@ -87,13 +88,12 @@ final class FuseOperations {
         node,
         t -> {
           AttributeChange change = StatLayout.change(stat, set);
-          if (t.memory().setattrKillsPrivileges()) {
-            vfs.dropPrivileges(inode(node));
-          }
+          boolean dropPrivileges = t.memory().setattrKillsPrivileges();
           // Only ftruncate has a handle.
           long handle = fileInfo == 0 ? Files.NO_HANDLE : FuseRequest.handle(fileInfo);
           Caller caller = t.memory().callerToChange(vfs, inode(node), LinuxFlags.change(set));
-          attributes(t, caches.setAttributes(t.pid(), caller, node, handle, change));
+          attributes(
+              t, caches.setAttributes(t.pid(), caller, node, handle, change, dropPrivileges));
         });
   }
 
@@ -232,13 +232,13 @@ final class FuseOperations {
           int flags = FuseRequest.flags(fileInfo);
           Caller caller = creator(t, t.memory().callerWithGroups());
           OpenMode how = LinuxFlags.mode(flags);
-          Files.Created created =
-              t.name(name).equals(NO_NAME)
-                  ? vfs.files().createTemporary(caller, inode(parent), mode & 07777, how)
-                  : vfs.files().create(caller, inode(parent), t.name(name), mode & 07777, how);
+          ByteString given = t.name(name);
+          NewFile created =
+              caches.create(
+                  caller, parent, given.equals(NO_NAME) ? null : given, mode & 07777, how);
           journal.onOpened(created.handle());
           FuseRequest.opened(fileInfo, created.handle(), LinuxFlags.bypassesPages(flags));
-          long entry = t.memory().entry(caches.created(created.attributes()));
+          long entry = t.memory().entry(created.answer());
           if (t.replied(fuse.fuse_reply_create(request, entry, fileInfo)) == -ENOENT) {
             // The program no longer waits for the descriptor, so the kernel will never close it.
             vfs.files().release(created.handle());
@@ -253,13 +253,12 @@ final class FuseOperations {
         node,
         t -> {
           int flags = FuseRequest.flags(fileInfo);
-          if (t.memory().openKillsPrivileges()) {
-            vfs.dropPrivileges(inode(node));
-          }
           maybeMarkRead(node, fileInfo);
-          long handle = caches.open(t.caller(), node, LinuxFlags.mode(flags));
+          long handle =
+              caches.open(
+                  t.caller(), node, LinuxFlags.mode(flags), t.memory().openKillsPrivileges());
           journal.onOpened(handle);
-          int keep = vfs.files().tryKeepPages(handle) ? LinuxFlags.FOPEN_KEEP_CACHE : 0;
+          int keep = caches.tryKeepPages(handle) ? LinuxFlags.FOPEN_KEEP_CACHE : 0;
           if (replyOpened(t, handle, keep | LinuxFlags.openReply(flags)) == -ENOENT) {
             vfs.files().release(handle);
           }

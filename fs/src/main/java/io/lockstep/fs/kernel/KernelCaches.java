@@ -43,6 +43,9 @@ public final class KernelCaches {
   public record Answer(
       long node, Attributes attributes, double nameSeconds, double attributeSeconds) {}
 
+  /** The answer to a create, and the handle that is open on the file. */
+  public record NewFile(Answer answer, long handle) {}
+
   /** A name in a directory. */
   public record Name(long parent, ByteString name) {}
 
@@ -155,8 +158,18 @@ public final class KernelCaches {
     return answer(node, shown, 0, timeouts.ofStat(node, shown));
   }
 
+  /** With {@code dropPrivileges}, the file first loses setuid and setgid. */
   public Answer setAttributes(
-      int thread, Caller caller, long node, long handle, AttributeChange change) throws Outcome {
+      int thread,
+      Caller caller,
+      long node,
+      long handle,
+      AttributeChange change,
+      boolean dropPrivileges)
+      throws Outcome {
+    if (dropPrivileges) {
+      vfs.dropPrivileges(inode(node));
+    }
     Long size = change.newSize();
     boolean execute =
         size == null || handle == Files.NO_HANDLE || checkTruncation(thread, node, handle, size);
@@ -245,7 +258,7 @@ public final class KernelCaches {
    * The answer to a create. The file may have existed, and another mount may be writing it: the
    * kernel must not keep its size.
    */
-  public Answer created(Attributes file) {
+  Answer created(Attributes file) {
     return answer(node(file.getInode()), file, looseSeconds, 0);
   }
 
@@ -301,8 +314,22 @@ public final class KernelCaches {
 
   // ---- files
 
-  /** Returns the handle. */
-  public long open(Caller caller, long node, OpenMode mode) throws Outcome {
+  /** Creates and opens a file. The name is null for O_TMPFILE. */
+  public NewFile create(
+      Caller caller, long parent, @Nullable ByteString name, int permissions, OpenMode mode)
+      throws Outcome {
+    Files.Created file =
+        name == null
+            ? vfs.files().createTemporary(caller, inode(parent), permissions, mode)
+            : vfs.files().create(caller, inode(parent), name, permissions, mode);
+    return new NewFile(created(file.attributes()), file.handle());
+  }
+
+  /** Returns the handle. With {@code dropPrivileges}, the file first loses setuid and setgid. */
+  public long open(Caller caller, long node, OpenMode mode, boolean dropPrivileges) throws Outcome {
+    if (dropPrivileges) {
+      vfs.dropPrivileges(inode(node));
+    }
     long handle = vfs.files().open(caller, inode(node), mode);
     if (mode.truncate()) {
       sizes.onTold(node, 0);
@@ -312,6 +339,11 @@ public final class KernelCaches {
       kernel.dropAttributes(node);
     }
     return handle;
+  }
+
+  /** Whether the kernel may keep the file's pages at the open of this new handle (P20). */
+  public boolean tryKeepPages(long handle) throws Outcome {
+    return vfs.files().tryKeepPages(handle);
   }
 
   /**

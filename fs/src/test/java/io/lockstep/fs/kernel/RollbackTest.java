@@ -66,7 +66,7 @@ class RollbackTest {
 
   private long truncate(long size) throws Outcome {
     return caches
-        .setAttributes(THREAD, ROOT, node, handle, new AttributeChange().size(size))
+        .setAttributes(THREAD, ROOT, node, handle, new AttributeChange().size(size), false)
         .attributes()
         .getSize();
   }
