@@ -14,6 +14,7 @@ import io.lockstep.storage.marks.Copy;
 import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.marks.ObjectMarks;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 
 /** Tests I14: members get in step without an object that they cannot heal. */
@@ -240,6 +241,29 @@ class MissingObjectTest {
       image.storage(1).start();
       assertThat(image.endsEqual()).isTrue();
       return waits;
+    }
+  }
+
+  @Test
+  void errorThatHasPassedDoesNotMakeAGoodCopyBad() {
+    try (ImageCase image = new ImageCase(Variants.production(), BLOCK)) {
+      image.storage(1).kill(false);
+      image.write(IMAGE, 0, BLOCK, true);
+      image.refuse(ErrorCode.CORRUPT, (host, request) -> request.hasHashObject());
+      image.storage(2).kill(false);
+      String name = String.format("%016x.0", image.inode());
+      AtomicBoolean failed = new AtomicBoolean();
+      image
+          .storage(2)
+          .disk()
+          .breakFiles(file -> file.toString().endsWith(name) && !failed.getAndSet(true));
+      image.storage(2).start();
+      image.pass(10);
+      assertThat(failed).isTrue();
+      assertThat(image.cluster.masters().config().readers()).as("the member waits").hasSize(1);
+      image.refuseNothing();
+      image.storage(1).start();
+      assertThat(image.endsEqual()).isTrue();
     }
   }
 

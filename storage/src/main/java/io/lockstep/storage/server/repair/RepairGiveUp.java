@@ -22,7 +22,7 @@ final class RepairGiveUp extends RepairOperation {
   private final boolean bad;
 
   /**
-   * @param bad whether the local copy has failed a step of this heal
+   * @param bad whether the local copy has failed a step of the last try
    */
   RepairGiveUp(Owner owner, HealEffect.GiveUp giveUp, boolean bad, Listener listener) {
     super(owner, giveUp.inode(), listener);

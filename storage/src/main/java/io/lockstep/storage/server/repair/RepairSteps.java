@@ -31,8 +31,9 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.StatObject;
 import io.lockstep.wire.message.SyncObjects;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.Iterator;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -84,8 +85,8 @@ final class RepairSteps {
   private final OwnReads own;
   private final Machine machine;
 
-  /** The unfinished objects whose local copy has failed a step. */
-  private final Set<Long> badCopies = new HashSet<>();
+  /** By inode: the task of its last try, if the local copy has failed a step of it. */
+  private final Map<Long, Long> badCopies = new HashMap<>();
 
   /**
    * @param seal the token of a settling, or null for a heal
@@ -109,6 +110,7 @@ final class RepairSteps {
 
   void run(HealEffect effect) {
     if (effect instanceof HealEffect.StatSource stat) {
+      badCopies.computeIfPresent(stat.inode(), (inode, task) -> task == stat.task() ? task : null);
       stat(stat);
     } else if (effect instanceof HealEffect.Begin begin) {
       submit(
@@ -194,7 +196,7 @@ final class RepairSteps {
         task,
         seal,
         this::onFailure,
-        inode -> context.toControl(() -> badCopies.add(inode)));
+        inode -> context.toControl(() -> badCopies.put(inode, task)));
   }
 
   /** On any thread. */
@@ -371,7 +373,7 @@ final class RepairSteps {
             }
           });
     } else {
-      boolean bad = badCopies.contains(effect.inode());
+      boolean bad = badCopies.containsKey(effect.inode());
       submit(
           effect.inode(), new RepairGiveUp(owner(effect.task()), effect, bad, done(effect.task())));
     }
