@@ -213,11 +213,12 @@ public final class Placement {
       boolean incomplete = config.epoch() == 0 && placed.volume().getReplicas() > 1;
       if (!place.heard() && config.members().size() == 1 && !incomplete) {
         String name = placed.volume().getName();
-        return "the only replica of volume '"
+        return "the only replica of files of volume '"
             + name
             + "' was on "
             + place.name()
-            + ", so its data is lost with that disk; delete the volume (lockstep volume delete "
+            + ", so they are lost with that disk; copy those on other disks to another volume,"
+            + " delete this one (lockstep volume delete "
             + name
             + " --force), then repeat this command";
       }
