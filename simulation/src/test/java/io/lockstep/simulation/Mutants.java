@@ -98,7 +98,7 @@ public final class Mutants {
               "P1",
               "a lease that ended unclean is granted again without seal and settle",
               EnumSet.of(Fault.MOUNT_KILL, Fault.PAUSE, Fault.CUT),
-              1,
+              4,
               () -> lockd(LeaseMutants.grantsWithoutSettling())),
           new Mutant(
               "P1",
@@ -160,13 +160,13 @@ public final class Mutants {
               "P14",
               "two make the same name with O_EXCL",
               NONE,
-              1,
+              2,
               () -> Tamper.sends("mount", Mutants::notExclusive)),
           new Mutant(
               "P15",
               "an object is forgotten before every member has confirmed",
               NONE,
-              1,
+              2,
               () ->
                   Tamper.skips("master", "storage:3"::equals, r -> is(r, BodyCase.DELETE_OBJECTS))),
           new Mutant(

@@ -9,8 +9,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
@@ -25,6 +27,14 @@ import org.junit.jupiter.api.Timeout;
 class ProtocolMutantsTest {
   private static final int SEEDS_MAX = 40;
   private static final int OPERATIONS = 400;
+
+  /** Enough for a mutant that the very first seed notices. */
+  private static final int FEW_OPERATIONS = 100;
+
+  private record Run(int seed, int operations, Set<Fault> faults) {}
+
+  /** Several mutants share a run of production. */
+  private final Map<Run, Boolean> productionPasses = new HashMap<>();
 
   @Test
   void everyMutantIsNoticed() {
@@ -49,20 +59,23 @@ class ProtocolMutantsTest {
    * passes it under the same faults. A mark that is left at the end is no proof, because production
    * leaves one now and then, too.
    */
-  private static int seedsUntilNoticed(Mutant mutant) {
+  private int seedsUntilNoticed(Mutant mutant) {
     for (int seed = mutant.from(); seed < mutant.from() + SEEDS_MAX; seed++) {
+      Run run = new Run(seed, seed == 1 ? FEW_OPERATIONS : OPERATIONS, mutant.faults());
       boolean noticed =
-          problems(seed, mutant, mutant.variants().get()).stream()
+          problems(run, mutant.variants().get()).stream()
               .anyMatch(problem -> !problem.startsWith("mark left"));
-      if (noticed && problems(seed, mutant, Variants.production()).isEmpty()) {
+      if (noticed
+          && productionPasses.computeIfAbsent(
+              run, same -> problems(run, Variants.production()).isEmpty())) {
         return seed;
       }
     }
     return 0;
   }
 
-  private static List<String> problems(int seed, Mutant mutant, Variants variants) {
-    return new Simulation(seed, OPERATIONS, variants, Set.of(), mutant.faults())
+  private static List<String> problems(Run run, Variants variants) {
+    return new Simulation(run.seed(), run.operations(), variants, Set.of(), run.faults())
         .run(note -> {})
         .problems();
   }
