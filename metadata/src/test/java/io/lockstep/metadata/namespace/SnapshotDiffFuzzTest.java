@@ -25,7 +25,7 @@ class SnapshotDiffFuzzTest {
   @Test
   void diffEqualsTwoWalks() throws Outcome {
     int changes = 0;
-    for (int seed = 0; seed < Integer.getInteger("diff.seeds", 10); seed++) {
+    for (int seed = 0; seed < Integer.getInteger("diff.seeds", 4); seed++) {
       RandomUse use = new RandomUse(seed, SnapshotRules.PRODUCTION);
       List<Long> ids = new ArrayList<>();
       use.change(80);

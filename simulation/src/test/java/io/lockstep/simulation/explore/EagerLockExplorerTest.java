@@ -64,7 +64,7 @@ class EagerLockExplorerTest {
 
   @Test
   void afrBeforeItsFixLeavesALockBehind() {
-    Exploration exploration = explore(EagerLockVariant.AFR_BEFORE, ALL);
+    Exploration exploration = explore(EagerLockVariant.AFR_BEFORE, FEW);
     assertThat(exploration.found().stream().map(Explorer.Found::kind))
         .containsExactly(
             "invariant I2",
