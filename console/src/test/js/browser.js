@@ -107,8 +107,8 @@ async function changesNeedFlagAndToken() {
 
 async function killedDaemonAppearsHealsAndDisappears() {
   kill(storagePid);
-  // At the rate that ConsoleIT has set, the heal lasts for a minute.
-  for (let i = 0; i < 64; i++) writeFileSync(`${mount}/${i}`, randomBytes(1 << 20));
+  // At the rate that ConsoleIT has set, the heal lasts for half a minute.
+  for (let i = 0; i < 32; i++) writeFileSync(`${mount}/${i}`, randomBytes(1 << 20));
   await appears("h1", "replicas are missing in volume demo");
   await appears(".spare", "0 disks");
   await appears(".finding", "storage-2 is dead");
@@ -119,7 +119,7 @@ async function killedDaemonAppearsHealsAndDisappears() {
   lockstep(["heal", "rate", "1GiB"]);
   await appears("h1", "has all its replicas");
   await disappears(".finding", /^storage-2/);
-  for (let i = 1; i < 64; i++) rmSync(`${mount}/${i}`);
+  for (let i = 1; i < 32; i++) rmSync(`${mount}/${i}`);
 }
 
 async function waitingLockAppearsAndItsNameStaysText() {

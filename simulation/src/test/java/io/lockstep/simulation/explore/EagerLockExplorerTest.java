@@ -64,7 +64,8 @@ class EagerLockExplorerTest {
 
   @Test
   void afrBeforeItsFixLeavesALockBehind() {
-    Exploration exploration = explore(EagerLockVariant.AFR_BEFORE, FEW);
+    Exploration exploration =
+        explore(EagerLockVariant.AFR_BEFORE, new EagerLockBounds(2, 0, 0, 2, 1, 1, 1));
     assertThat(exploration.found().stream().map(Explorer.Found::kind))
         .containsExactly(
             "invariant I2",

@@ -41,6 +41,8 @@ install_page_tools && HOME=$1 exec node "$top/console/src/test/js/browser.js" "$
                 System.getProperty("console.drains", "false")));
     System.out.print(said.out());
     assertThat(said.exitCode()).as(said.err()).isZero();
+    // An orderly end would wait for the master, which the last step has killed.
+    cluster.kill(TestCluster.MOUNT);
   }
 
   private static String pid(String role) throws Exception {

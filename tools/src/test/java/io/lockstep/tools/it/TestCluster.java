@@ -578,7 +578,7 @@ final class TestCluster implements AutoCloseable {
     try {
       cluster.stop(mounts);
     } finally {
-      if (disks.isEmpty() && parts.isEmpty()) {
+      if (disks.isEmpty() && parts.stream().allMatch(PrivateNetwork.class::isInstance)) {
         killAll(others);
       }
       cluster.stop(others);
