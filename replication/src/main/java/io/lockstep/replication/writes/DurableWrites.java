@@ -16,6 +16,7 @@ final class DurableWrites {
   private long done;
   private long synced;
   private long timesSynced;
+  private long leftToSettling;
 
   /** For each epoch: the newest write that was done at it and may not be durable. */
   private final TreeMap<Long, Long> unsynced = new TreeMap<>();
@@ -69,14 +70,19 @@ final class DurableWrites {
     unsynced.values().removeIf(newest -> newest <= upTo);
   }
 
-  /** Whether every write of this mount is durable. */
-  boolean isOwnSynced() {
-    return synced >= done;
+  /** The lease has ended unclean. No post-op follows: settling syncs the writes so far (P1). */
+  void onUncleanEnd() {
+    leftToSettling = done;
+  }
+
+  /** Whether a post-op of this mount has yet to sync a write. */
+  boolean awaitsPostOp() {
+    return Math.max(synced, leftToSettling) < done;
   }
 
   /** Whether a sync would have nothing to do. */
   boolean isSynced(boolean times) {
-    return isOwnSynced() && syncedSinceGrant && (!times || timesSynced >= done);
+    return synced >= done && syncedSinceGrant && (!times || timesSynced >= done);
   }
 
   /**

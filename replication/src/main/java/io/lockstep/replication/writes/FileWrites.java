@@ -98,9 +98,9 @@ public final class FileWrites implements LeaseUser {
     return writeBack;
   }
 
-  /** No lease, no operation and no unsynced write: this file can be forgotten. */
+  /** No lease, no operation and no write to sync: this file can be forgotten. */
   public boolean isIdle() {
-    return (cycles.durable().isOwnSynced() || shared.session().hasEnded())
+    return (!cycles.durable().awaitsPostOp() || shared.session().hasEnded())
         && unleased == null
         && lease.isIdle()
         && writeBack.isIdle();
@@ -266,6 +266,7 @@ public final class FileWrites implements LeaseUser {
 
   @Override
   public void onUncleanEnd() {
+    cycles.durable().onUncleanEnd();
     if (buffer.hasUntoldMtime()) {
       losses.add(ErrorCode.IO_ERROR);
     }

@@ -248,6 +248,19 @@ class ClientLeasesTest extends ClientCase {
   }
 
   @Test
+  void unmountDoesNotWaitForWritesWhoseLeaseWasLost() throws Outcome {
+    FakeCluster.Mount mount = cluster.mount();
+    Opened file = open(mount);
+    file.write(0, "unsynced");
+    file.flush();
+    cluster.lockd.clear(mount.session, INODE);
+    cluster.time.pass(SECOND_NS);
+    long startNs = cluster.time.nowNs();
+    mount.client.close();
+    assertThat(cluster.time.nowNs() - startNs).isLessThan(SECOND_NS);
+  }
+
+  @Test
   void idleLeaseClearedByForceIsToldTooAndALateClearIsNot() throws Outcome {
     FakeCluster.Mount mount = cluster.mount();
     Opened file = openWith(mount, "safe");
