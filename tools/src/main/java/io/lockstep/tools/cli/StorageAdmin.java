@@ -186,28 +186,6 @@ final class StorageAdmin {
         Steps.printedTo(err));
   }
 
-  /** Ends the daemon if it has no replicas, and is that of a disk of this machine. */
-  private static boolean maybeEndHere(
-      ClusterOptions cluster, AdminConnection connection, DaemonRow row, PrintWriter err)
-      throws UserError, Outcome, IOException, InterruptedException {
-    Optional<ClusterDirectory> local = cluster.local(cluster.find());
-    if (local.isEmpty()) {
-      return false;
-    }
-    DiskDaemons disks = disks(local.get(), err);
-    Optional<String> role = disks.removable(row);
-    List<VolumeRow> volumes = connection.status(ClusterOptions.ASK_NS).getVolumesList();
-    if (role.isEmpty() || volumes.stream().anyMatch(volume -> StorageView.isOn(volume, row))) {
-      return false;
-    }
-    if (row.getAlive()) {
-      // Otherwise it could get a replica before it has stopped.
-      retire(connection, row, Retirement.getDefaultInstance(), err);
-    }
-    disks.remove(role.get());
-    return true;
-  }
-
   /** {@code lockstep storage add}. Confined to the main thread. */
   @Command(
       name = "add",
@@ -263,19 +241,33 @@ final class StorageAdmin {
     private String fresh;
 
     @Override
-    public Integer call() throws UserError, Outcome, IOException, InterruptedException {
+    public Integer call() throws UserError, Outcome, InterruptedException {
       try (AdminConnection connection = cluster.connectToDestroy()) {
         ClusterStatusReply status = connection.status(ClusterOptions.ASK_NS);
         Retirement retirement =
             Retirement.newBuilder().setSuccessor(find(status, fresh).getDaemon()).build();
         DaemonRow replaced = find(status, old);
         retire(connection, replaced, retirement, spec.commandLine().getErr());
-        if (!replaced.getAlive()) {
-          // The master forgets it by itself, so `storage remove` would not find it.
-          maybeEndHere(cluster, connection, replaced, spec.commandLine().getErr());
-        }
+        maybeForgetDisk(replaced, spec.commandLine().getErr());
       }
       return 0;
+    }
+
+    /** The master forgets a dead daemon by itself, so {@code storage remove} would not find it. */
+    private void maybeForgetDisk(DaemonRow replaced, PrintWriter err) throws InterruptedException {
+      try {
+        Optional<ClusterDirectory> local = cluster.local(cluster.find());
+        if (local.isPresent()) {
+          disks(local.get(), err).removeIfMissing(replaced);
+        }
+      } catch (UserError | IOException e) {
+        err.println(
+            "lockstep: the replicas are rebuilt; if the file 'disks' in this machine's directory"
+                + " still lists a lost disk, delete that line ("
+                + Words.oneLine(String.valueOf(e.getMessage()))
+                + ")");
+        err.flush();
+      }
     }
   }
 
@@ -340,13 +332,34 @@ final class StorageAdmin {
         Request.Builder forget =
             Request.newBuilder()
                 .setForgetDaemon(ForgetDaemon.newBuilder().setDaemon(row.getDaemon()));
-        if (maybeEndHere(cluster, connection, row, spec.commandLine().getErr())) {
+        if (maybeEndHere(connection, row)) {
           Rebuild.askOnceStopped(connection, forget);
         } else {
           connection.ask(forget.build(), ClusterOptions.ASK_NS);
         }
       }
       return 0;
+    }
+
+    /** Ends the daemon if it has no replicas, and is that of a disk of this machine. */
+    private boolean maybeEndHere(AdminConnection connection, DaemonRow row)
+        throws UserError, Outcome, IOException, InterruptedException {
+      Optional<ClusterDirectory> local = cluster.local(cluster.find());
+      if (local.isEmpty()) {
+        return false;
+      }
+      DiskDaemons disks = disks(local.get(), spec.commandLine().getErr());
+      Optional<String> role = disks.removable(row);
+      List<VolumeRow> volumes = connection.status(ClusterOptions.ASK_NS).getVolumesList();
+      if (role.isEmpty() || volumes.stream().anyMatch(volume -> StorageView.isOn(volume, row))) {
+        return false;
+      }
+      if (row.getAlive()) {
+        // Otherwise it could get a replica before it has stopped.
+        retire(connection, row, Retirement.getDefaultInstance(), spec.commandLine().getErr());
+      }
+      disks.remove(role.get());
+      return true;
     }
   }
 }

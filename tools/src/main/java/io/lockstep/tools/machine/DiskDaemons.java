@@ -86,6 +86,15 @@ public record DiskDaemons(LocalCluster cluster, Consumer<String> progress) {
     }
   }
 
+  /** The same, if this daemon is one of several here, and its disk is gone. */
+  public void removeIfMissing(DaemonRow daemon)
+      throws IOException, UserError, InterruptedException {
+    Optional<String> role = removable(daemon);
+    if (role.isPresent() && cluster.directory().disks().isMissing(role.get())) {
+      remove(role.get());
+    }
+  }
+
   private String name(String role) throws UserError {
     ClusterDirectory directory = cluster.directory();
     return directory.isMachine()
