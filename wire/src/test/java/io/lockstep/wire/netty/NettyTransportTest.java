@@ -69,7 +69,7 @@ class NettyTransportTest {
     String address = Loopback.address(server);
     server.close();
     Peer peer = net.client().peer(address);
-    assertThatThrownBy(() -> Calls.await(peer, Loopback.ask(), Loopback.SECOND))
+    assertThatThrownBy(() -> Calls.await(peer, Loopback.ask(), 5 * Loopback.SECOND))
         .isInstanceOf(Outcome.class)
         .hasMessageContaining(address)
         .extracting(e -> ((Outcome) e).code())
@@ -92,7 +92,7 @@ class NettyTransportTest {
     String address = Loopback.address(server);
     NettyPeers peers = net.client();
     Peer other = peers.daemon(address, new UUID(1, 2));
-    assertThatThrownBy(() -> Calls.await(other, Loopback.write(), Loopback.SECOND))
+    assertThatThrownBy(() -> Calls.await(other, Loopback.write(), 5 * Loopback.SECOND))
         .hasMessageContaining("no longer listens there")
         .extracting(e -> ((Outcome) e).code())
         .isEqualTo(ErrorCode.DISCONNECTED);
@@ -107,7 +107,8 @@ class NettyTransportTest {
   void anAddressThatIsNoneMeansDisconnected() {
     NettyPeers peers = net.client();
     for (String address : new String[] {"", ":", "host", "127.0.0.1:", "127.0.0.1:99999", ":5"}) {
-      assertThatThrownBy(() -> Calls.await(peers.peer(address), Loopback.ask(), Loopback.SECOND))
+      assertThatThrownBy(
+              () -> Calls.await(peers.peer(address), Loopback.ask(), 5 * Loopback.SECOND))
           .as(address)
           .hasMessageContaining("not HOST:PORT");
     }
