@@ -14,8 +14,11 @@ public final class FeatureLevel {
   /** Of version 0.2. */
   public static final int SECOND = 2;
 
+  /** Of version 0.3. */
+  public static final int THIRD = 3;
+
   /** The highest level that this software knows. A new cluster begins at it. */
-  public static final int HIGHEST = SECOND;
+  public static final int HIGHEST = THIRD;
 
   private FeatureLevel() {}
 

@@ -74,7 +74,8 @@ class ManySetsIT extends ClusterCase {
   private void storeWithTheRelease() throws Exception {
     Path top = TestCluster.runDirectory("sets");
     Path launcher =
-        Files.createSymbolicLink(top.resolve("launcher"), RollingUpgradeIT.releaseLauncher(top));
+        Files.createSymbolicLink(
+            top.resolve("launcher"), RollingUpgradeIT.releaseLauncher(top, "2944d894"));
     cluster = TestCluster.empty(top, launcher, Map.of());
     for (int number = 1; number <= 4; number++) {
       cluster.makeDisk(number, "320M", "");

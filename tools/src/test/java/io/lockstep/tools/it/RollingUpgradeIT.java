@@ -22,11 +22,12 @@ import org.junit.jupiter.api.Timeout;
 /**
  * Upgrades three masters, three storage daemons and two mounts from the last release, in a random
  * order, under programs that check their results (P19). The release is built from git, unless
- * {@code -Drelease.tree} names a built one.
+ * {@code -Drelease.COMMIT} names a built one.
  */
 @Tag("soak")
 class RollingUpgradeIT extends ClusterCase {
-  private static final String RELEASE = "2944d894";
+  private static final String RELEASE = "e24f1d5c";
+  private static final String BEHIND = "runs version 0.2.0";
   private static final long SEED = Long.getLong("seed", 1);
 
   private final Map<String, KeptMount> mounts = new TreeMap<>();
@@ -52,13 +53,13 @@ class RollingUpgradeIT extends ClusterCase {
         new HandoverLoad(mounts.get("mount").point(), mounts.get("mount-2").point(), scratch)) {
       load = programs;
       for (String role : order) {
-        isPreventedBy("runs version 0.1.0");
+        isPreventedBy(BEHIND);
         replace(role, TestCluster.launcher());
       }
       for (String role : List.of("master-2", "storage-2")) {
         // The way back is still open.
         replace(role, older);
-        isPreventedBy("runs version 0.1.0");
+        isPreventedBy(BEHIND);
         replace(role, TestCluster.launcher());
       }
       assertThat(cluster.ask("cluster", "upgrade").out()).contains("now at feature level");
@@ -74,7 +75,7 @@ class RollingUpgradeIT extends ClusterCase {
 
     Path top = TestCluster.runDirectory("rolling");
     launcher = top.resolve("launcher");
-    older = releaseLauncher(top);
+    older = releaseLauncher(top, RELEASE);
     choose(older);
     cluster = TestCluster.empty(top, launcher, Map.of());
     cluster.startMasters(3);
@@ -87,9 +88,9 @@ class RollingUpgradeIT extends ClusterCase {
     }
   }
 
-  /** Makes a script in this directory that runs the release. */
-  static Path releaseLauncher(Path top) throws IOException {
-    Path tree = releaseTree();
+  /** Makes a script in this directory that runs the release of this commit. */
+  static Path releaseLauncher(Path top, String release) throws IOException {
+    Path tree = releaseTree(release);
     Path older = top.resolve("older");
     Files.writeString(
         older,
@@ -99,13 +100,14 @@ class RollingUpgradeIT extends ClusterCase {
     return older;
   }
 
-  private static Path releaseTree() throws IOException {
+  private static Path releaseTree(String release) throws IOException {
     Path tree =
-        Path.of(System.getProperty("release.tree", "target/release-" + RELEASE)).toAbsolutePath();
+        Path.of(System.getProperty("release." + release, "target/release-" + release))
+            .toAbsolutePath();
     if (!Files.exists(tree.resolve("tools/target/dist/complete"))) {
       TestCluster.shell(
           "mkdir -p \"$2\"; git -C .. archive $1 | tar -xC \"$2\"; LOCKSTEP_DIST= \"$2/lockstep\" -V",
-          RELEASE,
+          release,
           tree);
     }
     return tree;
