@@ -40,8 +40,13 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The client's end of one connection: handshake, calls and pushes. When the connection ends, for
- * whatever reason, it calls {@link Owner#onGone} once and finishes all its calls. Confined to the
- * event loop of its peer.
+ * whatever reason, it calls {@link Owner#onGone} once and finishes all its calls.
+ *
+ * <p>Netty may flush, complete earlier writes and report writability in the middle of a write. So
+ * these events reach the owner as tasks of the loop: {@link #send} and {@link #flush} never call
+ * back.
+ *
+ * <p>Confined to the event loop of its peer.
  */
 final class ClientConnection extends ChannelInboundHandlerAdapter implements PendingCall.Carrier {
   private static final Logger log = LoggerFactory.getLogger(ClientConnection.class);
@@ -97,6 +102,8 @@ final class ClientConnection extends ChannelInboundHandlerAdapter implements Pen
   private Channel channel;
   private Future<?> deadline;
   private long lastCall;
+
+  /** Why the channel broke, if it did. The connection then ends in a later task. */
   private Outcome reason;
 
   ClientConnection(ClientContext context, Owner peer, long session) {
@@ -273,7 +280,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter implements Pen
   // ---- calls
 
   boolean takesCalls() {
-    return state == State.READY && channel.isWritable();
+    return state == State.READY && reason == null && channel.isWritable();
   }
 
   /** Sends a call without flushing. From now on the call belongs to this connection. */
@@ -294,7 +301,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter implements Pen
         .addListener(
             done -> {
               if (!done.isSuccess()) {
-                fail(lost(done.cause()));
+                onBroken(done.cause());
               }
             });
   }
@@ -322,7 +329,9 @@ final class ClientConnection extends ChannelInboundHandlerAdapter implements Pen
 
   @Override
   public void channelWritabilityChanged(ChannelHandlerContext ctx) {
-    peer.pump();
+    if (takesCalls()) {
+      peer.loop().execute(peer::pump);
+    }
   }
 
   // ---- the end
@@ -356,6 +365,13 @@ final class ClientConnection extends ChannelInboundHandlerAdapter implements Pen
       channel.close();
     }
     end(why);
+  }
+
+  private void onBroken(Throwable cause) {
+    if (state != State.CLOSED && reason == null) {
+      reason = lost(cause);
+      peer.loop().execute(() -> fail(reason));
+    }
   }
 
   private void onGarbage(String what) {

@@ -154,13 +154,13 @@ final class NettyPeer implements Peer, ClientConnection.Owner {
       return;
     }
     boolean sent = false;
-    while (!waiting.isEmpty() && current != null && current.takesCalls()) {
+    while (!waiting.isEmpty() && current.takesCalls()) {
       PendingCall call = waiting.iterator().next();
       waiting.remove(call);
       current.send(call);
       sent = true;
     }
-    if (sent && current != null) {
+    if (sent) {
       current.flush();
     }
   }

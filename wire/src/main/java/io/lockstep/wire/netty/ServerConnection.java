@@ -313,7 +313,19 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
 
   @Override
   public void channelWritabilityChanged(ChannelHandlerContext changed) {
-    pump();
+    onRoomChanged();
+  }
+
+  /**
+   * Netty may call this between two parts of a frame. So held requests wait for a later task: a
+   * handler that answers at once would write its frame into that one.
+   */
+  private void onRoomChanged() {
+    if (held.isEmpty()) {
+      pump();
+    } else {
+      ctx.executor().execute(this::pump);
+    }
   }
 
   /** Passes on the requests that the limits allow, then starts or stops reading from the socket. */
@@ -401,7 +413,7 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
                 if (!done.isSuccess()) {
                   ctx.close(); // An answer is lost: closing tells the client.
                 }
-                pump();
+                onRoomChanged();
               });
       ctx.flush();
     }
