@@ -2,9 +2,12 @@ package io.lockstep.fs.locks;
 
 import io.lockstep.fs.locks.LockSpec.Whose;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 /**
@@ -16,7 +19,10 @@ import java.util.function.Consumer;
  */
 final class AbandonedLocks {
   private final HeldLocks held;
-  private final Consumer<Whose> release;
+  private final BiConsumer<Whose, Runnable> release;
+
+  /** By owner, the releases that are under way. */
+  private final Map<Whose, Integer> releasing = new HashMap<>();
 
   /** Owners whose locks lockd has not been told to release yet. */
   private final Set<Whose> leftovers = new HashSet<>();
@@ -24,9 +30,9 @@ final class AbandonedLocks {
   private volatile Consumer<Collection<Long>> onLost = handles -> {};
 
   /**
-   * @param release asks lockd to release all locks of an owner
+   * @param release asks lockd to release all locks of an owner, and runs the task afterwards
    */
-  AbandonedLocks(HeldLocks held, Consumer<Whose> release) {
+  AbandonedLocks(HeldLocks held, BiConsumer<Whose, Runnable> release) {
     this.held = held;
     this.release = release;
   }
@@ -68,8 +74,20 @@ final class AbandonedLocks {
     leftovers.clear();
     for (Whose key : keys) {
       tellLost(held.forget(key));
-      release.accept(key);
+      beginRelease(key);
     }
+  }
+
+  /** Tells lockd to release the locks of an owner, which this mount has forgotten. */
+  void beginRelease(Whose key) {
+    releasing.merge(key, 1, Integer::sum);
+    release.accept(
+        key, () -> releasing.compute(key, (same, count) -> count == 1 ? null : count - 1));
+  }
+
+  /** Whether a new lock of this owner has to wait: a release under way would take it, unnoticed. */
+  boolean isReleasing(Whose key) {
+    return releasing.containsKey(key);
   }
 
   /** lockd holds nothing for a new session. */

@@ -71,6 +71,12 @@ public final class FileLocks implements SessionEvents {
   private boolean ended;
   private long untilNs;
 
+  /** What {@link #untilNs} becomes when lockd has the report: the life by the last renewal. */
+  private long renewedUntilNs;
+
+  /** The locks are those of an earlier process, and no program runs until lockd has judged them. */
+  private boolean inheriting;
+
   /**
    * @param lockd the connection to the leading master; it repeats what gets lost
    */
@@ -111,6 +117,7 @@ public final class FileLocks implements SessionEvents {
     agent.deliver(
         () -> {
           held.inherit(inherited, journal, agent);
+          inheriting = true;
           // Opening the handles may have taken long. lockd judges these locks before their use.
           untilNs = nowNs() + times.holderLifeNs() / 2;
         });
@@ -248,6 +255,8 @@ public final class FileLocks implements SessionEvents {
       answer(operation, ErrorCode.IO_ERROR);
     } else if (operation.interrupted && operation.isLock()) {
       answer(operation, ErrorCode.INTERRUPTED);
+    } else if (operation.isLock() && abandoned.isReleasing(operation.spec.key())) {
+      beginLater(operation);
     } else if (delegated.tryExecute(operation)) {
       answer(operation, ErrorCode.OK);
     } else if (requests.size() >= OPERATIONS_MAX && operation.isLock()) {
@@ -258,6 +267,14 @@ public final class FileLocks implements SessionEvents {
       held.begin(operation);
       delegated.onSending(operation, requests);
       requests.begin(operation);
+    }
+  }
+
+  private void beginLater(LockOperation operation) {
+    if (nowNs() >= operation.deadlineNs) {
+      answer(operation, ErrorCode.IO_ERROR);
+    } else {
+      agent.schedule(RETRY_NS / 10, () -> begin(operation));
     }
   }
 
@@ -328,7 +345,7 @@ public final class FileLocks implements SessionEvents {
   private void forgetReplaced(Whose key) {
     if (held.mayHold(key)) {
       held.forget(key);
-      release(key);
+      abandoned.beginRelease(key);
     }
   }
 
@@ -337,8 +354,8 @@ public final class FileLocks implements SessionEvents {
     operation.done(code);
   }
 
-  private void release(Whose key) {
-    drop(key.inode(), key.flock(), key.owner(), code -> {});
+  private void release(Whose key, Runnable then) {
+    drop(key.inode(), key.flock(), key.owner(), code -> then.run());
   }
 
   // ---- what lockd says by itself
@@ -387,7 +404,12 @@ public final class FileLocks implements SessionEvents {
           if (late && !ended) {
             loseAll();
           }
-          untilNs = Math.max(untilNs, sentNs + times.holderLifeNs());
+          renewedUntilNs = sentNs + times.holderLifeNs();
+          // A new lockd waits for the report only as long as earlier renewals last (P5).
+          boolean known = term <= reclaim.term() && !reclaim.isUnderWay();
+          if (known || inheriting || held.keys().isEmpty()) {
+            untilNs = Math.max(untilNs, renewedUntilNs);
+          }
           if (!isValid()) {
             return;
           }
@@ -455,6 +477,10 @@ public final class FileLocks implements SessionEvents {
 
   /** The new lockd knows what this mount holds, so operations go on. */
   private void onReclaimed() {
+    if (isValid()) {
+      untilNs = Math.max(untilNs, renewedUntilNs);
+    }
+    inheriting = false;
     reported.complete(null);
     requests.resume();
     abandoned.release();

@@ -22,7 +22,6 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -63,7 +62,6 @@ final class LeaseEffects {
 
   private final Map<Long, Consumer<Lockd.Frozen>> freezes = new HashMap<>();
   private final Map<Long, Long> volumes = new HashMap<>();
-  private final Set<Long> ending = new HashSet<>();
   private Consumer<Reply> reclaim;
 
   private boolean warned;
@@ -96,7 +94,6 @@ final class LeaseEffects {
     requests.values().forEach(then -> then.accept(ErrorCode.NOT_LEADER, Token.NONE));
     acquires.clear();
     requests.clear();
-    ending.clear();
     freezes.values().forEach(then -> then.accept(MOVED_WHILE_FREEZING));
     freezes.clear();
   }
@@ -125,7 +122,6 @@ final class LeaseEffects {
 
   void forgetSession(long session) {
     volumes.remove(session);
-    ending.remove(session);
   }
 
   boolean isOfVolume(long session, long volume) {
@@ -171,7 +167,7 @@ final class LeaseEffects {
       settleOrphans(it);
     } else if (effect instanceof LeaseEffect.AskEndSession it) {
       counters.add("sessions_to_end");
-      endSession(it);
+      master.endSession(it.session(), it.reason(), () -> {});
     } else if (effect instanceof LeaseEffect.AnswerReclaim it) {
       reclaim.accept(
           Reply.newBuilder()
@@ -367,18 +363,6 @@ final class LeaseEffects {
               run(table.onOrphansSettled(it.seal(), done, done ? unswept : Set.of(), nowNs()));
             },
             () -> {}));
-  }
-
-  /**
-   * Asks the master to end the session. The master reports the end with {@link
-   * Lockd#onSessionEnded}.
-   */
-  private void endSession(LeaseEffect.AskEndSession it) {
-    if (!ending.add(it.session())) {
-      return;
-    }
-    LOG.warn("session {} is ended: {}", it.session(), it.reason());
-    master.endSession(it.session(), it.reason(), () -> enter(() -> ending.remove(it.session())));
   }
 
   /**

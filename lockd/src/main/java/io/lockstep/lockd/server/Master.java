@@ -36,7 +36,8 @@ public interface Master {
   void readForLease(long session, long inode, boolean exclusive, Consumer<Inode> then);
 
   /**
-   * Ends a session in the log. {@link Lockd#onSessionEnded} follows.
+   * Stops renewing a session, and ends it when its life is over (P5). {@link Lockd#onSessionEnded}
+   * follows then. May be repeated.
    *
    * @param then runs in any case
    */

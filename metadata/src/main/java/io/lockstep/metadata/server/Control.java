@@ -195,10 +195,7 @@ final class Control {
             sessions.expired(ports.nowNs()).forEach(this::expire);
             delegations
                 .stubborn()
-                .forEach(
-                    session ->
-                        lockd.endSession(
-                            session, false, "a delegation was recalled in vain", reply -> {}));
+                .forEach(session -> lockd.dismiss(session, "a delegation was recalled in vain"));
             board.tick();
             growth.tick();
             reaper.tick();
@@ -376,7 +373,12 @@ final class Control {
   private void renew(Request request, Responder responder) {
     long session = request.getSession();
     if (!sessions.renew(session, responder.peer(), ports.nowNs())) {
-      responder.fail(ErrorCode.SESSION_ENDED, "session " + session + " has ended");
+      if (sessions.contains(session)) {
+        // The mount has the rest of the session's life to write back (P13).
+        responder.fail(ErrorCode.BUSY, "session " + session + " is about to end");
+      } else {
+        responder.fail(ErrorCode.SESSION_ENDED, "session " + session + " has ended");
+      }
       return;
     }
     quotas.onRenewed(session);

@@ -107,7 +107,7 @@ final class LockdHost implements Master {
   }
 
   /**
-   * Ends a session in the log, then tells lockd.
+   * Ends a session in the log, then tells lockd. Its mount must not rely on it any more.
    *
    * @param clean whether its client closed it
    */
@@ -121,6 +121,13 @@ final class LockdHost implements Master {
           }
           then.accept(reply);
         });
+  }
+
+  /** By any thread. Lets the life of a session run out, though its mount may be alive (P5). */
+  void dismiss(long session, String reason) {
+    if (sessions.tryDismiss(session)) {
+      LOG.warn("session {} is not renewed any more, and will end: {}", session, reason);
+    }
   }
 
   /** By any thread. If the session replaces another one, tells lockd before {@code then} runs. */
@@ -178,7 +185,8 @@ final class LockdHost implements Master {
 
   @Override
   public void endSession(long session, String reason, Runnable then) {
-    ports.enter(() -> endSession(session, false, reason, reply -> then.run()));
+    dismiss(session, reason);
+    then.run();
   }
 
   @Override

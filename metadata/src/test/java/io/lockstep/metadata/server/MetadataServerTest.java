@@ -459,10 +459,14 @@ class MetadataServerTest {
   /** All of lockd hears it as it hears of every end, also who did not ask. */
   @Test
   void sessionThatLockdWantsToEndIsToldToItUnclean() throws Exception {
-    try (MasterFixture master = new MasterFixture(directory, 3)) {
+    MetadataServerOptions options =
+        MetadataServerOptions.single(directory, 0, "test")
+            .withTimes(MasterFixture.SHORT_LIVES, MasterFixture.KEEPER_TIMES);
+    try (MasterFixture master = new MasterFixture(options, 3)) {
       master.createVolume("demo", 3);
       long session = master.openSession("demo").getSession();
       master.term.master().endSession(session, "in vain", () -> {});
+      assertThat(Replies.isOk(master.renew(session))).isFalse();
       await().atMost(SOON).until(() -> !master.lockd.ended.isEmpty());
       assertThat(master.lockd.ended.peek()).isEqualTo(new FakeLockd.Ended(session, false));
     }

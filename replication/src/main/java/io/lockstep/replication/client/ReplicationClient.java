@@ -375,7 +375,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
 
   @Override
   public void onRenewed(long sentNs, long lockdTerm, List<SetEpoch> epochs) {
-    boolean extended = session.tryExtend(sentNs);
+    boolean extended = session.onRenewed(sentNs, lockdTerm);
     session.run(
         () -> {
           if (!extended) {

@@ -235,6 +235,7 @@ public final class LeaseChannel {
         reclaimAgain = false;
         reclaim(holders);
       } else {
+        session.onReported(lockdTerm);
         pump();
       }
       return;
@@ -259,6 +260,7 @@ public final class LeaseChannel {
       sendReclaim(items, to, holders);
     } else {
       reclaiming = false;
+      session.onReported(lockdTerm);
       pump();
     }
   }

@@ -11,6 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The session of a mount with the master, as all its files share it: the requests to the master,
@@ -34,6 +35,14 @@ public final class MountSession {
    * All leases are valid until then (P13), counted from when the last answered renewal was sent.
    */
   private volatile long leaseUntilNs;
+
+  private record Renewal(long sentNs, long lockdTerm) {}
+
+  /** The last one that was answered. */
+  private volatile @Nullable Renewal renewal;
+
+  /** The newest term of lockd that has taken or refused each lease of this mount. */
+  private volatile long reportedTerm;
 
   private volatile boolean ended;
   private volatile int leaseBudget;
@@ -166,6 +175,24 @@ public final class MountSession {
       leaseUntilNs = untilNs;
     }
     return valid;
+  }
+
+  /**
+   * As {@link #tryExtend}, but a renewal in a new term counts only from {@link #onReported} on: the
+   * grace period outlasts only the renewals of earlier terms (P5).
+   */
+  public boolean onRenewed(long sentNs, long lockdTerm) {
+    renewal = new Renewal(sentNs, lockdTerm);
+    return lockdTerm > reportedTerm ? isLeaseValid() : tryExtend(sentNs);
+  }
+
+  /** The lockd of this term knows all leases that this mount still holds. */
+  public void onReported(long lockdTerm) {
+    reportedTerm = lockdTerm;
+    Renewal last = renewal;
+    if (last != null && last.lockdTerm <= lockdTerm) {
+      tryExtend(last.sentNs);
+    }
   }
 
   /** As {@link #tryExtend}, after all earlier leases were given up. */

@@ -21,6 +21,10 @@ import org.jspecify.annotations.Nullable;
  * <p>A session ends if it is not renewed in time. All sessions get the full time again when this
  * master begins to lead, and after the process stood still, because renewals may have been waiting.
  *
+ * <p>That is also the only way to end a session against its will: a <i>dismissed</i> session is not
+ * renewed any more, so it ends after its mount has stopped relying on it (P5). A new leader knows
+ * of no dismissal, and the session goes on with all that it holds.
+ *
  * <p>Guarded by its own lock.
  */
 public final class Sessions {
@@ -29,6 +33,7 @@ public final class Sessions {
     final String client;
     final long set;
     long renewedNs;
+    boolean dismissed;
     boolean ending;
     PeerIdentity.Pusher pusher = push -> false;
 
@@ -73,14 +78,16 @@ public final class Sessions {
   }
 
   /**
-   * Adds an open session.
+   * Adds an open session. A repeated open renews it, because the mount counts from the answer.
    *
    * @param set the first replica set of its volume
    */
   public void add(SessionRecord record, long set, long nowNs) {
     lock.lock();
     try {
-      sessions.computeIfAbsent(record.getSession(), id -> new Session(record, set, nowNs));
+      sessions.computeIfAbsent(record.getSession(), id -> new Session(record, set, nowNs))
+              .renewedNs =
+          nowNs;
     } finally {
       lock.unlock();
     }
@@ -96,12 +103,27 @@ public final class Sessions {
     }
   }
 
+  /** Refuses all further renewals. Returns false if the session is gone, or dismissed already. */
+  public boolean tryDismiss(long id) {
+    lock.lock();
+    try {
+      Session session = sessions.get(id);
+      if (session == null || session.dismissed) {
+        return false;
+      }
+      session.dismissed = true;
+      return true;
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** Returns false if the session is not open, or is about to end. */
   public boolean renew(long id, PeerIdentity peer, long nowNs) {
     lock.lock();
     try {
       Session session = sessions.get(id);
-      if (session == null || session.ending) {
+      if (session == null || session.dismissed || session.ending) {
         return false;
       }
       session.renewedNs = nowNs;
