@@ -123,7 +123,7 @@ final class CellWork implements Application.Work {
     long startNs = app.time.nowNs();
     ByteBuffer bytes = ByteBuffer.allocate(cells * Cells.BYTES);
     try {
-      app.vfs().files().read(file.handle, (long) first * Cells.BYTES, bytes);
+      int count = app.vfs().files().read(file.handle, (long) first * Cells.BYTES, bytes);
       long endNs = app.time.nowNs();
       List<Integer> values = new ArrayList<>();
       for (int i = 0; i < cells; i++) {
@@ -136,9 +136,22 @@ final class CellWork implements Application.Work {
         }
         app.time.mix(value);
       }
+      if (count < bytes.capacity()) {
+        onEndOfFile(file, first + cells, startNs);
+      }
+      if (count % Cells.BYTES != 0) {
+        app.history.torn(app.name(), file.name, first + count / Cells.BYTES, endNs);
+      }
       note(file, "read from " + first + ": " + values);
     } catch (Outcome e) {
       app.fail("read of " + file.name, e);
+    }
+  }
+
+  /** A short read also shows that all cells behind its range are gone. */
+  private void onEndOfFile(OpenFile file, int behind, long startNs) {
+    for (int cell = behind; cell < Cells.COUNT; cell++) {
+      app.history.read(app.client, file.name, cell, 0, startNs, app.time.nowNs());
     }
   }
 
@@ -153,7 +166,12 @@ final class CellWork implements Application.Work {
       app.history.end(cut, Promise.RECEIVED, app.time.nowNs());
       note(file, "cut to " + first + " cells, " + cut.value());
     } catch (Outcome e) {
+      app.history.failed(cut, app.time.nowNs());
       app.fail("truncation of " + file.name, e);
+    } finally {
+      if (!app.mount.isMounted()) {
+        app.history.failed(cut, app.time.nowNs());
+      }
     }
   }
 

@@ -6,12 +6,15 @@ import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.HashObject;
 import io.lockstep.wire.message.LeaseRow;
 import io.lockstep.wire.message.ListLeases;
 import io.lockstep.wire.message.ListMarks;
 import io.lockstep.wire.message.ListMarksReply;
 import io.lockstep.wire.message.ListObjects;
+import io.lockstep.wire.message.ListSetInodes;
+import io.lockstep.wire.message.ListSetInodesReply;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -19,18 +22,21 @@ import io.lockstep.wire.message.ScrubReplicas;
 import io.lockstep.wire.message.ScrubRow;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 
 /**
  * Checks the cluster at rest: after all mounts have unmounted, no lease and no mark is left, and
- * all replicas have the same bytes. Confined to the thread of the simulation.
+ * all replicas have the same bytes, and the master has their size. Confined to the thread of the
+ * simulation.
  */
 final class Convergence {
   /** A lost call times out and fails its member, which may then wait for a minute. */
   private static final long REST_SECONDS = 120;
 
   private static final int BLOCKS = 4096;
+  private static final int PAGE = 1000;
   private static final long SCRUB_POLL_NS = 100_000_000;
 
   private final Cluster cluster;
@@ -56,8 +62,7 @@ final class Convergence {
           if (left[0] < 0 || cluster.time().nowNs() - left[0] > 1_000_000_000L) {
             left[0] = cluster.time().nowNs();
             problems.clear();
-            look();
-            return problems.isEmpty() || cluster.time().nowNs() > restEndNs;
+            return look();
           }
           return false;
         });
@@ -92,7 +97,8 @@ final class Convergence {
 
   private long restEndNs = Long.MAX_VALUE;
 
-  private void look() {
+  /** Returns whether the verdict is final. Compares the bytes last, because that costs most. */
+  private boolean look() {
     restEndNs =
         restEndNs == Long.MAX_VALUE
             ? cluster.time().nowNs() + (REST_SECONDS - 10) * 1_000_000_000L
@@ -100,8 +106,14 @@ final class Convergence {
     leases();
     for (SetConfig set : cluster.masters().configs()) {
       marks(set);
-      bytes(set);
+      List<ListSetInodesReply.Row> files = files(set);
+      cluster.members(set).forEach(node -> sizes(files, node, objects(set, node)));
     }
+    boolean isLast = cluster.time().nowNs() > restEndNs;
+    if (problems.isEmpty() || isLast) {
+      cluster.masters().configs().forEach(this::bytes);
+    }
+    return problems.isEmpty() || isLast;
   }
 
   private void leases() {
@@ -136,10 +148,9 @@ final class Convergence {
     List<StorageNode> members = cluster.members(config);
     Map<String, String> first = new TreeMap<>();
     for (StorageNode node : members) {
-      ListObjects list = ListObjects.newBuilder().setSet(config.set()).setEntriesMax(1000).build();
-      Reply reply = ask(node.address(), Request.newBuilder().setListObjects(list).build());
+
       Map<String, String> found = new TreeMap<>();
-      for (ObjectState state : reply.getListMarks().getObjectsList()) {
+      for (ObjectState state : objects(config, node)) {
         HashObject hash =
             HashObject.newBuilder()
                 .setSet(config.set())
@@ -170,6 +181,57 @@ final class Convergence {
                 + node.host().name()
                 + " "
                 + found);
+      }
+    }
+  }
+
+  private List<ListSetInodesReply.Row> files(SetConfig config) {
+    List<ListSetInodesReply.Row> files = new ArrayList<>();
+    ListSetInodes.Builder list =
+        ListSetInodes.newBuilder().setSet(config.set()).setEntriesMax(PAGE);
+    while (true) {
+      Request request = Request.newBuilder().setListSetInodes(list).build();
+      ListSetInodesReply page = ask(cluster.masters().leaderAddress(), request).getListSetInodes();
+      files.addAll(page.getRowsList());
+      if (page.getEnd() || page.getRowsCount() == 0) {
+        return files;
+      }
+      list.setCursor(files.get(files.size() - 1).getAttributes().getInode());
+    }
+  }
+
+  private List<ObjectState> objects(SetConfig config, StorageNode node) {
+    List<ObjectState> objects = new ArrayList<>();
+    ListObjects.Builder list = ListObjects.newBuilder().setSet(config.set()).setEntriesMax(PAGE);
+    while (true) {
+      ListMarksReply page =
+          ask(node.address(), Request.newBuilder().setListObjects(list).build()).getListMarks();
+      objects.addAll(page.getObjectsList());
+      if (page.getEnd() || page.getObjectsCount() == 0) {
+        return objects;
+      }
+      list.setCursor(objects.get(objects.size() - 1).getInode());
+    }
+  }
+
+  /** An object that was never made counts as empty. That of a removed file may be gone already. */
+  private void sizes(
+      List<ListSetInodesReply.Row> files, StorageNode node, List<ObjectState> objects) {
+    Map<Long, Long> lengths = new TreeMap<>();
+    objects.forEach(object -> lengths.put(object.getInode(), object.getSize()));
+    for (ListSetInodesReply.Row row : files) {
+      Attributes file = row.getAttributes();
+      long length = lengths.getOrDefault(file.getInode(), 0L);
+      if (file.getNlink() > 0 && file.getSize() != length) {
+        problems.add(
+            String.format(
+                Locale.ROOT,
+                "sizes differ: %s (inode %d) has %d bytes at the master, and %d on %s",
+                row.getPath().toStringUtf8(),
+                file.getInode(),
+                file.getSize(),
+                length,
+                node.host().name()));
       }
     }
   }

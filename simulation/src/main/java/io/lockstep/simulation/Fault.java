@@ -42,10 +42,12 @@ public enum Fault {
    * mount, is cut off from the others or from everybody, or hands over, perhaps while its answers
    * are under way.
    */
-  ELECTIONS;
+  ELECTIONS,
+  /** Connections stall and several processes die, just when a chosen kind of request is sent. */
+  AIMED;
 
   /** The default faults of a simulation. */
   public static Set<Fault> usual() {
-    return EnumSet.complementOf(EnumSet.of(BIT_FLIP));
+    return EnumSet.complementOf(EnumSet.of(BIT_FLIP, AIMED));
   }
 }

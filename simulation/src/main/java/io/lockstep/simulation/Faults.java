@@ -34,6 +34,11 @@ final class Faults {
   private final Workload workload;
   private final Set<Fault> kinds;
   private final List<Fault> sudden = new ArrayList<>();
+  private final AimedFaults aimed;
+
+  /** Between two sudden faults. Aimed faults need a cluster that works most of the time. */
+  private final int gapSecondsMax;
+
   private boolean stopped;
   private Set<Long> fallen = Set.of();
   private long calmUntilNs;
@@ -46,9 +51,12 @@ final class Faults {
     this.history = history;
     this.workload = workload;
     this.kinds = kinds;
+    this.aimed = new AimedFaults(cluster, random, this, workload::onAimedFault);
+    this.gapSecondsMax = kinds.contains(Fault.AIMED) ? 8 << random.nextInt(6) : 4;
     Set<Fault> steady =
         EnumSet.of(Fault.LOSS, Fault.DUPLICATION, Fault.BREAKAGE, Fault.DELAY, Fault.CLOCKS);
     kinds.stream().filter(kind -> !steady.contains(kind)).forEach(sudden::add);
+    sudden.remove(Fault.AIMED);
   }
 
   /** Chooses some of {@code possible} at random. */
@@ -64,7 +72,7 @@ final class Faults {
 
   /** The number of sudden faults so far, such as kills and cuts. */
   int happened() {
-    return happened;
+    return happened + aimed.hits();
   }
 
   void start() {
@@ -84,6 +92,9 @@ final class Faults {
     cluster.storages().forEach(node -> node.onStop(() -> onStorageStopped(node)));
     lookAtTheSet();
     plan();
+    if (kinds.contains(Fault.AIMED)) {
+      aimed.start();
+    }
   }
 
   /**
@@ -129,7 +140,7 @@ final class Faults {
   }
 
   private void plan() {
-    long afterNs = (long) (random.nextDouble() * 4 * SECOND_NS);
+    long afterNs = (long) (random.nextDouble() * gapSecondsMax * SECOND_NS);
     time.at(
         time.nowNs() + afterNs,
         "fault",
@@ -154,7 +165,7 @@ final class Faults {
       case STORAGE_POWER -> killStorage(true);
       case BLACKOUT -> blackout();
       case PAUSE -> pause(pick(hosts()));
-      case MOUNT_KILL -> killMount();
+      case MOUNT_KILL -> killMount(pick(cluster.mounts()));
       case MASTER_KILL -> killMaster(pick(cluster.masters().nodes()));
       case ELECTIONS -> disturbLeader();
       case SYNC_FAILURE -> failSync();
@@ -185,7 +196,8 @@ final class Faults {
     return (long) (random.nextDouble() * seconds * SECOND_NS);
   }
 
-  private void later(long delayNs, Runnable task) {
+  /** Runs the task after the delay, unless the faults have ended. */
+  void later(long delayNs, Runnable task) {
     time.at(
         time.nowNs() + delayNs,
         "repair",
@@ -243,12 +255,14 @@ final class Faults {
     time.at(
         time.nowNs() + SECOND_NS / 10 + uptoNs(random.nextInt(3) == 0 ? 30 : 4),
         "restart",
-        () -> {
-          if (!node.host().isUp()) {
-            time.note(node.host().name(), "starts again");
-            node.start();
-          }
-        });
+        () -> startStorage(node));
+  }
+
+  void startStorage(StorageNode node) {
+    if (!node.host().isUp()) {
+      time.note(node.host().name(), "starts again");
+      node.start();
+    }
   }
 
   private void blackout() {
@@ -265,8 +279,7 @@ final class Faults {
     host.pause(durationNs);
   }
 
-  private void killMount() {
-    MountNode mount = pick(cluster.mounts());
+  void killMount(MountNode mount) {
     if (!mount.isMounted()) {
       return;
     }
@@ -302,9 +315,15 @@ final class Faults {
 
   private void killMaster(MasterNode master) {
     if (master.host().isUp()) {
+      killMaster(master, SECOND_NS / 10 + uptoNs(random.nextInt(4) == 0 ? 20 : 4));
+    }
+  }
+
+  void killMaster(MasterNode master, long downNs) {
+    if (master.host().isUp()) {
       time.note(master.host().name(), "is killed");
       master.host().crash();
-      later(SECOND_NS / 10 + uptoNs(random.nextInt(4) == 0 ? 20 : 4), () -> startMaster(master));
+      later(downNs, () -> startMaster(master));
     }
   }
 
@@ -490,5 +509,6 @@ final class Faults {
       }
     }
     cluster.mounts().forEach(this::startMount);
+    aimed.stop();
   }
 }

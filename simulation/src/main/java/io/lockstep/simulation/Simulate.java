@@ -33,7 +33,7 @@ public final class Simulate {
           "  --seeds N       run N seeds (default 20)",
           "  --seed S        the first one (default 1)",
           "  --minutes M     instead of a count: as many seeds as fit",
-          "  --operations N  of applications, per seed (default 1000)",
+          "  --operations N  of applications, per seed (default 1000, with --bursts 250)",
           "  --faults LIST   some of these kinds happen, as chance has it; \"\" for none, of:",
           kinds(EnumSet.allOf(Fault.class)),
           "                  default:",
@@ -43,6 +43,8 @@ public final class Simulate {
           "  --trees         the applications build trees, and the mounts write names behind",
           "  --images        the applications scatter small writes over large files",
           "  --scans         the applications read a whole tree, and change its files and names",
+          "  --bursts        files get a few changes and are then left alone, on 1 to 3 replicas;",
+          "                  unless --all is given, AIMED is among the faults",
           "  --sets          tiny replica sets on three to six daemons: the volume keeps growing",
           "  --moves         the same on five daemons, with early repairs, moves, and a lost disk",
           "  --keep-going    do not stop at the first violation",
@@ -71,6 +73,7 @@ public final class Simulate {
   private boolean images;
   private boolean sets;
   private boolean scans;
+  private boolean bursts;
   private boolean moves;
   private long minutes;
   private final List<Long> violated = new ArrayList<>();
@@ -142,7 +145,13 @@ public final class Simulate {
   private Simulation simulation(long seed) {
     return all
         ? exactly(seed, operations, possible)
-        : withWork(new Simulation(seed, operations, variants(), possible));
+        : withWork(
+            new Simulation(
+                seed,
+                operations,
+                variants(),
+                possible,
+                bursts && !possible.isEmpty() ? Set.of(Fault.AIMED) : Set.of()));
   }
 
   private Simulation exactly(long seed, int count, Set<Fault> faults) {
@@ -155,6 +164,9 @@ public final class Simulate {
     }
     if (scans) {
       simulation.withScans();
+    }
+    if (bursts) {
+      simulation.withBursts();
     }
     if (images) {
       simulation.withImages();
@@ -214,6 +226,7 @@ public final class Simulate {
         (moves ? " --moves" : sets ? " --sets" : "")
             + (trees ? " --trees" : "")
             + (scans ? " --scans" : "")
+            + (bursts ? " --bursts" : "")
             + (images ? " --images" : "")
             + (snapshots ? " --snapshots" : "");
     if (!all && faults.equals(Fault.usual())) {
@@ -252,6 +265,7 @@ public final class Simulate {
         case "--trees" -> trees = true;
         case "--scans" -> scans = true;
         case "--images" -> images = true;
+        case "--bursts" -> bursts = true;
         case "--moves" -> moves = true;
         case "--sets" -> sets = true;
         case "--minutes" -> minutes = number(args, ++i);
@@ -262,6 +276,9 @@ public final class Simulate {
         case "--faults" -> possible = faults(args, ++i);
         default -> throw new IllegalArgumentException("unknown option " + args.get(i));
       }
+    }
+    if (bursts && !args.contains("--operations")) {
+      operations = BurstWork.OPERATIONS;
     }
     return true;
   }

@@ -59,6 +59,8 @@ public final class Simulation {
   private boolean trees;
   private boolean images;
   private boolean scans;
+  private boolean bursts;
+  private int replicas = REPLICAS;
   private Workload workload;
   private Faults faults;
   private DiskChurn churn;
@@ -133,6 +135,23 @@ public final class Simulation {
     return this;
   }
 
+  /**
+   * The applications change files in short bursts, and then leave them alone. The seed chooses the
+   * number of replicas, and whether the mounts write names behind.
+   */
+  public Simulation withBursts() {
+    bursts = true;
+    replicas = 1 + random.nextInt(REPLICAS);
+    if (variants.hasMoves()) {
+      // A disk will be lost.
+      replicas = REPLICAS;
+    }
+    if (random.nextInt(3) == 0) {
+      variants.withNamesBehind();
+    }
+    return this;
+  }
+
   /** How many changes the mounts have answered themselves. */
   public int changesBehind() {
     return delegations.changes();
@@ -187,7 +206,7 @@ public final class Simulation {
 
   private void safety() {
     cluster.time().note("world", "seed " + seed + " with " + kinds);
-    cluster.start(REPLICAS);
+    cluster.start(replicas);
     workload = new Workload(new Random(random.nextLong()), history, operations);
     if (snapshots) {
       workload.makeSnapshots(cluster);
@@ -197,6 +216,14 @@ public final class Simulation {
     }
     if (scans) {
       workload.scanTree(variants.loans());
+    }
+    if (bursts) {
+      cluster
+          .time()
+          .note(
+              "world",
+              replicas + " replicas, names " + (variants.hasNamesBehind() ? "behind" : "sync"));
+      workload.writeBursts(cluster, variants.hasNamesBehind());
     }
     if (images) {
       workload.writeImages();
@@ -235,8 +262,8 @@ public final class Simulation {
             .allMatch(
                 set ->
                     set.open()
-                        && cluster.inStep(set).size() == REPLICAS
-                        && set.members().size() == REPLICAS)
+                        && cluster.inStep(set).size() == replicas
+                        && set.members().size() == replicas)
         && cluster.mounts().stream().allMatch(mount -> mount.isMounted());
   }
 

@@ -28,6 +28,7 @@ final class Workload {
   private TreeWork.@Nullable Board trees;
 
   private ScanWork.@Nullable Board scans;
+  private BurstWork.@Nullable Board bursts;
   private boolean images;
 
   /** Null = no application keeps making new files. */
@@ -50,6 +51,16 @@ final class Workload {
   /** Puts the shared files into different replica sets, and lets each mount keep making files. */
   void spreadFiles() {
     newFiles = new NewFileWork.Board();
+  }
+
+  void writeBursts(Cluster cluster, boolean namesBehind) {
+    bursts = new BurstWork.Board(cluster, namesBehind);
+  }
+
+  void onAimedFault() {
+    if (bursts != null) {
+      bursts.onAimedFault();
+    }
   }
 
   void writeImages() {
@@ -117,6 +128,9 @@ final class Workload {
           new CellWork(app).readAll();
           new LogWork(app).readAll();
           new NameWork(app, names).readAll();
+          if (bursts != null) {
+            new BurstWork(app, bursts).readAll();
+          }
           if (newFiles != null) {
             new NewFileWork(app, newFiles).readAll();
           }
@@ -146,6 +160,9 @@ final class Workload {
   }
 
   private Application.Work[] works(Application app) {
+    if (bursts != null) {
+      return new Application.Work[] {new BurstWork(app, bursts)};
+    }
     if (scans != null) {
       return new Application.Work[] {new ScanWork(app, scans)};
     }

@@ -24,6 +24,7 @@ public final class History {
     private final int firstCell;
     private final int cells;
     private final boolean cut;
+    private long failedNs = RegisterHistory.NEVER;
 
     private Write(
         int value, String who, String file, int firstCell, int cells, boolean cut, long startNs) {
@@ -40,6 +41,7 @@ public final class History {
   private final List<Read> reads = new ArrayList<>();
   private final List<Violation> torn = new ArrayList<>();
   private final AppendHistory appends = new AppendHistory(this::open);
+  private final List<FileModel> models = new ArrayList<>();
   private final NameHistory names = new NameHistory();
   private final LockHistory locks = new LockHistory();
   private final CloseToOpenHistory loose = new CloseToOpenHistory();
@@ -63,6 +65,13 @@ public final class History {
 
   public CloseToOpenHistory loose() {
     return loose;
+  }
+
+  /** The model of a new, empty file that gets one call at a time. */
+  public FileModel newFile(String name) {
+    FileModel model = new FileModel(name);
+    models.add(model);
+    return model;
   }
 
   // ---- recording
@@ -97,6 +106,11 @@ public final class History {
   /** The change returned without an error. Without this call its outcome is unknown. */
   public void end(FileChange change, Promise promise, long nowNs) {
     change.end(promise, nowNs);
+  }
+
+  /** A truncation returned an error, or its client has died. It may happen until it is fenced. */
+  public void failed(Write cut, long nowNs) {
+    cut.failedNs = nowNs;
   }
 
   /** A cell was read; 0 = as if never written. */
@@ -166,6 +180,7 @@ public final class History {
 
   /** No replica in step was left running: every change that is not durable may be lost. */
   public void blackout(long nowNs) {
+    models.forEach(FileModel::onBlackout);
     open.values()
         .forEach(
             files ->
@@ -185,6 +200,7 @@ public final class History {
                 violations.add(new Violation(name, problem));
               }
             });
+    models.forEach(model -> model.violation().ifPresent(violations::add));
     violations.addAll(appends.violations());
     violations.addAll(names.violations());
     violations.addAll(locks.violations());
@@ -196,7 +212,9 @@ public final class History {
   private static final class Cell {
     final RegisterHistory register = new RegisterHistory();
     final List<Write> writes = new ArrayList<>();
-    boolean isCut;
+
+    /** Those that found the value of a write that stays. */
+    final List<Read> reads = new ArrayList<>();
   }
 
   private Map<String, RegisterHistory> registers() {
@@ -205,9 +223,14 @@ public final class History {
       for (int number = write.firstCell; number < write.firstCell + write.cells; number++) {
         Cell cell = cell(files, write.file, number);
         cell.writes.add(write);
-        cell.isCut |= write.cut;
         long endNs = write.stays() ? write.endNs() : RegisterHistory.NEVER;
         cell.register.write(write.value(), write.startNs, endNs);
+      }
+    }
+    for (Read read : reads) {
+      Write found = writtenBy(read);
+      if (found != null && found.stays()) {
+        cell(files, read.file, read.cell).reads.add(read);
       }
     }
     for (Read read : reads) {
@@ -230,22 +253,35 @@ public final class History {
   }
 
   /**
-   * Whether a truncation may explain the zeros: not if a write that stays surely happened after all
-   * truncations and before this read.
+   * Whether a truncation may explain the zeros: not if the cell surely had bytes after all
+   * truncations and before this read. A write that begins after a failed truncation comes behind it
+   * or fences it.
    */
-  private static boolean mayBeCut(Cell cell, Read zeros) {
-    long lastCutNs = Long.MIN_VALUE;
-    for (Write write : cell.writes) {
-      if (write.cut && write.startNs <= zeros.endNs) {
-        lastCutNs = Math.max(lastCutNs, write.endNs());
-      }
-    }
-    long afterNs = lastCutNs;
-    return cell.isCut
-        && afterNs != Long.MIN_VALUE
-        && cell.writes.stream()
-            .noneMatch(
-                w -> !w.cut && w.stays() && w.startNs > afterNs && w.endNs() < zeros.startNs);
+  private boolean mayBeCut(Cell cell, Read zeros) {
+    long writtenNs =
+        cell.writes.stream()
+            .filter(write -> !write.cut && write.stays() && write.endNs() < zeros.startNs)
+            .mapToLong(write -> write.startNs)
+            .max()
+            .orElse(Long.MIN_VALUE);
+    long seenNs =
+        cell.reads.stream()
+            .filter(read -> read.endNs < zeros.startNs)
+            .mapToLong(Read::startNs)
+            .max()
+            .orElse(Long.MIN_VALUE);
+    return cell.writes.stream()
+        .filter(write -> write.cut && write.startNs <= zeros.endNs)
+        .anyMatch(
+            cut -> Math.min(cut.endNs(), cut.failedNs) >= writtenNs && !isFenced(cut, seenNs));
+  }
+
+  /** Whether another client has changed the file since the failure, and so had a newer token. */
+  private boolean isFenced(Write cut, long atNs) {
+    return cut.failedNs < atNs
+        && writes.stream()
+            .filter(write -> write.file.equals(cut.file) && !write.who.equals(cut.who))
+            .anyMatch(write -> write.startNs > cut.failedNs && write.endNs() < atNs);
   }
 
   private boolean counts(Read read) {

@@ -1,6 +1,7 @@
 package io.lockstep.simulation.cluster;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.fs.behind.ChangeQueue;
@@ -211,7 +212,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
             Contents.over(files),
             locks,
             VfsOptions.of(opened.getVolume(), root.applyAsLong(opened.getRoot()))
-                .withRelatime(true),
+                .withRelatime(level() >= FeatureLevel.SECOND),
             threads,
             names);
   }
@@ -281,6 +282,11 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   @Override
   public Reply mutate(Request.Builder request, long timeoutNs) throws Outcome {
     return ask(request.build(), timeoutNs);
+  }
+
+  @Override
+  public int level() {
+    return master.level();
   }
 
   private Reply ask(MasterClient client, Request request, long timeoutNs) throws Outcome {

@@ -145,6 +145,10 @@ public final class Variants {
     return withTinySets();
   }
 
+  public boolean hasNamesBehind() {
+    return behind != null;
+  }
+
   public boolean hasMoves() {
     return moves;
   }

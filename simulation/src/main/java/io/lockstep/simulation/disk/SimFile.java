@@ -113,14 +113,26 @@ final class SimFile implements SimFileSystem.Node {
     disk.take(-current.length);
   }
 
+  /**
+   * Keeps some of the unsynced changes. Truncations and new blocks are records in the journal of
+   * the filesystem, which is kept in order. So if a truncation is lost, so are all later ones, and
+   * all that was written behind them.
+   */
   void onPowerLost(Random random) {
+    long lostFrom = Long.MAX_VALUE;
     for (Change change : unsynced) {
       if (change.bytes == null) {
-        durable = random.nextBoolean() ? applyWhole(durable, change) : durable;
+        if (random.nextBoolean() && lostFrom == Long.MAX_VALUE) {
+          durable = applyWhole(durable, change);
+        } else {
+          lostFrom = Math.min(lostFrom, change.offset);
+        }
         continue;
       }
       for (long[] piece : SimDisk.keptSectors(random, change.offset, change.bytes.length)) {
-        durable = apply(durable, change, piece[0], piece[1]);
+        if (piece[0] < lostFrom) {
+          durable = apply(durable, change, piece[0], Math.min(piece[1], lostFrom));
+        }
       }
     }
     unsynced.clear();

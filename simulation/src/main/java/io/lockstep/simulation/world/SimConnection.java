@@ -54,6 +54,10 @@ final class SimConnection implements SessionConnectionTable.Line {
       to.after(lastNs - network.time().nowNs(), toServer ? "request" : "reply", arrival);
     }
 
+    void stall(long durationNs) {
+      lastNs = Math.max(lastNs, network.time().nowNs() + durationNs);
+    }
+
     void release() {
       if (!isCut()) {
         List<Runnable> all = new ArrayList<>(held);
@@ -169,6 +173,10 @@ final class SimConnection implements SessionConnectionTable.Line {
       network.onEvent("lost");
       return;
     }
+    SimNetwork.Stall stall =
+        network.stalls().onSend(clientHost(), server.host, request.getBodyCase());
+    toServer.stall(stall.requestsNs());
+    toClient.stall(stall.answersNs());
     toServer.send(() -> onRequest(frame));
     if (!isOrdered(request) && network.random().nextDouble() < network.weather().duplication()) {
       network.onEvent("duplicated");

@@ -4,6 +4,7 @@ import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.Push;
+import io.lockstep.wire.message.Request;
 import io.lockstep.wire.netty.SessionConnectionTable;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -36,6 +37,18 @@ public final class SimNetwork {
       long incarnation,
       BiConsumer<String, Push> onPush) {}
 
+  /** For how long each direction of a connection delivers nothing new. Immutable. */
+  public record Stall(long requestsNs, long answersNs) {
+    public static final Stall NONE = new Stall(0, 0);
+  }
+
+  /** Decides at each request whether its connection stalls. */
+  public interface Stalls {
+    Stalls NONE = (from, to, kind) -> Stall.NONE;
+
+    Stall onSend(SimHost from, SimHost to, Request.BodyCase kind);
+  }
+
   /** A handler that listens at an address. */
   static final class Server {
     final SimHost host;
@@ -57,6 +70,7 @@ public final class SimNetwork {
   private final Set<String> cuts = new HashSet<>();
   private final Map<String, Long> counts = new LinkedHashMap<>();
   private Weather weather = Weather.FINE;
+  private Stalls stalls = Stalls.NONE;
 
   /**
    * @param lines makes the table that keeps the connections of a session in order, for each server
@@ -73,6 +87,14 @@ public final class SimNetwork {
 
   Weather weather() {
     return weather;
+  }
+
+  public void stalls(Stalls now) {
+    stalls = now;
+  }
+
+  Stalls stalls() {
+    return stalls;
   }
 
   Random random() {

@@ -1,0 +1,174 @@
+package io.lockstep.simulation;
+
+import io.lockstep.core.Outcome;
+import io.lockstep.core.SetConfig;
+import io.lockstep.simulation.check.FileModel;
+import io.lockstep.simulation.cluster.Cluster;
+import io.lockstep.simulation.cluster.MountNode;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Gives each file a {@link Burst} of changes, or a few from mounts in turn, and then leaves it
+ * alone, so that no later write can mend a wrong size. Reads the quiet files after recoveries.
+ * Confined to the fiber of its application.
+ */
+final class BurstWork implements Application.Work {
+  /** The default for a seed: many short seeds try more kinds of clusters than a few long ones. */
+  static final int OPERATIONS = 250;
+
+  private static final int CHANGES_MAX = 14;
+  private static final int READS_MAX = 2;
+  private static final long IDLE_NS_MAX = 1_000_000_000L;
+
+  /** A read recalls the lease. So it waits until the writer's own timers have run. */
+  private static final long QUIET_NS = 3_000_000_000L;
+
+  /** A file that nobody uses. {@code readAt} is {@link Board#upsets} at its last read. */
+  private record Quiet(FileModel file, long sinceNs, long readAt) {}
+
+  /** A file that waits for a burst from another mount. */
+  private record Offer(FileModel file, MountNode from) {}
+
+  /** What all applications share. Confined to the thread of the simulation. */
+  static final class Board {
+    private final Cluster cluster;
+    private final boolean namesBehind;
+    private final List<FileModel> all = new ArrayList<>();
+    private final List<Quiet> quiet = new ArrayList<>();
+    private final List<Offer> offers = new ArrayList<>();
+    private CompletableFuture<Void> nextOffer = new CompletableFuture<>();
+
+    private CompletableFuture<Void> nextFault = new CompletableFuture<>();
+
+    Board(Cluster cluster, boolean namesBehind) {
+      this.cluster = cluster;
+      this.namesBehind = namesBehind;
+    }
+
+    void onAimedFault() {
+      nextFault.complete(null);
+      nextFault = new CompletableFuture<>();
+    }
+
+    /** Is completed when the next aimed fault begins. */
+    CompletableFuture<Void> nextFault() {
+      return nextFault;
+    }
+
+    boolean hasNamesBehind() {
+      return namesBehind;
+    }
+
+    List<MountNode> mounts() {
+      return cluster.mounts();
+    }
+
+    /** Changes with each new leader, epoch and session. */
+    private long upsets() {
+      return cluster.masters().reign()
+          + cluster.masters().configs().stream().mapToLong(SetConfig::epoch).sum()
+          + cluster.mounts().stream().mapToLong(MountNode::session).sum();
+    }
+  }
+
+  private final Application app;
+  private final Board board;
+
+  BurstWork(Application app, Board board) {
+    this.app = app;
+    this.board = board;
+  }
+
+  @Override
+  public void step() {
+    FileModel file = takeOffer();
+    if (file == null) {
+      readQuietFiles();
+      app.mount.fibers().await(board.nextOffer, app.chance.nextLong(IDLE_NS_MAX));
+      file = takeOffer();
+    }
+    change(file == null ? newFile() : file);
+  }
+
+  @Override
+  public void end() {}
+
+  /** Reads all files once more, after the faults have ended. */
+  void readAll() {
+    for (FileModel file : board.all) {
+      try {
+        burst(file).inspect();
+      } catch (Outcome e) {
+        throw new AssertionError(
+            file.name() + " cannot be read, though nothing is wrong any more", e);
+      }
+    }
+  }
+
+  private @Nullable FileModel takeOffer() {
+    for (int i = board.offers.size() - 1; i >= 0; i--) {
+      if (board.offers.get(i).from() != app.mount) {
+        return board.offers.remove(i).file();
+      }
+    }
+    return null;
+  }
+
+  private FileModel newFile() {
+    FileModel file = app.history.newFile(String.format(Locale.ROOT, "burst%03d", board.all.size()));
+    board.all.add(file);
+    return file;
+  }
+
+  private Burst burst(FileModel file) {
+    return new Burst(app, file, board);
+  }
+
+  private void change(FileModel file) {
+    Burst burst = burst(file);
+    try {
+      burst.change();
+    } catch (Outcome e) {
+      app.fail("work on " + file.name(), e);
+    } finally {
+      // Also if the mount dies.
+      if (file.changes() < CHANGES_MAX && app.chance.nextInt(4) < (burst.endsInFault() ? 3 : 1)) {
+        board.offers.add(new Offer(file, app.mount));
+        board.nextOffer.complete(null);
+        board.nextOffer = new CompletableFuture<>();
+      } else {
+        board.quiet.add(new Quiet(file, app.time.nowNs(), 0));
+      }
+    }
+  }
+
+  private void readQuietFiles() {
+    for (int i = 0; i < READS_MAX && board.cluster.masters().isLeading(); i++) {
+      long upsets = board.upsets();
+      List<Quiet> due =
+          board.quiet.stream()
+              .filter(each -> each.readAt() != upsets)
+              .filter(each -> app.time.nowNs() - each.sinceNs() > QUIET_NS)
+              .toList();
+      if (due.isEmpty()) {
+        return;
+      }
+      // Files that were not read since their burst come first.
+      Quiet next = Collections.min(due, Comparator.comparingLong(Quiet::readAt));
+      board.quiet.remove(next);
+      try {
+        burst(next.file()).inspect();
+      } catch (Outcome e) {
+        app.fail("read of " + next.file().name(), e);
+      } finally {
+        board.quiet.add(new Quiet(next.file(), app.time.nowNs(), upsets));
+      }
+    }
+  }
+}

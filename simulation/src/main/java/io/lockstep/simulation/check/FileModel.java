@@ -1,0 +1,206 @@
+package io.lockstep.simulation.check;
+
+import io.lockstep.core.Check;
+import io.lockstep.simulation.check.FileChange.Promise;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.StringJoiner;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Knows which bytes and sizes one small file may have, if it gets one call at a time.
+ *
+ * <ul>
+ *   <li>A change stays if an fsync of its descriptor has succeeded, with no error between the two.
+ *   <li>After a flush, it stays until all members in step are down at once.
+ *   <li>Any other write may be there in part. Any other truncation has happened whole or not at
+ *       all.
+ *   <li>An fsync decides all earlier changes. The next read shows how, and that state stays.
+ * </ul>
+ *
+ * <p>Confined to its owner.
+ */
+public final class FileModel {
+  private static final int UNKNOWN = -1;
+
+  /** What a change does to its range. */
+  public enum Kind {
+    /** Fills the range with the number of the change. */
+    WRITE,
+    /** The same at the end of the file. */
+    APPEND,
+    /** Makes the end of the range the end of the file. */
+    TRUNCATE,
+    /** Extends the file to the end of the range. */
+    ALLOCATE,
+    /** The same, and fills the range with zeros. */
+    ZERO,
+    /** Fills the range with zeros, and keeps the size. */
+    PUNCH
+  }
+
+  private static final class Change {
+    final Kind kind;
+    final int length;
+    final int value;
+    int offset;
+    Promise promise = Promise.ACCEPTED;
+    boolean sawBlackout;
+
+    Change(Kind kind, int offset, int length, int value) {
+      this.kind = kind;
+      this.offset = offset;
+      this.length = length;
+      this.value = value;
+    }
+
+    Stream<FileShape> results(FileShape before) {
+      boolean surely = promise == Promise.DURABLE || (promise == Promise.RECEIVED && !sawBlackout);
+      int start = offset == UNKNOWN ? before.sizeMin() : offset;
+      int end = (offset == UNKNOWN ? before.sizeMax() : offset) + length;
+      if (kind == Kind.APPEND && surely) {
+        return before.mayHaveSize(start)
+            ? Stream.of(before.resized(end).filled(start, end, value, true))
+            : Stream.empty();
+      }
+      return switch (kind) {
+        case WRITE, APPEND ->
+            Stream.of(before.grown(end, surely).filled(start, end, value, surely));
+        case TRUNCATE ->
+            surely ? Stream.of(before.resized(end)) : Stream.of(before, before.resized(end));
+        case ALLOCATE -> Stream.of(before.grown(end, surely));
+        case ZERO -> Stream.of(before.grown(end, surely).filled(start, end, 0, surely));
+        case PUNCH -> Stream.of(before.filled(start, end, 0, surely));
+      };
+    }
+  }
+
+  private final String name;
+  private final List<Change> unconfirmed = new ArrayList<>();
+
+  /** The changes whose loss the present descriptor would report. */
+  private final List<Change> covered = new ArrayList<>();
+
+  private List<FileShape> confirmed = List.of(FileShape.EMPTY);
+  private int changes;
+  private @Nullable Violation violation;
+
+  FileModel(String name) {
+    this.name = name;
+  }
+
+  public String name() {
+    return name;
+  }
+
+  /** How many changes have begun. A file takes 63. */
+  public int changes() {
+    return changes;
+  }
+
+  /** The first thing that was wrong. */
+  Optional<Violation> violation() {
+    return Optional.ofNullable(violation);
+  }
+
+  /**
+   * A change begins. Returns the value with which a write must fill its range.
+   *
+   * @param offset is ignored for an append
+   */
+  public byte begin(Kind kind, int offset, int length) {
+    Check.that(changes < Long.SIZE - 1, "%s has too many changes", name);
+    changes++;
+    Change change = new Change(kind, kind == Kind.APPEND ? UNKNOWN : offset, length, changes);
+    unconfirmed.add(change);
+    covered.add(change);
+    return (byte) changes;
+  }
+
+  /** The latest change has succeeded, at this offset. */
+  public void onDone(int offset, Promise promise) {
+    Change change = unconfirmed.remove(unconfirmed.size() - 1);
+    if (change.kind == Kind.APPEND) {
+      onSize(offset);
+    }
+    change.offset = offset;
+    change.promise = promise;
+    unconfirmed.add(change);
+  }
+
+  /** A flush has succeeded. */
+  public void onFlushed() {
+    covered.stream()
+        .filter(change -> change.promise == Promise.ACCEPTED)
+        .forEach(change -> change.promise = Promise.RECEIVED);
+  }
+
+  /** An fsync has succeeded. */
+  public void onSynced() {
+    covered.forEach(change -> change.promise = Promise.DURABLE);
+    confirmed = possible();
+    covered.clear();
+    unconfirmed.clear();
+  }
+
+  /**
+   * The descriptor has reported an error, or is gone. Later calls say nothing about its changes.
+   */
+  public void onUncovered() {
+    covered.clear();
+  }
+
+  void onBlackout() {
+    unconfirmed.forEach(change -> change.sawBlackout = true);
+  }
+
+  /** A call has shown the size. */
+  public void onSize(int size) {
+    if (possible().stream().noneMatch(shape -> shape.mayHaveSize(size))) {
+      violated("cannot have the size " + size);
+    }
+  }
+
+  /** The whole file was read. */
+  public void onRead(byte[] found) {
+    List<String> objections =
+        possible().stream().map(shape -> shape.objection(found)).distinct().toList();
+    if (objections.stream().noneMatch(Objects::isNull)) {
+      violated("reads as " + describe(found) + ", but " + String.join(", or ", objections));
+    } else if (unconfirmed.isEmpty()) {
+      confirmed = List.of(FileShape.exactly(found));
+    }
+  }
+
+  private List<FileShape> possible() {
+    List<FileShape> shapes = confirmed;
+    for (Change change : unconfirmed) {
+      shapes = shapes.stream().flatMap(change::results).distinct().toList();
+      if (shapes.isEmpty()) {
+        violated(
+            "append " + change.value + " went to " + change.offset + ", which was not the end");
+      }
+    }
+    return shapes;
+  }
+
+  private void violated(String what) {
+    if (violation == null) {
+      violation = new Violation(name, what);
+    }
+  }
+
+  /** For people: the size, and each run of equal bytes with its end. */
+  public static String describe(byte[] bytes) {
+    StringJoiner runs = new StringJoiner(", ", bytes.length + " bytes [", "]");
+    for (int end = 1; end <= bytes.length; end++) {
+      if (end == bytes.length || bytes[end] != bytes[end - 1]) {
+        runs.add(bytes[end - 1] + " up to " + end);
+      }
+    }
+    return runs.toString();
+  }
+}
