@@ -92,8 +92,9 @@ final class FuseOperations {
           // Only ftruncate has a handle.
           long handle = fileInfo == 0 ? Files.NO_HANDLE : FuseRequest.handle(fileInfo);
           Caller caller = t.memory().callerToChange(vfs, inode(node), LinuxFlags.change(set));
-          attributes(
-              t, caches.setAttributes(t.pid(), caller, node, handle, change, dropPrivileges));
+          var changed = caches.setAttributes(t.pid(), caller, node, handle, change, dropPrivileges);
+          journal.onChanged(inode(node));
+          attributes(t, changed);
         });
   }
 
@@ -387,6 +388,7 @@ final class FuseOperations {
           boolean punch = (mode & LinuxFlags.FALLOC_PUNCH_HOLE) != 0;
           boolean zero = (mode & LinuxFlags.FALLOC_ZERO_RANGE) != 0;
           caches.allocate(handle, offset, length, keep, punch, zero);
+          journal.onChanged(inode(node));
           vfs.dropCapability(vfs.files().get(handle));
           ok(t);
         });

@@ -79,4 +79,7 @@ public interface Journal {
 
   /** A write, flush or fsync has succeeded. */
   default void onWritten() {}
+
+  /** A truncation or an fallocate may have changed the bytes of this file. */
+  default void onChanged(long inode) {}
 }

@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Keeps the open files and directories of a mount and their locks in the log, and opens them again
- * in a successor. Guarded by its concurrent map and set.
+ * in a successor. Guarded by its concurrent maps and sets.
  */
 final class Handles {
   private static final Logger LOG = LoggerFactory.getLogger(Handles.class);
@@ -28,7 +28,9 @@ final class Handles {
   private final EntryLog log;
   private final Map<Long, KeptFile> files = new ConcurrentHashMap<>();
 
-  /** The files whose notes may say that writes are unsent. */
+  private final Map<Long, Set<KeptFile>> byInode = new ConcurrentHashMap<>();
+
+  /** The files whose notes may say that writes are unsent or unsynced. */
   private final Set<KeptFile> written = ConcurrentHashMap.newKeySet();
 
   Handles(Vfs vfs, EntryLog log) {
@@ -38,9 +40,9 @@ final class Handles {
 
   /**
    * Opens what the log has. If writes of a file were unsent, each of its descriptors reports a
-   * loss.
+   * loss. If they were unsynced, that depends on whether the replica set reopens (P3).
    */
-  void inherit() {
+  void inherit() throws Outcome {
     List<KeptHandle> all =
         log.entries(KeptEntry.BodyCase.HANDLE).stream().map(KeptEntry::getHandle).toList();
     Set<Long> unsent =
@@ -63,6 +65,15 @@ final class Handles {
         log.remove(KeptFile.entry(kept));
       }
     }
+    // Only now, because a descriptor does not report a loss from before its open.
+    Map<Long, Long> unsynced =
+        all.stream()
+            .filter(kept -> kept.getUnsyncedEpoch() != 0 && byInode.containsKey(kept.getInode()))
+            .collect(
+                Collectors.toMap(KeptHandle::getInode, KeptHandle::getUnsyncedEpoch, Math::min));
+    for (Map.Entry<Long, Long> each : unsynced.entrySet()) {
+      handlesOf(each.getKey()).iterator().next().file.content().inheritUnsynced(each.getValue());
+    }
     refreshAll();
   }
 
@@ -78,11 +89,28 @@ final class Handles {
     OpenFile file = vfs.files().get(kept.getHandle());
     if (kept.getLostWrites()) {
       file.descriptor().inheritLoss(kept.getSplit());
+    } else {
+      file.descriptor().inheritSplit(kept.getSplit());
     }
     if (kept.getLostLocks()) {
       file.descriptor().loseLocks();
     }
-    files.put(kept.getHandle(), new KeptFile(file, kept, log));
+    add(kept.getHandle(), new KeptFile(file, kept, log));
+  }
+
+  private void add(long handle, KeptFile kept) {
+    files.put(handle, kept);
+    byInode.compute(
+        kept.file.inode(),
+        (inode, others) -> {
+          Set<KeptFile> all = others == null ? ConcurrentHashMap.newKeySet() : others;
+          all.add(kept);
+          return all;
+        });
+  }
+
+  private Set<KeptFile> handlesOf(long inode) {
+    return byInode.getOrDefault(inode, Set.of());
   }
 
   /**
@@ -98,7 +126,7 @@ final class Handles {
       if (lost || open.isEmpty()) {
         for (long handle : open) {
           files.get(handle).file.descriptor().loseLocks();
-          files.get(handle).refresh();
+          refresh(files.get(handle));
         }
         log.remove(entry);
       } else {
@@ -114,7 +142,7 @@ final class Handles {
 
   /** Brings the notes of all handles of a file up to date. */
   void refreshFile(long inode) {
-    files.values().stream().filter(kept -> kept.file.inode() == inode).forEach(this::refresh);
+    handlesOf(inode).forEach(this::refresh);
   }
 
   void onOpened(long handle, long request) throws Outcome {
@@ -132,7 +160,7 @@ final class Handles {
             .build();
     log.put(KeptFile.entry(kept));
     KeptFile opened = new KeptFile(file, kept, log);
-    files.put(handle, opened);
+    add(handle, opened);
     refresh(opened);
   }
 
@@ -140,10 +168,13 @@ final class Handles {
     KeptFile kept = files.remove(handle);
     if (kept != null) {
       // Its notes may be the only ones that know of these writes.
-      if (kept.refresh() || kept.file.content().losses() > 0) {
+      refresh(kept);
+      if (kept.isAtRisk()) {
         refreshFile(kept.file.inode());
       }
       kept.release();
+      byInode.computeIfPresent(
+          kept.file.inode(), (inode, all) -> all.remove(kept) && all.isEmpty() ? null : all);
     }
   }
 
@@ -170,10 +201,14 @@ final class Handles {
 
   void leave(KeptFile kept) {
     kept.leave();
-    written.add(kept);
+    refresh(kept);
+    if (!kept.isAtRisk()) {
+      // A sync covers the writes of all descriptors.
+      handlesOf(kept.file.inode()).stream().filter(KeptFile::isAtRisk).forEach(this::refresh);
+    }
   }
 
-  /** Notes which writes have been sent meanwhile. */
+  /** Notes which writes have been sent or synced meanwhile. */
   void refreshWritten() {
     for (KeptFile kept : List.copyOf(written)) {
       written.remove(kept);
@@ -187,6 +222,11 @@ final class Handles {
   }
 
   private void refresh(KeptFile kept) {
+    long losses = kept.file.content().losses();
+    if (!kept.covers(losses)) {
+      // First, because the notes of this handle may be the only ones that know of those writes.
+      handlesOf(kept.file.inode()).forEach(each -> each.noteLosses(losses));
+    }
     if (kept.refresh()) {
       written.add(kept);
     }

@@ -151,7 +151,11 @@ public final class Handover implements AutoCloseable {
       LOG.warn("the session ended before this process took over: its file locks are lost");
     }
     Handles handles = new Handles(vfs, log);
-    handles.inherit();
+    try {
+      handles.inherit();
+    } catch (Outcome e) {
+      throw new IOException("the open files cannot be taken over: " + e.getMessage(), e);
+    }
     vfs.locks().onLost(handles::refreshFile);
     locksReported = locks.inherit(handles.inheritLocks(cutOff), handles::onLocksChanged);
     onSessionOpened(master.origin());

@@ -8,10 +8,10 @@ import io.lockstep.wire.message.KeptHandle;
 
 /**
  * Notes what the descriptor of one open file would have to report after a crash: writes that are
- * not sent, and losses that it has not reported.
+ * not sent or not synced, and losses that it has not reported.
  *
  * <p>A loss is reported when the kernel has the error, not when the descriptor has thrown it. So no
- * note is taken back while a request is under way that may be carrying such an error.
+ * note of a loss is taken back while a request is under way that may be carrying such an error.
  *
  * <p>Guarded by its own lock, under which it reads the file's buffer and writes the log. Neither
  * calls back.
@@ -26,6 +26,10 @@ final class KeptFile {
 
   @GuardedBy("lock")
   private int underWay;
+
+  /** How many losses of the file the notes cover. */
+  @GuardedBy("lock")
+  private long losses;
 
   @GuardedBy("lock")
   private boolean released;
@@ -54,33 +58,67 @@ final class KeptFile {
   void leave() {
     synchronized (lock) {
       underWay--;
-      refresh();
     }
   }
 
-  /** Brings the notes up to date. Returns whether they say that writes are unsent. */
+  /** Whether the notes cover so many losses of the file. */
+  boolean covers(long count) {
+    synchronized (lock) {
+      return losses >= count;
+    }
+  }
+
+  /** Notes that the file has had so many losses. Takes no note back. */
+  void noteLosses(long count) {
+    synchronized (lock) {
+      if (!released && losses < count) {
+        losses = count;
+        if (underWay > 0 || file.descriptor().owesLoss(count)) {
+          note(noted.toBuilder().setLostWrites(true).build());
+        }
+      }
+    }
+  }
+
+  /** Whether the notes say that writes are unsent or unsynced. */
+  boolean isAtRisk() {
+    synchronized (lock) {
+      return noted.getUnsent() || noted.getUnsyncedEpoch() != 0;
+    }
+  }
+
+  /** Brings the notes up to date. Returns {@link #isAtRisk}. */
   boolean refresh() {
     synchronized (lock) {
       if (released) {
         return false;
       }
       Descriptor descriptor = file.descriptor();
-      // In this order: bytes count as lost before they leave the buffer.
+      // In the order in which bytes pass these states: they enter one before they leave another.
       boolean unsent = file.content().hasUnsentWrites();
-      boolean lostWrites = descriptor.owesLoss(file.content().losses());
+      long unsyncedEpoch = file.content().unsyncedEpoch();
+      // A loss that has just happened concerns all descriptors of the file, as unsent writes do.
+      unsent |= file.content().losses() > losses;
+      boolean lostWrites = descriptor.owesLoss(losses);
       boolean keep = underWay > 0;
       KeptHandle now =
           noted.toBuilder()
-              .setUnsent(unsent || (keep && noted.getUnsent()))
+              .setUnsent(unsent)
+              .setUnsyncedEpoch(unsyncedEpoch)
               .setLostWrites(lostWrites || (keep && noted.getLostWrites()))
               .setLostLocks(!descriptor.begin().hasItsLocks() || (keep && noted.getLostLocks()))
               .setSplit(descriptor.mayBeSplit() || (keep && noted.getSplit()))
               .build();
-      if (!now.equals(noted)) {
-        noted = now;
-        log.put(entry(now));
-      }
-      return now.getUnsent();
+      note(now);
+      return isAtRisk();
+    }
+  }
+
+  @GuardedBy("lock")
+  private void note(KeptHandle now) {
+    if (!now.equals(noted)) {
+      noted = now;
+      log.put(entry(now));
     }
   }
 

@@ -140,6 +140,11 @@ final class Requests implements Journal {
     inheritedWrites.remove(turn);
   }
 
+  @Override
+  public void onChanged(long inode) {
+    handles.refreshFile(inode);
+  }
+
   /** A slot while a thread has it. Confined to that thread. */
   private final class Turn implements Slot {
     private final RequestSlot slot;

@@ -186,6 +186,20 @@ public interface FileContent {
     return false;
   }
 
+  /**
+   * The epoch of the oldest write that all members have received, and that is neither durable nor
+   * counted in {@link #losses}; 0 = none. Never blocks.
+   */
+  default long unsyncedEpoch() {
+    return 0;
+  }
+
+  /**
+   * Takes over the {@link #unsyncedEpoch} of an earlier process of the mount (P17), and syncs in
+   * the background. If the replica set reopens before that, or has done so, it counts as a loss.
+   */
+  default void inheritUnsynced(long epoch) throws Outcome {}
+
   /** How often accepted writes were lost. Never blocks. */
   default long losses() {
     return 0;

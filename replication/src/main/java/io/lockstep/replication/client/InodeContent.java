@@ -44,6 +44,7 @@ import java.util.function.Function;
  */
 final class InodeContent implements FileContent {
   private static final int NANOS = 1_000_000_000;
+  private static final int SYNC_TRIES_MAX = 100;
 
   /** Longer than {@code KernelPages} tries. */
   private static final long DROP_NS = TimeUnit.SECONDS.toNanos(2);
@@ -490,6 +491,38 @@ final class InodeContent implements FileContent {
   @Override
   public boolean hasUnsentWrites() {
     return !file.buffer().isEmpty();
+  }
+
+  @Override
+  public long unsyncedEpoch() {
+    return file.unsyncedEpoch();
+  }
+
+  @Override
+  public void inheritUnsynced(long epoch) throws Outcome {
+    CompletableFuture<Void> taken = new CompletableFuture<>();
+    session.run(
+        () -> {
+          file.inheritUnsynced(epoch);
+          file.onConfigChanged(file.shared().transactions().config(file.lease().file().set()));
+          taken.complete(null);
+          syncInherited(SYNC_TRIES_MAX);
+        });
+    session.await(taken);
+  }
+
+  /** After the last try, the writes count as unsynced until a program syncs them. */
+  private void syncInherited(int triesLeft) {
+    if (triesLeft > 0 && file.unsyncedEpoch() != 0) {
+      file.sync(
+          0,
+          false,
+          code -> {
+            if (!code.isOk()) {
+              session.schedule(session.times().memberCallNs(), () -> syncInherited(triesLeft - 1));
+            }
+          });
+    }
   }
 
   @Override

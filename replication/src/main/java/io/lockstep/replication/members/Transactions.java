@@ -43,6 +43,11 @@ public final class Transactions {
     return config.open() && !config.isWritable();
   }
 
+  /** By any thread. The newest known configuration of a set. */
+  public SetConfig config(long set) {
+    return members.configs().view(set).config();
+  }
+
   /**
    * Runs a transaction on the set. {@code onDone} runs on the agent, possibly before this returns.
    *

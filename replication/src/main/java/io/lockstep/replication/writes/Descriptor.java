@@ -123,6 +123,11 @@ public final class Descriptor {
    */
   public void inheritLoss(boolean split) {
     lossesSeen.decrementAndGet();
+    inheritSplit(split);
+  }
+
+  /** Takes over what {@link #mayBeSplit} said in an earlier process of the mount. */
+  public void inheritSplit(boolean split) {
     nextPiece.set(split ? ANYWHERE : NOWHERE);
   }
 

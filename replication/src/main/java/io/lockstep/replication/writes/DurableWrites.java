@@ -10,7 +10,7 @@ import java.util.TreeMap;
  * closes, and opens again with none of these members in step (P3), the write may be lost. A sync of
  * the present members would then return OK without having written it.
  *
- * <p>Confined to the replication agent.
+ * <p>Confined to the replication agent, but for {@link #unsyncedEpoch}.
  */
 final class DurableWrites {
   private long done;
@@ -20,6 +20,8 @@ final class DurableWrites {
 
   /** For each epoch: the newest write that was done at it and may not be durable. */
   private final TreeMap<Long, Long> unsynced = new TreeMap<>();
+
+  private volatile long unsyncedEpoch;
 
   private boolean syncedSinceGrant;
 
@@ -32,6 +34,7 @@ final class DurableWrites {
   void onWritten(long epoch) {
     done++;
     unsynced.merge(epoch, done, Math::max);
+    publish();
   }
 
   /**
@@ -46,6 +49,16 @@ final class DurableWrites {
     boolean isNext = done == doneBefore;
     done++;
     onSynced(isNext ? done : doneBefore, times);
+  }
+
+  /** By any thread. The epoch of the oldest write that may not be durable; 0 = none. */
+  long unsyncedEpoch() {
+    return unsyncedEpoch;
+  }
+
+  /** Updates {@link #unsyncedEpoch}. Follows {@link #onOpenedAnew} once the loss is counted. */
+  void publish() {
+    unsyncedEpoch = unsynced.isEmpty() ? 0 : unsynced.firstKey();
   }
 
   /** How many writes are done. */
@@ -68,6 +81,7 @@ final class DurableWrites {
   void onOwnSynced(long upTo) {
     synced = Math.max(synced, upTo);
     unsynced.values().removeIf(newest -> newest <= upTo);
+    publish();
   }
 
   /** The lease has ended unclean. No post-op follows: settling syncs the writes so far (P1). */

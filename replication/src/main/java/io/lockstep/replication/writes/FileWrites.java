@@ -326,6 +326,7 @@ public final class FileWrites implements LeaseUser {
     if (cycles.durable().onOpenedAnew(config.reopenedEpoch())) {
       // The members settled without those writes: the size and the pages here are outdated.
       losses.add(ErrorCode.IO_ERROR);
+      cycles.durable().publish();
       lease.onLost();
     } else if (readable != null && readable.epoch() < config.reopenedEpoch()) {
       if (lease.coherence().sendsSizeAgain(!buffer.isEmpty())) {
@@ -337,6 +338,17 @@ public final class FileWrites implements LeaseUser {
   }
 
   // ---- durability
+
+  /** By any thread. The epoch of the oldest write that is neither durable nor counted as lost. */
+  public long unsyncedEpoch() {
+    return cycles.durable().unsyncedEpoch();
+  }
+
+  /** An earlier process of the mount has left such a write, for which no post-op follows (P17). */
+  public void inheritUnsynced(long epoch) {
+    cycles.durable().onWritten(epoch);
+    cycles.durable().onUncleanEnd();
+  }
 
   /**
    * Calls {@code then} with OK when all writes up to {@code write} are durable with their size and,

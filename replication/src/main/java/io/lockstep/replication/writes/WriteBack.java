@@ -390,9 +390,6 @@ public final class WriteBack {
       } else {
         maybeTellWhole();
       }
-      budget.give(lease.file().set(), batch.capacity());
-      buffer.flushed(batch);
-      slots.give(batch);
       if (done.code().isOk()) {
         if (durability == Durability.RECEIVED) {
           cycles.wrote(cycle, done);
@@ -400,6 +397,10 @@ public final class WriteBack {
           cycles.wroteDurably(cycle, done, doneBefore, durability == Durability.DATA_AND_TIMES);
         }
       }
+      // Only now: the notes for a successor must find these bytes unsent, unsynced or lost (P17).
+      budget.give(lease.file().set(), batch.capacity());
+      buffer.flushed(batch);
+      slots.give(batch);
       // Even if nothing was sent, the size here counts bytes that no member has: they must settle.
       boolean failed = !done.code().isOk() && !done.leaseLost();
       lease.finish(this, failed ? Result.FAILED : WriteCycles.result(done));

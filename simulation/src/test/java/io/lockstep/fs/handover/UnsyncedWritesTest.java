@@ -1,0 +1,200 @@
+package io.lockstep.fs.handover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.fs.vfs.Files;
+import io.lockstep.fs.vfs.OpenMode;
+import io.lockstep.simulation.cluster.Cluster;
+import io.lockstep.simulation.cluster.MountNode;
+import io.lockstep.simulation.cluster.StorageNode;
+import io.lockstep.simulation.cluster.Variants;
+import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.KeptEntry;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Tests what a successor reports of writes that the members had received, but not synced (P17).
+ * Each test begins after such a write, with two descriptors of the file.
+ */
+class UnsyncedWritesTest {
+  private interface Task {
+    void run() throws Outcome;
+  }
+
+  private final Cluster cluster = new Cluster(1, 2, 1, Variants.production());
+  private final MountNode mount = cluster.mounts().get(0);
+  private final ByteBuffer memory = ByteBuffer.allocateDirect(1 << 20);
+  private Handles handles;
+  private long writer;
+  private long beside;
+
+  @BeforeEach
+  void writeWithoutSync() throws IOException {
+    cluster.start();
+    handles = new Handles(mount.vfs(), new EntryLog(memory));
+    succeed(() -> writer = open());
+    succeed(() -> beside = open());
+    succeed(request(writer, () -> files().write(writer, 0, ByteBuffer.allocate(100), false)));
+    succeed(request(writer, () -> files().flush(writer)));
+  }
+
+  @AfterEach
+  void close() {
+    cluster.close();
+  }
+
+  private Files files() {
+    return mount.vfs().files();
+  }
+
+  private long open() throws Outcome {
+    long root = mount.vfs().options().root();
+    ByteString name = ByteString.copyFromUtf8("file");
+    long handle =
+        files().create(Caller.getDefaultInstance(), root, name, 0644, OpenMode.READ_WRITE).handle();
+    handles.onOpened(handle, handle);
+    return handle;
+  }
+
+  private Task request(long handle, Task task) {
+    return () -> {
+      KeptFile kept = handles.enter(handle);
+      try {
+        task.run();
+      } finally {
+        handles.leave(kept);
+      }
+    };
+  }
+
+  private ErrorCode run(Task task) {
+    ErrorCode[] code = new ErrorCode[1];
+    mount
+        .fibers()
+        .start(
+            mount.host(),
+            "program",
+            () -> {
+              try {
+                task.run();
+                code[0] = ErrorCode.OK;
+              } catch (Outcome e) {
+                code[0] = e.code();
+              }
+            });
+    cluster.await("the program", 60, () -> code[0] != null);
+    return code[0];
+  }
+
+  private void succeed(Task task) {
+    assertThat(run(task)).isEqualTo(ErrorCode.OK);
+  }
+
+  private ErrorCode fsync(long handle) {
+    return run(request(handle, () -> files().fsync(handle, true)));
+  }
+
+  private void startSuccessor() throws IOException {
+    mount.start();
+    cluster.await("the successor", 20, mount::isMounted);
+    handles = new Handles(mount.vfs(), new EntryLog(memory));
+    succeed(handles::inherit);
+  }
+
+  private void handOver() throws IOException {
+    mount.host().crash();
+    startSuccessor();
+  }
+
+  private void cutPower() {
+    cluster.storages().forEach(node -> node.kill(true));
+  }
+
+  private void restorePower() {
+    cluster.storages().forEach(StorageNode::start);
+    cluster.await("the set", 60, () -> cluster.inStep(cluster.masters().config()).size() == 2);
+    passASecond();
+  }
+
+  private void passASecond() {
+    cluster.time().runUntil(cluster.time().nowNs() + 1_000_000_000L);
+  }
+
+  private void assertEachReports(ErrorCode code) {
+    assertThat(fsync(writer)).isEqualTo(code);
+    assertThat(fsync(beside)).isEqualTo(code);
+  }
+
+  @Test
+  void powerCutBetweenTwoProcessesIsReportedOnce() throws IOException {
+    mount.host().crash();
+    cutPower();
+    restorePower();
+    startSuccessor();
+
+    assertEachReports(ErrorCode.IO_ERROR);
+    handOver();
+    assertEachReports(ErrorCode.OK);
+  }
+
+  @Test
+  void powerCutThatOutlastsTwoHandoversIsReported() throws IOException {
+    cutPower();
+    handOver();
+    handOver();
+    restorePower();
+
+    assertEachReports(ErrorCode.IO_ERROR);
+  }
+
+  @Test
+  void notesWithoutTheEpochAreCaught() throws IOException {
+    EntryLog log = new EntryLog(memory);
+    for (KeptEntry entry : log.entries(KeptEntry.BodyCase.HANDLE)) {
+      log.put(KeptFile.entry(entry.getHandle().toBuilder().clearUnsyncedEpoch().build()));
+    }
+    cutPower();
+    handOver();
+    restorePower();
+
+    assertEachReports(ErrorCode.OK);
+  }
+
+  @Test
+  void lossThatOneDescriptorHasReportedIsStillOwedByTheOther() throws IOException {
+    cutPower();
+    restorePower();
+    assertThat(fsync(writer)).isEqualTo(ErrorCode.IO_ERROR);
+    handOver();
+
+    assertThat(fsync(writer)).isEqualTo(ErrorCode.OK);
+    assertThat(fsync(beside)).isEqualTo(ErrorCode.IO_ERROR);
+  }
+
+  @Test
+  void syncThroughAnyDescriptorLeavesNothingToReport() throws IOException {
+    assertThat(fsync(beside)).isEqualTo(ErrorCode.OK);
+    cutPower();
+    handOver();
+    restorePower();
+
+    assertEachReports(ErrorCode.OK);
+  }
+
+  @Test
+  void successorSyncsTheWritesSoThatALaterPowerCutTakesNothing() throws IOException {
+    handOver();
+    passASecond();
+    cutPower();
+    restorePower();
+
+    assertEachReports(ErrorCode.OK);
+  }
+}
