@@ -67,8 +67,21 @@ public final class Resize extends LockOp<Attributes> {
             });
   }
 
+  /** An older size may still be on its way under the same token, and must arrive first. */
   private void tellMaster(LockEffect.Start start) {
     file.onChange(request);
+    file.tellMaster(
+        told -> {
+          if (told) {
+            send(start);
+          } else {
+            fail(ErrorCode.TIMED_OUT);
+            file.lease().finish(this, Result.OK);
+          }
+        });
+  }
+
+  private void send(LockEffect.Start start) {
     SetAttributes body =
         request.toBuilder()
             .setToken(Convert.message(start.token()))

@@ -1,0 +1,160 @@
+package io.lockstep.simulation.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.fs.vfs.AttributeChange;
+import io.lockstep.fs.vfs.Files;
+import io.lockstep.wire.PeerDirectory;
+import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.Request;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+
+/**
+ * A simulated cluster in which two programs, each on its own mount, use one file. A test decides
+ * which requests of the mounts are delayed. Confined to the thread of the simulation.
+ */
+final class SizeCase implements AutoCloseable {
+  interface Steps {
+    void run(Program program) throws Outcome;
+  }
+
+  final Cluster cluster;
+  final Program first;
+  final Program second;
+  private final List<Runnable> delayed = new ArrayList<>();
+  private Predicate<Request> held = request -> false;
+
+  SizeCase(long seed, int replicas, Variants variants) {
+    variants.withPeers((role, peers) -> role.equals("mount") ? delaying(peers) : peers);
+    cluster = new Cluster(seed, replicas, 2, variants);
+    cluster.start();
+    first = new Program(cluster.mounts().get(0));
+    second = new Program(cluster.mounts().get(1));
+  }
+
+  /** Delays these requests from now on. */
+  void hold(Predicate<Request> requests) {
+    held = requests;
+  }
+
+  /** Lets new requests pass. The delayed ones stay on their way. */
+  void holdNoMore() {
+    held = request -> false;
+  }
+
+  /** Lets the delayed requests arrive. */
+  void deliver() {
+    assertThat(delayed).as("delayed requests").isNotEmpty();
+    List<Runnable> late = List.copyOf(delayed);
+    delayed.clear();
+    cluster.people().after(0, "the late requests", () -> late.forEach(Runnable::run));
+    pass(0.1);
+  }
+
+  void pass(double seconds) {
+    cluster.time().runUntil(cluster.time().nowNs() + (long) (seconds * 1e9));
+  }
+
+  MasterNode master() {
+    return cluster.masters().nodes().get(0);
+  }
+
+  /** Kills the master, and starts it again after this time. */
+  void loseMaster(double seconds) {
+    master().host().crash();
+    pass(seconds);
+    master().start();
+  }
+
+  void cutPower() {
+    cluster.storages().forEach(node -> node.kill(true));
+    pass(0.2);
+  }
+
+  void restorePower() {
+    cluster.storages().forEach(StorageNode::start);
+  }
+
+  @Override
+  public void close() {
+    cluster.close();
+  }
+
+  private PeerDirectory delaying(PeerDirectory peers) {
+    return address ->
+        (request, payload, timeoutNs, onReply) -> {
+          Runnable call = () -> peers.peer(address).call(request, payload, timeoutNs, onReply);
+          if (held.test(request)) {
+            delayed.add(call);
+          } else {
+            call.run();
+          }
+        };
+  }
+
+  /** Has the file open through one descriptor. */
+  final class Program {
+    final MountNode mount;
+    private Applications running;
+    private Files.Created file;
+    private String found;
+
+    private Program(MountNode mount) {
+      this.mount = mount;
+    }
+
+    void start(Steps steps) {
+      running = new Applications(cluster);
+      running.on(
+          mount,
+          () -> {
+            file = file == null ? Applications.open(mount) : file;
+            steps.run(this);
+          });
+    }
+
+    /** Waits for the steps that were started last. */
+    ErrorCode await() {
+      running.await(1);
+      return running.codes().get(0);
+    }
+
+    void run(Steps steps) {
+      start(steps);
+      assertThat(await()).isEqualTo(ErrorCode.OK);
+    }
+
+    /** The whole file, with a dot for each zero. */
+    String content() {
+      run(program -> found = Applications.read(mount, file.handle()));
+      return found.replace('\0', '.');
+    }
+
+    long inode() {
+      return file.attributes().getInode();
+    }
+
+    Program append(String text) throws Outcome {
+      ByteBuffer bytes = ByteBuffer.wrap(text.getBytes(UTF_8));
+      mount.vfs().files().write(file.handle(), Files.APPEND, bytes, false);
+      return this;
+    }
+
+    Program truncate(long size) throws Outcome {
+      AttributeChange change = new AttributeChange().size(size);
+      mount.vfs().setAttributes(Caller.getDefaultInstance(), inode(), change);
+      return this;
+    }
+
+    Program fsync() throws Outcome {
+      mount.vfs().files().fsync(file.handle(), true);
+      return this;
+    }
+  }
+}
