@@ -65,7 +65,7 @@ public enum ErrorCode {
   STALE_TOKEN(212, 5, Advice.GIVE_UP),
   /** The member is not RW, so it serves no reads (I4). */
   NOT_READABLE(213, 11, Advice.RETRY),
-  /** All members have restarted, and the replica set is closed until they have settled (P3). */
+  /** All members have restarted, and the replica set is closed until enough are back (P3). */
   SET_CLOSED(214, 11, Advice.RETRY),
   /** The replica set has fewer RW members than the volume's min-replicas. */
   NOT_ENOUGH_REPLICAS(215, 5, Advice.RETRY),
@@ -73,6 +73,8 @@ public enum ErrorCode {
   NO_REPLICA(216, 5, Advice.RETRY),
   /** The bytes of the file were deleted, and a tombstone is left (P15). */
   OBJECT_DELETED(217, 116, Advice.GIVE_UP),
+  /** The object has another length than the sender of a change assumes (I15). */
+  WRONG_SIZE(218, 5, Advice.GIVE_UP),
   /** This master is not the leader, or is not ready yet. */
   NOT_LEADER(220, 11, Advice.RETRY),
   /** The master has ended the session and refuses all its requests from now on (P5). */

@@ -10,10 +10,10 @@ import java.util.UUID;
  * @param set the id of the replica set, unique in the cluster, never reused
  * @param epoch rises with every change
  * @param minReplicas writes need this many RW members
- * @param open false while the members settle after a restart of all of them (P3); a closed set
+ * @param open false while the members return after a restart of all of them (P3); a closed set
  *     serves nothing
- * @param reopenedEpoch the epoch at which the set last opened after settling may have begun (P3);
- *     data written before that and not synced may be lost; 0 = never
+ * @param reopenedEpoch the epoch at which the set last opened after such a restart (P3); data
+ *     written before that and not synced may be lost; 0 = never
  * @param members in order of their id
  */
 public record SetConfig(

@@ -82,9 +82,6 @@ final class InodeLeases {
   private Settle settle;
   private boolean recalling;
 
-  /** An unknown lease may have left the members different: the next end is unclean. */
-  private boolean tainted;
-
   /** Whether the inode was settled in this term, so that nothing is left of an earlier one. */
   private boolean settledOnce;
 
@@ -137,7 +134,21 @@ final class InodeLeases {
         || !queries.isEmpty()
         || !untold.isEmpty()
         || keeping.isPending()
-        || isWrittenInFrozen();
+        || isWrittenInFrozen()
+        || hasTainted();
+  }
+
+  private boolean hasTainted() {
+    for (Lease held : holders.values()) {
+      if (held.tainted) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  long stamp(long session, long lease, long epoch) {
+    return isHeldBy(session, lease) ? holders.get(session).stamp(epoch) : epoch;
   }
 
   /** Whether a session can still write the file, although its set is to be frozen. */
@@ -321,22 +332,13 @@ final class InodeLeases {
     return true;
   }
 
-  /** A lease that may have been in use could not be taken over: this is an unclean end (P1). */
-  void onReclaimRefused(long set, String reason, long nowNs) {
-    if (state == State.EXCLUSIVE) {
-      tainted = true;
-    } else if (state == State.FREE || state == State.SHARED) {
+  /** The members may differ. The file is settled now, or when its writer has released it (P1). */
+  void onUnsettled(long set, String reason, long nowNs) {
+    holders.values().forEach(held -> held.tainted = book.rules.sizes().taintsHolders());
+    if (state == State.FREE || state == State.SHARED) {
       startSettle(set, reason, nowNs);
     }
-  }
-
-  void onUnsettled(long set, boolean force, long nowNs) {
-    if ((state == State.FREE || state == State.SHARED) && book.rules.holdsBackUnsettled()) {
-      startSettle(set, "its copies may differ", nowNs);
-    }
-    if (force) {
-      onClear(0, 0, held -> {}, nowNs);
-    }
+    pump(nowNs);
   }
 
   void onSettled(Token token, boolean done, long nowNs) {
@@ -493,7 +495,7 @@ final class InodeLeases {
   }
 
   private boolean isUnswept(long set) {
-    boolean free = state == State.FREE && !settledOnce;
+    boolean free = (state == State.FREE || state == State.SHARED) && !settledOnce;
     return free && book.rules.mustSettleFirst(set, book.unswept());
   }
 
@@ -567,13 +569,14 @@ final class InodeLeases {
 
   private void recallFor(Waiter head, long nowNs) {
     boolean frozen = isWrittenInFrozen();
-    if (head == null && !frozen && !recalling) {
+    boolean due = head != null || frozen || hasTainted();
+    if (!due && !recalling) {
       return;
     }
-    recalling = head != null || frozen;
+    recalling = due;
     for (Lease held : holders.values()) {
       boolean conflicts = head != null && book.rules.conflicts(held, head);
-      if (!conflicts && !frozen) {
+      if (!conflicts && !frozen && !held.tainted) {
         held.forgetRecall();
         continue;
       }
@@ -605,9 +608,7 @@ final class InodeLeases {
       }
       return;
     }
-    boolean trusted = clean && !tainted;
-    tainted = false;
-    if (book.rules.mustSettle(lease.mode, trusted, lease.set)) {
+    if (book.rules.mustSettle(lease.mode, clean && !lease.tainted, lease.set)) {
       startSettle(lease.set, reason, nowNs);
       return;
     }

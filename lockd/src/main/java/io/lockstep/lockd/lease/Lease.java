@@ -15,6 +15,10 @@ final class Lease {
   final long set;
   final long grantedNs;
 
+  /** The members may differ, whatever the holder does: the lease is recalled, and ends unclean. */
+  boolean tainted;
+
+  private long epoch;
   private LeaseMode wanted;
   private long recalledNs;
   private Repeat repeat;
@@ -26,6 +30,12 @@ final class Lease {
     this.set = waiter.set;
     this.token = token;
     this.grantedNs = grantedNs;
+  }
+
+  /** See {@link LeaseTable#stampGrant}. */
+  long stamp(long present) {
+    epoch = tainted ? epoch : present;
+    return epoch;
   }
 
   /** The mode that another request waits for, or null if this lease is not being recalled. */

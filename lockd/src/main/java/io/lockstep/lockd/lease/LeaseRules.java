@@ -1,5 +1,6 @@
 package io.lockstep.lockd.lease;
 
+import io.lockstep.core.SizeRules;
 import io.lockstep.wire.message.LeaseMode;
 import java.util.Collection;
 
@@ -11,6 +12,11 @@ import java.util.Collection;
 public class LeaseRules {
   public static final LeaseRules PRODUCTION = new LeaseRules();
 
+  /** The decisions about sizes (I15). */
+  public SizeRules sizes() {
+    return SizeRules.PRODUCTION;
+  }
+
   /** P1: whether the members may differ after this end of a lease, and must be settled. */
   boolean mustSettle(LeaseMode mode, boolean clean, long set) {
     return mode == LeaseMode.EXCLUSIVE && !clean && set != 0;
@@ -21,7 +27,7 @@ public class LeaseRules {
     return unswept.contains(set);
   }
 
-  /** P1: whether a file that the master has not settled in time is withheld. */
+  /** P1: whether a file that the master has found dirty is withheld. */
   boolean holdsBackUnsettled() {
     return true;
   }

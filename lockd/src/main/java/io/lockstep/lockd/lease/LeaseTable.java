@@ -218,7 +218,7 @@ public final class LeaseTable {
     refused.add(item.inode());
     book.remember(session, item.inode(), item.lease(), nowNs);
     if (book.rules.mustSettle(item.mode(), false, item.set())) {
-      leases.onReclaimRefused(item.set(), "lost by session " + session, nowNs);
+      leases.onUnsettled(item.set(), "lost by session " + session, nowNs);
     }
   }
 
@@ -298,7 +298,7 @@ public final class LeaseTable {
   }
 
   /**
-   * The master has not settled these files in time. Each is settled before it is granted again.
+   * The copies of these files may differ. Each is settled before it is granted again.
    *
    * @param force whether their leases end by force
    */
@@ -306,9 +306,39 @@ public final class LeaseTable {
       long set, Collection<Long> files, boolean force, long nowNs) {
     requireStarted();
     for (long inode : files) {
-      on(inode, leases -> leases.onUnsettled(set, force, nowNs));
+      if (book.rules.holdsBackUnsettled()) {
+        on(inode, leases -> leases.onUnsettled(set, "its copies may differ", nowNs));
+      }
+      if (force) {
+        on(inode, leases -> leases.onClear(0, 0, held -> {}, nowNs));
+      }
     }
     return finish(nowNs);
+  }
+
+  /**
+   * Follows {@link #onReclaim} for an exclusive lease: all members may have restarted under it
+   * (P3).
+   *
+   * @param reopenedEpoch of its set
+   */
+  public List<LeaseEffect> onReclaimedAt(
+      long session, ReclaimedLease item, long grantedEpoch, long reopenedEpoch, long nowNs) {
+    InodeLeases leases = inodes.get(item.inode());
+    boolean tainted =
+        leases != null
+            && leases.isHeldBy(session, item.lease())
+            && book.rules.sizes().taintsReported(grantedEpoch, reopenedEpoch);
+    return tainted ? onUnsettled(item.set(), List.of(item.inode()), false, nowNs) : List.of();
+  }
+
+  /**
+   * Notes the present epoch of a lease's set, and returns the epoch for its grant. A tainted lease
+   * keeps its earlier one: a later one would hide from the mount that all members have restarted.
+   */
+  public long stampGrant(LeaseEffect.Grant grant, long epoch) {
+    InodeLeases leases = inodes.get(grant.inode());
+    return leases == null ? epoch : leases.stamp(grant.session(), grant.lease(), epoch);
   }
 
   /** The sessions that hold a lease on the inode in one of these modes. */

@@ -128,6 +128,10 @@ final class LeaseEffects {
     return volumes.getOrDefault(session, 0L) == volume;
   }
 
+  long reopenedEpochOf(long set) {
+    return master.reopenedEpochOf(set);
+  }
+
   void run(List<LeaseEffect> effects) {
     for (LeaseEffect effect : effects) {
       carryOut(effect);
@@ -187,6 +191,7 @@ final class LeaseEffects {
 
   /** Sends the grant with the current attributes of the inode, which nobody else can change now. */
   private void grant(LeaseEffect.Grant it) {
+    table.stampGrant(it, master.epochOf(it.set()));
     Deque<Consumer<Reply>> all = acquires.remove(new Place(it.session(), it.inode(), it.lease()));
     if (all == null) {
       return;
@@ -215,7 +220,7 @@ final class LeaseEffects {
         }
         long set = attributes.getSet();
         if (set != 0) {
-          grant.setEpoch(master.epochOf(set));
+          grant.setEpoch(table.stampGrant(it, master.epochOf(set)));
         }
         return Reply.newBuilder().setLeaseGrant(grant).build();
       }

@@ -176,6 +176,15 @@ final class LeaseService {
     }
     outbox.awaitReclaim(responder::reply);
     outbox.run(table.onReclaim(session, items, request.getLast(), nowNs()));
+    for (int i = 0; i < items.size(); i++) {
+      ReclaimedLease item = items.get(i);
+      if (item.mode() == LeaseMode.EXCLUSIVE) {
+        long grantedEpoch = request.getLeases(i).getEpoch();
+        outbox.run(
+            table.onReclaimedAt(
+                session, item, grantedEpoch, outbox.reopenedEpochOf(item.set()), nowNs()));
+      }
+    }
     if (request.getLast()) {
       onTold.accept(session);
     }

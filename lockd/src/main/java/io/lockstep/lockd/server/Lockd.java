@@ -111,8 +111,8 @@ public interface Lockd {
   void condemn(long inode, long set, long timeoutNs, Consumer<Token> then);
 
   /**
-   * Grants these files to nobody until {@link Master#settle} has settled each, so that the other
-   * files of their set need not wait for them (P1). A file with an exclusive holder is left to it.
+   * Grants these files to nobody until {@link Master#settle} has settled each (P1). Their leases
+   * are recalled. A file with an exclusive holder is settled when that lease has ended.
    *
    * @param force whether the leases on these files are cleared by force
    * @param then gets OK if no session can use any of the files, CONFLICT if one still relies on its

@@ -25,6 +25,11 @@ public interface Master {
   /** The newest epoch of a replica set; 0 if it is not known. */
   long epochOf(long set);
 
+  /** The epoch at which a set last opened after a restart of all its members (P3); 0 = never. */
+  default long reopenedEpochOf(long set) {
+    return 0;
+  }
+
   /** Returns OK if the session is open, else SESSION_ENDED or NOT_LEADER. */
   ErrorCode checkSession(long session);
 
@@ -64,10 +69,10 @@ public interface Master {
   void keep(long inode, Token token, Token seal, Consumer<ErrorCode> then);
 
   /**
-   * Settles every dirty object except those of {@code leased}. Those that take long, or fail, go to
-   * {@link Lockd#holdBack} before the answer.
+   * Fences the changes of earlier terms, and passes every dirty file except those of {@code leased}
+   * to {@link Lockd#holdBack} before the answer.
    *
-   * @param seal the token to seal with; lockd grants only newer ones
+   * @param seal a token of this term
    * @param then gets the sets that could not be examined because members are away; null = try again
    */
   void settleOrphans(Set<Long> leased, Token seal, Consumer<Set<Long>> then);

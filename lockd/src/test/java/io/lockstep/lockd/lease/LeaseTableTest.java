@@ -225,9 +225,36 @@ class LeaseTableTest {
     acquire(11, FILE, 1, LeaseMode.EXCLUSIVE);
     ReclaimedLease lost = new ReclaimedLease(FILE, 9, LeaseMode.EXCLUSIVE, new Token(9, 1), 3);
     List<LeaseEffect> effects = table.onReclaim(12, List.of(lost), true, nowNs);
-    assertThat(effects).containsExactly(new LeaseEffect.AnswerReclaim(12, List.of(FILE)));
+    assertThat(effects)
+        .containsExactly(
+            new LeaseEffect.Recall(11, FILE, 1, LeaseMode.SHARED),
+            new LeaseEffect.AnswerReclaim(12, List.of(FILE)));
     effects = table.onRelease(11, FILE, 1, true, nowNs);
     assertThat(effects).anyMatch(effect -> effect instanceof LeaseEffect.AskSettle);
+  }
+
+  @Test
+  void leaseFromBeforeARestartOfAllMembersEndsUncleanUnderTheNextLockd() {
+    table.onStarted(10, List.of(11L), nowNs);
+    ReclaimedLease older = new ReclaimedLease(FILE, 4, LeaseMode.EXCLUSIVE, new Token(9, 1), 3);
+    ReclaimedLease newer = new ReclaimedLease(FILE + 1, 4, LeaseMode.EXCLUSIVE, new Token(9, 2), 3);
+    table.onReclaim(11, List.of(older, newer), false, nowNs);
+    table.onReclaimedAt(11, older, 4, 5, nowNs);
+    table.onReclaimedAt(11, newer, 5, 5, nowNs);
+    assertThat(table.onRelease(11, FILE, 4, true, nowNs))
+        .anyMatch(LeaseEffect.AskSettle.class::isInstance);
+    assertThat(table.onRelease(11, FILE + 1, 4, true, nowNs))
+        .noneMatch(LeaseEffect.AskSettle.class::isInstance);
+  }
+
+  @Test
+  void repeatedGrantOfATaintedLeaseKeepsItsEpoch() {
+    serve();
+    acquire(11, FILE, 1, LeaseMode.SHARED);
+    LeaseEffect.Grant grant = new LeaseEffect.Grant(11, FILE, 1, LeaseMode.SHARED, Token.NONE, 3);
+    assertThat(table.stampGrant(grant, 4)).isEqualTo(4);
+    table.onUnsettled(3, List.of(FILE), false, nowNs);
+    assertThat(table.stampGrant(grant, 5)).isEqualTo(4);
   }
 
   @Test

@@ -1,5 +1,7 @@
 package io.lockstep.metadata.catalogue;
 
+import io.lockstep.core.SizeRules;
+
 /**
  * The decisions of a {@link ReplicaSetController} that implement protocol rules. They are separate
  * from the bookkeeping so that a test can change one and show what fails without it. Production
@@ -15,6 +17,11 @@ public class KeeperRules {
     return PlacementRules.PRODUCTION;
   }
 
+  /** The decisions about sizes (I15). */
+  public SizeRules sizes() {
+    return SizeRules.PRODUCTION;
+  }
+
   /** With so many objects, a set leaves new files to others. */
   public long targetObjects() {
     return 1_000_000;
@@ -26,9 +33,11 @@ public class KeeperRules {
   }
 
   /**
-   * P3: whether a closed set counts as reopened though a member was in step after all. Settling may
-   * have lowered sizes meanwhile, and only a reopening tells the mounts.
+   * Returns its argument.
+   *
+   * @deprecated No longer asked: a closed set changes no size.
    */
+  @Deprecated
   protected boolean opensAnew(boolean settlingMayHaveBegun) {
     return settlingMayHaveBegun;
   }

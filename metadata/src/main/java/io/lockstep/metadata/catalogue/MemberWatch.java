@@ -10,6 +10,7 @@ final class MemberWatch {
   private final KeeperTimes times;
   // 0 = not heard since this master leads.
   private long incarnation;
+  private long firstHeardNs;
   private boolean heard;
   private long heardNs;
   private long adoptedEpoch;
@@ -34,6 +35,7 @@ final class MemberWatch {
   void onHeard(long newIncarnation, long epoch, long nowNs) {
     if (newIncarnation != incarnation) {
       incarnation = newIncarnation;
+      firstHeardNs = nowNs;
       adoptedEpoch = 0;
       sentEpoch = 0;
       healConfirmed = false;
@@ -62,6 +64,11 @@ final class MemberWatch {
   /** Whether its daemon is alive in the incarnation that the log names. */
   boolean isHeardAs(Member member, long nowNs) {
     return isHeard(nowNs) && incarnation == member.incarnation();
+  }
+
+  /** Whether it was heard since the present run of the other member was first heard. */
+  boolean hasOutlived(MemberWatch other) {
+    return heardNs - other.firstHeardNs >= 0;
   }
 
   /** Whether its daemon is alive in a newer incarnation than the log names. */

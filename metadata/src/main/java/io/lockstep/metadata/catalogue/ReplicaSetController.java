@@ -25,8 +25,8 @@ import java.util.UUID;
  * <p>It looks at reports of failures first, then at returning members, then at the state of the
  * set. OPEN: WO members heal once every RW member has adopted the epoch. They become RW when they
  * report that they are healed and no pending mark about them is left. GATHERING: no member in step
- * is left, and the set waits until enough former ones are back. SETTLING: these members settle all
- * dirty objects, then the set opens.
+ * is left, and the set waits until enough former ones are back. SETTLING: lockd takes over the
+ * files that are dirty on these members, then the set opens.
  *
  * <p>Confined to the master agent.
  */
@@ -37,7 +37,7 @@ public final class ReplicaSetController {
     OPEN,
     /** Closed: waits until enough of the members that the log calls RW are back. */
     GATHERING,
-    /** Closed: the members that are back settle their dirty objects. */
+    /** Closed: lockd takes over the files that are dirty on the members that are back. */
     SETTLING;
 
     boolean mayBecome(State next) {
@@ -89,9 +89,6 @@ public final class ReplicaSetController {
   private long configNs;
   private List<Member> settling = List.of();
 
-  /** Since the set has closed, also under a former leader. */
-  private boolean settlingMayHaveBegun;
-
   /** The pause after a failed settle: another try at once would fail in the same way. */
   private final RetryPause settlePause = new RetryPause(SETTLE_PAUSE_NS, SETTLE_PAUSE_MAX_NS);
 
@@ -105,7 +102,7 @@ public final class ReplicaSetController {
     this.rules = rules;
     this.startNs = nowNs;
     this.configNs = nowNs;
-    this.settlingMayHaveBegun = !config.open();
+
     this.state = config.open() ? State.OPEN : State.GATHERING;
   }
 
@@ -249,7 +246,7 @@ public final class ReplicaSetController {
     if (wasOpen && !logged.open()) {
       become(State.GATHERING);
     } else if (!wasOpen && logged.open()) {
-      settlingMayHaveBegun = false;
+
       become(State.OPEN);
     }
     effects.add(new SetEffect.Push(config));
@@ -404,19 +401,28 @@ public final class ReplicaSetController {
       boolean returns =
           member.mode() == MemberMode.ERR
               ? watch.mayReturn(member, nowNs)
-              : rules.isOutOfStep(watch.isRestarted(member, nowNs));
+              : rules.isOutOfStep(watch.isRestarted(member, nowNs)) && isOutlived(watch, nowNs);
       next.add(returns ? member.with(MemberMode.WO, watch.incarnation()) : member);
       if (returns) {
         returned.add(member.id());
       }
     }
-    long reopenedEpoch =
-        rules.opensAnew(settlingMayHaveBegun) ? config.epoch() + 1 : config.reopenedEpoch();
     if (!returned.isEmpty()) {
-      propose(next, true, reopenedEpoch, "members " + returned + " are back, to be healed");
+      propose(next, true, "members " + returned + " are back, to be healed");
     } else if (!config.open()) {
-      propose(next, true, reopenedEpoch, "a member is in step after all");
+      propose(next, true, "a member is in step after all");
     }
+  }
+
+  /**
+   * Whether a member in step was heard after this restart. If all restart within seconds, the first
+   * ones would else become WO for the sake of a dead one, and the set would open with too few for
+   * writes.
+   */
+  private boolean isOutlived(MemberWatch restarted, long nowNs) {
+    return config.readers().stream()
+        .anyMatch(
+            other -> watch(other).isHeardAs(other, nowNs) && watch(other).hasOutlived(restarted));
   }
 
   /** Closes the set if all RW members that are heard have restarted, once all could be heard. */
@@ -497,7 +503,7 @@ public final class ReplicaSetController {
     boolean ready = (all || enough) && adopted && !present.isEmpty();
     if (ready && settlePause.isOver(nowNs)) {
       become(State.SETTLING);
-      settlingMayHaveBegun = true;
+
       settling = present;
       effects.add(new SetEffect.SettleAll(++round, config, present));
     }
@@ -532,7 +538,7 @@ public final class ReplicaSetController {
       }
     }
     // The members have restarted: writes that were not synced may be lost, and mounts must know.
-    propose(next, true, config.epoch() + 1, "settled after a restart of all");
+    propose(next, true, config.epoch() + 1, "enough members are back after a restart of all");
   }
 
   private void propose(List<Member> members, boolean open, String reason) {

@@ -166,6 +166,11 @@ final class LockdHost implements Master {
   }
 
   @Override
+  public long reopenedEpochOf(long set) {
+    return board.reopenedEpoch(set);
+  }
+
+  @Override
   public ErrorCode checkSession(long session) {
     if (!leading.getAsBoolean()) {
       return ErrorCode.NOT_LEADER;
@@ -208,7 +213,7 @@ final class LockdHost implements Master {
 
   @Override
   public void settleOrphans(Set<Long> leased, Token seal, Consumer<Set<Long>> then) {
-    ports.enter(() -> settler.settleOrphans(leased, seal, ports.nowNs() + SETTLE_NS, then));
+    ports.enter(() -> settler.sweep(leased, seal.term(), ports.nowNs() + SETTLE_NS, then));
   }
 
   @Override

@@ -242,10 +242,12 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
     MasterContext ports =
         new MasterContext(agent, options.times(), raft, commit, peers, daemons::address);
     MasterSettler settler =
-        new MasterSettler(ports, namespace, lockd, options.keeperTimes().heardNs());
+        new MasterSettler(
+            ports, namespace, lockd, keeperRules.sizes(), options.keeperTimes().heardNs());
     ReplicaSets.Keeping keeping = new ReplicaSets.Keeping(options.keeperTimes(), keeperRules);
     RestoredSets restored =
-        new RestoredSets(ports, namespace, settler::settleAll, options.keeperTimes().gatherNs());
+        new RestoredSets(
+            ports, namespace, settler::holdBackDirty, options.keeperTimes().gatherNs());
     ReplicaSets board = new ReplicaSets(ports, keeping, daemons, sessions, restored);
     settler.wire(board);
     Placement placement = new Placement(ports, daemons, board, keeperRules.placement());

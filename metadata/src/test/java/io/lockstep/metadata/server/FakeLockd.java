@@ -1,5 +1,7 @@
 package io.lockstep.metadata.server;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Token;
 import io.lockstep.lockd.server.Lockd;
@@ -10,6 +12,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -36,7 +39,10 @@ final class FakeLockd implements Lockd {
   final Queue<Runnable> beforeLooks = new ConcurrentLinkedQueue<>();
 
   private final BlockingQueue<Term> terms = new LinkedBlockingQueue<>();
+  private final Queue<CompletableFuture<ErrorCode>> settlings = new ConcurrentLinkedQueue<>();
   private final AtomicLong lastToken = new AtomicLong(1_000_000);
+
+  private volatile Master master;
 
   /** Waits for the next term. */
   Term awaitTerm() throws InterruptedException {
@@ -52,6 +58,7 @@ final class FakeLockd implements Lockd {
 
   @Override
   public void begin(long term, Collection<Long> sessions, Master master) {
+    this.master = master;
     terms.add(new Term(term, sessions, master));
   }
 
@@ -98,6 +105,24 @@ final class FakeLockd implements Lockd {
   public void tryGrant(
       long session, long inode, long lease, LeaseMode mode, long set, Consumer<LeaseGrant> then) {
     then.accept(LeaseGrant.getDefaultInstance());
+  }
+
+  /** Has each file settled, under a token of its own. */
+  @Override
+  public void holdBack(long set, Collection<Long> inodes, boolean force, Consumer<ErrorCode> then) {
+    for (long inode : inodes) {
+      CompletableFuture<ErrorCode> settled = new CompletableFuture<>();
+      settlings.add(settled);
+      master.settle(inode, set, new Token(1000, lastToken.incrementAndGet()), settled::complete);
+    }
+    then.accept(ErrorCode.OK);
+  }
+
+  /** Waits until the files that were held back are settled. */
+  void awaitSettled() {
+    settlings.forEach(
+        settled ->
+            assertThat(settled.orTimeout(30, TimeUnit.SECONDS).join()).isEqualTo(ErrorCode.OK));
   }
 
   @Override

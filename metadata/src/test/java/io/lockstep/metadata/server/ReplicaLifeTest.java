@@ -109,6 +109,7 @@ class ReplicaLifeTest {
     CompletableFuture<Set<Long>> unswept = new CompletableFuture<>();
     master.term.master().settleOrphans(Set.of(leased), SEAL, unswept::complete);
     assertThat(unswept.orTimeout(30, TimeUnit.SECONDS).join()).isNotNull();
+    master.lockd.awaitSettled();
   }
 
   private Request healed(int member) {
@@ -219,7 +220,7 @@ class ReplicaLifeTest {
   }
 
   @Test
-  void setClosesWhenAllRestartAndOpensWhenItIsSettled() throws Exception {
+  void setClosesWhenAllRestartAndIsSettledWhenItHasOpened() throws Exception {
     // Long enough that a busy machine is not taken for a master that stood still.
     KeeperTimes patient =
         new KeeperTimes(
@@ -259,11 +260,11 @@ class ReplicaLifeTest {
                 now().getOpen()
                     && modes(now()).stream().allMatch(mode -> mode == MemberMode.RW)
                     && now().getMembers(0).getIncarnation() == 2);
+    master.lockd.awaitSettled();
     for (FakeDaemon daemon : master.daemons) {
       assertThat(daemon.state(set, inode).getSize()).isEqualTo(20);
       assertThat(daemon.state(set, inode).getDirty()).isFalse();
-      // A holder that lives on is not fenced by this.
-      assertThat(daemon.requests(Request.BodyCase.SEAL_OBJECT)).isEmpty();
+      assertThat(daemon.requests(Request.BodyCase.SEAL_OBJECT)).isNotEmpty();
     }
     assertThat(attributes(inode).getSize()).isEqualTo(20);
   }

@@ -31,6 +31,10 @@ public record ExtentBatch(List<Extent> extents) {
     return extents.size() == 1 && first.isSmall() && first.offset == 0 && first.end() == sizeBytes;
   }
 
+  long end() {
+    return extents.get(extents.size() - 1).end();
+  }
+
   public List<Range> ranges() {
     return extents.stream().map(extent -> new Range(extent.offset, extent.end())).toList();
   }

@@ -33,6 +33,10 @@ public final class WriteBuffer {
   @GuardedBy("lock")
   private long size;
 
+  /** The length of the objects, as far as all members have confirmed it. */
+  @GuardedBy("lock")
+  private long receivedSize;
+
   /** The token under which size and times here are newer than the master's. */
   @GuardedBy("lock")
   private Token token = Token.NONE;
@@ -191,6 +195,7 @@ public final class WriteBuffer {
     lock.lock();
     try {
       size = attributes.getSize();
+      receivedSize = size;
       times.clear();
       blocks.take(attributes);
       told = version;
@@ -210,6 +215,7 @@ public final class WriteBuffer {
     lock.lock();
     try {
       size = Math.max(size, attributes.getSize());
+      receivedSize = attributes.getSize();
       owned = true;
       wasOwned = true;
       token = newToken;
@@ -232,7 +238,12 @@ public final class WriteBuffer {
     }
   }
 
-  /** The master may have replaced the size that this mount has sent, so it has to be sent again. */
+  /**
+   * Has the size sent again.
+   *
+   * @deprecated Nothing replaces a size under the token of its writer.
+   */
+  @Deprecated
   public void markUntold() {
     lock.lock();
     try {
@@ -354,6 +365,9 @@ public final class WriteBuffer {
     lock.lock();
     try {
       extents.flushed(batch);
+      if (!sizeLeftToMembers) {
+        receivedSize = Math.max(receivedSize, batch.end());
+      }
     } finally {
       lock.unlock();
     }
@@ -429,11 +443,22 @@ public final class WriteBuffer {
     }
   }
 
+  /** The size without the bytes that some member has yet to confirm. */
+  public long receivedSize() {
+    lock.lock();
+    try {
+      return receivedSize;
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** The members have resized the file, or made holes in it. That bypassed the buffer. */
   public void reshaped(long newSize, long wallTimeNs) {
     lock.lock();
     try {
       size = newSize;
+      receivedSize = newSize;
       blocks.reshape(newSize);
       version++;
       bytesVersion = version;
@@ -448,6 +473,7 @@ public final class WriteBuffer {
     lock.lock();
     try {
       onWritten(from, to, wallTimeNs);
+      receivedSize = Math.max(receivedSize, to);
     } finally {
       lock.unlock();
     }
@@ -538,7 +564,7 @@ public final class WriteBuffer {
   public boolean timesNeedMaster() {
     lock.lock();
     try {
-      return times.needMaster();
+      return !sizeLeftToMembers && times.needMaster();
     } finally {
       lock.unlock();
     }

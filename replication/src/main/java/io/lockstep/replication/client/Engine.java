@@ -63,8 +63,9 @@ final class Engine {
   }
 
   private void onConfigChanged(long set) {
-    transactions.onConfigChanged(set);
+    // The files first: a change must not be repeated under a lease that this configuration ends.
     onConfigChanged.accept(set);
+    transactions.onConfigChanged(set);
   }
 
   /**

@@ -95,7 +95,13 @@ record LeasePushes(
     if (file == null) {
       reply.run();
     } else {
-      file.tellMaster(told -> reply.run());
+      // If the master is not told, the lease ends unclean, and lockd answers after settling.
+      file.tellMaster(
+          told -> {
+            if (told) {
+              reply.run();
+            }
+          });
     }
   }
 

@@ -125,7 +125,10 @@ public final class EagerLock {
     return take();
   }
 
-  /** A started operation has ended. If it failed, the other owners go on. */
+  /**
+   * A started operation has ended. If it failed, the other owners go on, but no operation starts
+   * under this lease any more: the size is in doubt.
+   */
   public List<LockEffect> onDone(long tx, Result result) {
     Owner owner = operations.end(tx);
     boolean tainted = result != Result.OK && owner.tx().kind() != Kind.READ;
@@ -138,7 +141,9 @@ public final class EagerLock {
     if (result == Result.LEASE_LOST) {
       lose();
     } else if (tainted && state == State.ACTIVE) {
-      drain("failed operation");
+      drain("failed operation", true);
+    } else if (tainted) {
+      drain.timeOut();
     }
     afterOwner();
     return take();

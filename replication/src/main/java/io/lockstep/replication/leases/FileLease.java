@@ -145,6 +145,19 @@ public final class FileLease implements LeaseChannel.Holder {
     return held != null && lockd.isOpenSince(file.set(), held.epoch);
   }
 
+  /**
+   * Whether all members have restarted since the latest grant. Their copies may then differ until
+   * the lease has ended and the file is settled (P3).
+   */
+  public boolean isBroken() {
+    return isBroken(grantedEpoch);
+  }
+
+  /** By any thread. The same for a lease that was granted at this epoch. */
+  public boolean isBroken(long epoch) {
+    return coherence().releasesAtReopening() && lockd.hasReopenedSince(file.set(), epoch);
+  }
+
   public long lastLease() {
     return lock.lastLease();
   }
@@ -277,6 +290,7 @@ public final class FileLease implements LeaseChannel.Holder {
           }
           return effects;
         });
+    maybeLetBrokenGo();
   }
 
   /** Takes a lease that came with another answer. Returns false if it cannot be used here. */
@@ -291,6 +305,7 @@ public final class FileLease implements LeaseChannel.Holder {
           user.onGranted(grant.getAttributes(), token, mode == Mode.EXCLUSIVE);
           return lock.onRidden(lease, mode, token, grant.getEpoch());
         });
+    maybeLetBrokenGo();
     return true;
   }
 
@@ -353,6 +368,7 @@ public final class FileLease implements LeaseChannel.Holder {
         .setMode(LeaseChannel.message(lock.held()))
         .setToken(Convert.message(lock.token()))
         .setSet(file.set())
+        .setEpoch(grantedEpoch)
         .build();
   }
 
@@ -385,8 +401,23 @@ public final class FileLease implements LeaseChannel.Holder {
     }
   }
 
+  /** Ends the lease unclean when its owners are done. The buffer still sends its bytes. */
+  public void abandon() {
+    user.onUncleanEnd();
+    event(this::recallNow);
+  }
+
   public void onConfigChanged(long epoch) {
     event(() -> lock.onConfigChanged(epoch));
+    maybeLetBrokenGo();
+  }
+
+  private void maybeLetBrokenGo() {
+    event(() -> isBroken() ? recallNow() : List.of());
+  }
+
+  private List<LockEffect> recallNow() {
+    return lock.held() == null ? List.of() : lock.onRecall(lock.heldLease(), true);
   }
 
   /** The dirty mark of the present cycle has to be cleared soon. */

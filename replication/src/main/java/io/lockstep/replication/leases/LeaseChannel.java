@@ -73,6 +73,11 @@ public final class LeaseChannel {
     return config.open() && config.reopenedEpoch() <= epoch;
   }
 
+  /** By any thread. Whether all members of the replica set have restarted since this epoch. */
+  boolean hasReopenedSince(long set, long epoch) {
+    return configs.view(set).config().reopenedEpoch() > epoch;
+  }
+
   // ---- acquire
 
   void acquire(Holder holder, long lease, Mode mode) {

@@ -1,5 +1,6 @@
 package io.lockstep.replication.pages;
 
+import io.lockstep.core.SizeRules;
 import io.lockstep.core.Times;
 
 /**
@@ -21,17 +22,24 @@ public class CoherenceRules {
   }
 
   /**
-   * Whether a write under way goes on (P13). The fence does not suffice: a new lockd knows no lease
-   * that expired before it began, and grants a file without dirty marks unsealed, at its old size.
+   * Whether a write under way goes on (P13). Its mount may have reported to a new lockd since, so
+   * the fence of that term would let it pass.
    */
   public boolean finishesWrite(boolean leaseValid) {
     return leaseValid;
   }
 
+  /** The decisions about sizes (I15). */
+  public SizeRules sizes() {
+    return SizeRules.PRODUCTION;
+  }
+
   /**
-   * Whether a writer sends its size again when its set reopens (P3). Settling has logged the
-   * members' size, which lacks the writes that are still to arrive.
+   * Returns its argument.
+   *
+   * @deprecated No longer asked: nothing replaces a size under the token of its writer.
    */
+  @Deprecated
   public boolean sendsSizeAgain(boolean writesWait) {
     return writesWait;
   }

@@ -77,7 +77,7 @@ final class QuickRead {
     try {
       FileLease.ReadGrant now = source.lease().readable();
       boolean good = rules.mayAnswer(begun.lease(), now == null ? 0 : now.lease());
-      if (!good || !session.isLeaseValid()) {
+      if (!good || !session.isLeaseValid() || source.lease().isBroken(begun.epoch())) {
         return NOT_READ;
       }
       copy(payload, target, count);
@@ -99,11 +99,6 @@ final class QuickRead {
 
   /** The bytes of the range, from their chunk or from a member; or null. */
   private Payload get(FileLease.ReadGrant begun, long version, long offset, int count) {
-    SetView view = source.members().configs().view(source.lease().file().set());
-    if (begun.epoch() < view.config().reopenedEpoch()) {
-      // The members may have lost bytes since the grant. The lease ends once it is idle.
-      return ask(begun, offset, count);
-    }
     source.lease().onRead();
     ChunkCache.Chunk whole = source.writtenFiles().get(new ChunkCache.Key(identity, 0));
     if (isCurrent(whole, begun, version) && offset + count <= whole.bytes.length) {

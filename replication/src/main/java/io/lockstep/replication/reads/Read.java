@@ -128,12 +128,13 @@ final class Read extends LockOp<Read.Bytes> {
         .start();
   }
 
-  /** Succeeds only if the lease is still valid: else another session may have written meanwhile. */
+  /** Succeeds only if the lease is valid and unbroken: else the file may have changed meanwhile. */
   private void end(Bytes bytes) {
-    if (!source.session().isLeaseValid()) {
+    boolean valid = source.session().isLeaseValid();
+    if (!valid || source.lease().isBroken()) {
       bytes.release();
       fail(ErrorCode.STALE_LEASE);
-      source.lease().finish(this, Result.LEASE_LOST);
+      source.lease().finish(this, valid ? Result.OK : Result.LEASE_LOST);
       return;
     }
     if (!result.complete(bytes)) {

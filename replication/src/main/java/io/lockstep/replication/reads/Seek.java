@@ -67,10 +67,10 @@ final class Seek extends LockOp<Long> {
     }
   }
 
-  /** Succeeds only if the lease is still valid: else another session may have written meanwhile. */
+  /** Succeeds only if the lease is valid and unbroken: else the file may have changed meanwhile. */
   private void end(ErrorCode code, long found) {
     boolean valid = source.session().isLeaseValid();
-    if (!valid) {
+    if (!valid || source.lease().isBroken()) {
       fail(ErrorCode.STALE_LEASE);
     } else if (code.isOk()) {
       result.complete(found);

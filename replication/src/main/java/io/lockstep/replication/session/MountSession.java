@@ -195,6 +195,11 @@ public final class MountSession {
     }
   }
 
+  /** The term of the newest lockd that knows all leases that this mount holds. */
+  public long reportedTerm() {
+    return reportedTerm;
+  }
+
   /** As {@link #tryExtend}, after all earlier leases were given up. */
   public void beginAnew(long sentNs) {
     leaseUntilNs = sentNs + times.holderLifeNs();

@@ -36,9 +36,13 @@ public final class Allocate extends LockOp<Void> {
       file.lease().finish(this, Result.OK);
       return;
     }
+    long size = file.buffer().size();
+    boolean keeps = what.getKeepSize() || what.getPunchHole();
+    long sizeAfter = keeps ? size : Math.max(size, what.getOffset() + what.getLength());
     file.cycles()
         .transact(
             start,
+            sizeAfter,
             context ->
                 Request.newBuilder()
                     .setAllocateObject(what.toBuilder().setContext(context))
@@ -47,10 +51,7 @@ public final class Allocate extends LockOp<Void> {
             done -> {
               if (done.code().isOk()) {
                 file.cycles().wrote(start.cycle(), done);
-                long size = file.buffer().size();
-                boolean keeps = what.getKeepSize() || what.getPunchHole();
-                long end = what.getOffset() + what.getLength();
-                file.buffer().reshaped(keeps ? size : Math.max(size, end), session.wallTimeNs());
+                file.buffer().reshaped(sizeAfter, session.wallTimeNs());
                 result.complete(null);
               } else {
                 fail(done.code());

@@ -6,18 +6,24 @@ import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
 import io.lockstep.replication.buffer.WriteBuffer;
 import io.lockstep.replication.eagerlock.Mode;
+import io.lockstep.replication.eagerlock.Result;
 import io.lockstep.replication.leases.FileLease;
 import io.lockstep.replication.leases.LeaseUser;
+import io.lockstep.replication.leases.LockOp;
 import io.lockstep.replication.members.FileId;
 import io.lockstep.replication.pages.KernelPages;
 import io.lockstep.replication.session.Counters;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
+import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.SyncObjects;
 import io.lockstep.wire.posix.Inodes;
+import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -206,14 +212,30 @@ public final class FileWrites implements LeaseUser {
     }
   }
 
-  /** The master may make this change under the present lease. */
-  void onChange(SetAttributes change) {
+  /**
+   * Has the master make a change under the present lease, and ends the operation with its answer.
+   */
+  void finishAtMaster(LockOp<Attributes> op, Token token, SetAttributes change) {
     if (Inodes.maySetPrivileges(change)) {
       setuid = true;
     }
     if (!change.getCapability().isEmpty()) {
       capability = true;
     }
+    shared
+        .refresher()
+        .set(
+            cycles,
+            change.toBuilder().setToken(Convert.message(token)).build(),
+            reply -> {
+              ErrorCode code = Replies.code(reply);
+              if (code.isOk()) {
+                op.result.complete(reply.getAttributes().getAttributes());
+              } else {
+                op.fail(code, reply.getMessage());
+              }
+              lease.finish(op, code == ErrorCode.STALE_TOKEN ? Result.LEASE_LOST : Result.OK);
+            });
   }
 
   /** By any thread. False if the file had no capabilities under its latest lease. */
@@ -275,7 +297,15 @@ public final class FileWrites implements LeaseUser {
 
   @Override
   public void tellMaster(Consumer<Boolean> then) {
-    shared.refresher().refresh(buffer, then);
+    Runnable report = () -> shared.refresher().refresh(List.of(cycles), then);
+    NewFile created = unleased;
+    if (created != null) {
+      CompletableFuture<?> unused = created.leased().thenRun(() -> tellMaster(then));
+    } else if (cycles.rules().reportedSize(buffer.receivedSize(), buffer.size()) < buffer.size()) {
+      writeBack.flush(buffer.lastWrite(), report);
+    } else {
+      report.run();
+    }
   }
 
   @Override
@@ -321,20 +351,13 @@ public final class FileWrites implements LeaseUser {
   }
 
   public void onConfigChanged(SetConfig config) {
-    lease.onConfigChanged(config.epoch());
-    FileLease.ReadGrant readable = lease.readable();
     if (cycles.durable().onOpenedAnew(config.reopenedEpoch())) {
-      // The members settled without those writes: the size and the pages here are outdated.
+      // The members may have lost those writes: the size and the pages here are outdated.
       losses.add(ErrorCode.IO_ERROR);
       cycles.durable().publish();
       lease.onLost();
-    } else if (readable != null && readable.epoch() < config.reopenedEpoch()) {
-      if (lease.coherence().sendsSizeAgain(!buffer.isEmpty())) {
-        buffer.markUntold();
-      }
-      // Writes of other sessions may be lost in the same way.
-      pages.dropFirst(lease.coherence().releasesAtReopening() ? lease::letGo : () -> {});
     }
+    lease.onConfigChanged(config.epoch());
   }
 
   // ---- durability

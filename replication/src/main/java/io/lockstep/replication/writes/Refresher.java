@@ -8,26 +8,38 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetAttributes;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
- * Sends size and times of written files to the master, many in one message. Only one message is
- * under way at a time, so that an older size never arrives after a newer one. Confined to the
- * replication agent.
+ * Sends the sizes and times of files to the master. Nothing else in a mount does (I15).
+ *
+ * <p>A file is in one message at a time, so an older size never arrives after a newer one. A
+ * message without an answer may still arrive. The leases of its files therefore end unclean, and
+ * the next size has a newer token.
+ *
+ * <p>Confined to the replication agent.
  */
 final class Refresher {
   private static final int BATCH_MAX = 256;
-  private static final long RETRY_NS = TimeUnit.MILLISECONDS.toNanos(200);
 
-  private record Sent(WriteBuffer buffer, long version, List<Consumer<Boolean>> then) {}
+  /**
+   * @param version of the buffer, as far as the report covers it
+   */
+  private record Sent(WriteCycles file, long version, List<Consumer<Boolean>> then) {}
 
   private final MountSession session;
-  private final Map<WriteBuffer, List<Consumer<Boolean>>> wanted = new LinkedHashMap<>();
+  private final Map<WriteCycles, List<Consumer<Boolean>>> wanted = new LinkedHashMap<>();
+
+  /** The files that are in a message, each with what waits for the answer. */
+  private final Map<WriteCycles, List<Runnable>> underWay = new HashMap<>();
+
+  /** Reports gather while a batch is under way. */
   private boolean inFlight;
 
   Refresher(MountSession session) {
@@ -35,15 +47,11 @@ final class Refresher {
   }
 
   /**
-   * {@code then} gets true when the master knows all changes before this call, false if it failed.
+   * Reports at least one file, in one message if possible. {@code then} gets true when the master
+   * has their times, and the sizes that the members had received before this call.
    */
-  void refresh(WriteBuffer buffer, Consumer<Boolean> then) {
-    refresh(List.of(buffer), then);
-  }
-
-  /** The same for at least one file. They share their message. */
-  void refresh(List<WriteBuffer> buffers, Consumer<Boolean> then) {
-    int[] left = {buffers.size()};
+  void refresh(List<WriteCycles> files, Consumer<Boolean> then) {
+    int[] left = {files.size()};
     boolean[] told = {true};
     Consumer<Boolean> onEach =
         ok -> {
@@ -53,60 +61,95 @@ final class Refresher {
             then.accept(told[0]);
           }
         };
-    buffers.forEach(buffer -> wanted.computeIfAbsent(buffer, b -> new ArrayList<>()).add(onEach));
+    files.forEach(file -> wanted.computeIfAbsent(file, f -> new ArrayList<>()).add(onEach));
     pump();
+  }
+
+  /** Has the master make a change under the exclusive lease, whose buffer must be empty. */
+  void set(WriteCycles file, SetAttributes change, Consumer<Reply> then) {
+    if (!maySend(file)) {
+      underWay.get(file).add(() -> set(file, change, then));
+    } else if (file.buffer().isSizeLeftToMembers()) {
+      then.accept(Replies.failure(ErrorCode.IO_ERROR, "the lease has ended"));
+    } else {
+      send(
+          List.of(file),
+          Request.newBuilder().setSetAttributes(change),
+          reply -> {
+            if (Replies.isOk(reply)) {
+              file.buffer().setByMaster(change, reply.getAttributes().getAttributes());
+            }
+            then.accept(reply);
+          });
+    }
+  }
+
+  private boolean maySend(WriteCycles file) {
+    return file.rules().maySendSize(underWay.containsKey(file));
   }
 
   private void pump() {
-    while (!inFlight && !wanted.isEmpty()) {
-      List<Sent> batch = new ArrayList<>();
-      RefreshInodes.Builder body = RefreshInodes.newBuilder();
-      for (WriteBuffer buffer : List.copyOf(wanted.keySet())) {
-        if (batch.size() == BATCH_MAX) {
-          break;
-        }
-        long version = buffer.version();
-        RefreshInodes.Update update = buffer.untold();
-        Sent sent = new Sent(buffer, version, wanted.remove(buffer));
-        if (update == null) {
-          sent.then.forEach(then -> then.accept(true));
-        } else {
-          body.addUpdates(update);
-          buffer.onReported(update);
-          batch.add(sent);
-        }
-      }
-      if (!batch.isEmpty()) {
-        inFlight = true;
-        session.counters().add(Counters.Phase.REFRESHES);
-        send(
-            Request.newBuilder().setRefreshInodes(body).build(),
-            batch,
-            session.nowNs() + session.times().operationNs());
-      }
-    }
-  }
-
-  private void send(Request request, List<Sent> batch, long deadlineNs) {
-    long timeoutNs = Math.max(1, deadlineNs - session.nowNs());
-    session.ask(request, timeoutNs, reply -> onAnswered(request, batch, deadlineNs, reply));
-  }
-
-  private void onAnswered(Request request, List<Sent> batch, long deadlineNs, Reply reply) {
-    ErrorCode code = Replies.code(reply);
-    if (code.advice() == ErrorCode.Advice.RETRY
-        && deadlineNs - session.nowNs() > RETRY_NS
-        && !session.hasEnded()) {
-      session.schedule(RETRY_NS, () -> send(request, batch, deadlineNs));
+    if (inFlight) {
       return;
     }
-    inFlight = false;
-    for (Sent sent : batch) {
-      if (code.isOk()) {
-        sent.buffer.told(sent.version);
+    List<Sent> batch = new ArrayList<>();
+    List<Runnable> answers = new ArrayList<>();
+    RefreshInodes.Builder body = RefreshInodes.newBuilder();
+    for (WriteCycles file : wanted.keySet().stream().filter(this::maySend).toList()) {
+      if (batch.size() == BATCH_MAX) {
+        break;
       }
-      sent.then.forEach(then -> then.accept(code.isOk()));
+      WriteBuffer buffer = file.buffer();
+      List<Consumer<Boolean>> then = wanted.remove(file);
+      long version = buffer.version();
+      RefreshInodes.Update update = buffer.untold();
+      if (update == null) {
+        boolean told = !buffer.isSizeLeftToMembers();
+        then.forEach(each -> answers.add(() -> each.accept(told)));
+      } else {
+        long size = file.rules().reportedSize(buffer.receivedSize(), update.getSize());
+        body.addUpdates(update.toBuilder().setSize(size));
+        buffer.onReported(update);
+        batch.add(new Sent(file, size == update.getSize() ? version : 0, then));
+      }
     }
-    pump();
+    if (!batch.isEmpty()) {
+      inFlight = true;
+      session.counters().add(Counters.Phase.REFRESHES);
+      send(
+          batch.stream().map(Sent::file).toList(),
+          Request.newBuilder().setRefreshInodes(body),
+          reply -> onRefreshed(batch, Replies.isOk(reply)));
+    }
+    // Last, because they may ask for further reports.
+    answers.forEach(Runnable::run);
+  }
+
+  private void onRefreshed(List<Sent> batch, boolean told) {
+    for (Sent sent : batch) {
+      if (told) {
+        sent.file.buffer().told(sent.version);
+      }
+      sent.then.forEach(then -> then.accept(told));
+    }
+    inFlight = false;
+  }
+
+  private void send(List<WriteCycles> files, Request.Builder request, Consumer<Reply> then) {
+    List<Runnable> waiting = new ArrayList<>();
+    files.forEach(file -> underWay.put(file, waiting));
+    session.ask(
+        request.build(),
+        session.times().operationNs(),
+        reply -> {
+          ErrorCode code = Replies.code(reply);
+          if (!code.isOk() && code.advice() != ErrorCode.Advice.FIX) {
+            files.forEach(WriteCycles::onReportUnanswered);
+          }
+          then.accept(reply);
+          files.forEach(underWay::remove);
+          waiting.forEach(Runnable::run);
+          pump();
+        });
   }
 }

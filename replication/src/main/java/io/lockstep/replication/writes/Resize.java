@@ -7,11 +7,8 @@ import io.lockstep.replication.eagerlock.LockEffect;
 import io.lockstep.replication.eagerlock.Result;
 import io.lockstep.replication.leases.LockOp;
 import io.lockstep.replication.session.MountSession;
-import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
-import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
-import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.TruncateObject;
@@ -42,13 +39,11 @@ public final class Resize extends LockOp<Attributes> {
       file.lease().finish(this, Result.OK);
       return;
     }
-    if (file.buffer().size() == request.getSize()) {
-      tellMaster(start);
-      return;
-    }
+    // Also if the size stays: it may be that of a truncation which a power cut has undone.
     file.cycles()
         .transact(
             start,
+            request.getSize(),
             context ->
                 Request.newBuilder()
                     .setTruncateObject(
@@ -59,50 +54,14 @@ public final class Resize extends LockOp<Attributes> {
               if (done.code().isOk()) {
                 file.cycles().wrote(start.cycle(), done);
                 file.buffer().reshaped(request.getSize(), session.wallTimeNs());
-                tellMaster(start);
+                file.finishAtMaster(
+                    this,
+                    start.token(),
+                    request.toBuilder().setAllocated(file.buffer().allocated()).build());
               } else {
                 fail(done.code());
                 file.lease().finish(this, WriteCycles.result(done));
               }
             });
-  }
-
-  /** An older size may still be on its way under the same token, and must arrive first. */
-  private void tellMaster(LockEffect.Start start) {
-    file.onChange(request);
-    file.tellMaster(
-        told -> {
-          if (told) {
-            send(start);
-          } else {
-            fail(ErrorCode.TIMED_OUT);
-            file.lease().finish(this, Result.OK);
-          }
-        });
-  }
-
-  private void send(LockEffect.Start start) {
-    SetAttributes body =
-        request.toBuilder()
-            .setToken(Convert.message(start.token()))
-            .setAllocated(file.buffer().allocated())
-            .build();
-    session.ask(
-        Request.newBuilder().setSetAttributes(body).build(),
-        session.times().operationNs(),
-        this::onAnswered);
-  }
-
-  /** If the master fails, the buffer keeps the new size and sends it with the next refresh. */
-  private void onAnswered(Reply reply) {
-    ErrorCode code = Replies.code(reply);
-    if (code.isOk()) {
-      Attributes attributes = reply.getAttributes().getAttributes();
-      file.buffer().setByMaster(request, attributes);
-      result.complete(attributes);
-    } else {
-      fail(code, reply.getMessage());
-    }
-    file.lease().finish(this, code == ErrorCode.STALE_TOKEN ? Result.LEASE_LOST : Result.OK);
   }
 }

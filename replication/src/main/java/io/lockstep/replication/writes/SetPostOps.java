@@ -120,8 +120,7 @@ final class SetPostOps {
   }
 
   private void refresh() {
-    refresher.refresh(
-        batch.stream().map(item -> item.cycles().buffer()).toList(), this::onRefreshed);
+    refresher.refresh(batch.stream().map(Item::cycles).toList(), this::onRefreshed);
   }
 
   /**

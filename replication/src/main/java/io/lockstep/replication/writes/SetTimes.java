@@ -6,12 +6,7 @@ import io.lockstep.replication.eagerlock.Kind;
 import io.lockstep.replication.eagerlock.LockEffect;
 import io.lockstep.replication.eagerlock.Result;
 import io.lockstep.replication.leases.LockOp;
-import io.lockstep.replication.session.MountSession;
-import io.lockstep.wire.Convert;
-import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
-import io.lockstep.wire.message.Reply;
-import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
 
 /**
@@ -21,44 +16,27 @@ import io.lockstep.wire.message.SetAttributes;
  * the replication agent.
  */
 public final class SetTimes extends LockOp<Attributes> {
-  private final MountSession session;
+
   private final FileWrites file;
   private final SetAttributes request;
 
   public SetTimes(FileWrites file, SetAttributes request) {
     super(Kind.HOLD, Range.ALL, file.shared().session().operationDeadlineNs());
-    this.session = file.shared().session();
+
     this.file = file;
     this.request = request;
   }
 
   @Override
   public void start(LockEffect.Start start) {
-    file.onChange(request);
     file.tellMaster(
         told -> {
-          if (!told) {
+          if (told) {
+            file.finishAtMaster(this, start.token(), request);
+          } else {
             fail(ErrorCode.TIMED_OUT);
             file.lease().finish(this, Result.OK);
-            return;
           }
-          SetAttributes body = request.toBuilder().setToken(Convert.message(start.token())).build();
-          session.ask(
-              Request.newBuilder().setSetAttributes(body).build(),
-              session.times().operationNs(),
-              this::onAnswered);
         });
-  }
-
-  private void onAnswered(Reply reply) {
-    ErrorCode code = Replies.code(reply);
-    if (code.isOk()) {
-      Attributes attributes = reply.getAttributes().getAttributes();
-      file.buffer().setByMaster(request, attributes);
-      result.complete(attributes);
-    } else {
-      fail(code, reply.getMessage());
-    }
-    file.lease().finish(this, Result.OK);
   }
 }

@@ -372,6 +372,7 @@ public final class WriteBack {
       long doneBefore = cycles.durable().done();
       cycles.transact(
           start,
+          buffer.size(),
           context ->
               Request.newBuilder()
                   .setWriteObject(

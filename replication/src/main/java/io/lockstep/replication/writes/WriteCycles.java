@@ -1,5 +1,6 @@
 package io.lockstep.replication.writes;
 
+import io.lockstep.core.SizeRules;
 import io.lockstep.core.Token;
 import io.lockstep.replication.buffer.WriteBuffer;
 import io.lockstep.replication.eagerlock.LockEffect;
@@ -14,6 +15,8 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.message.ObjectContext;
 import io.lockstep.wire.message.Request;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -39,6 +42,9 @@ final class WriteCycles {
    * was done.
    */
   private final TreeMap<Long, Long> firstEpochs = new TreeMap<>();
+
+  /** For each transaction under way: the size of the file after it. */
+  private final List<Long> sizesAfter = new ArrayList<>();
 
   /** Whether a write has begun since the last post-op was requested. */
   private boolean open;
@@ -66,6 +72,17 @@ final class WriteCycles {
     return durable;
   }
 
+  SizeRules rules() {
+    return lease.coherence().sizes();
+  }
+
+  /** A size or time that was sent to the master may arrive at any time, or never. */
+  void onReportUnanswered() {
+    if (rules().endsLeaseWithoutAnswer()) {
+      lease.abandon();
+    }
+  }
+
   // ---- writes
 
   /** A write begins. Returns whether it is the first of its cycle. */
@@ -83,20 +100,23 @@ final class WriteCycles {
    * Runs a transaction on the file.
    *
    * @param start the operation that it belongs to
+   * @param sizeAfter of the file, once the members have made the change
    * @param request makes the request to a member
    * @param payload the caller keeps it until the transaction is done
    */
   void transact(
       LockEffect.Start start,
+      long sizeAfter,
       Function<ObjectContext, Request> request,
       Payload payload,
       Consumer<TransactionEffect.Done> onDone) {
+    sizesAfter.add(sizeAfter);
     transactions.run(
         file().set(),
         new TransactionRunner.Message() {
           @Override
           public Request request(long epoch, List<Integer> absent) {
-            return request.apply(context(start.token(), start.cycle(), epoch, absent));
+            return request.apply(guarded(context(start.token(), start.cycle(), epoch, absent)));
           }
 
           @Override
@@ -105,7 +125,23 @@ final class WriteCycles {
           }
         },
         payload,
-        onDone);
+        done -> {
+          sizesAfter.remove(Long.valueOf(sizeAfter));
+          onDone.accept(done);
+        });
+  }
+
+  /** Adds what this mount relies on, so that the members can check it (I15). */
+  private ObjectContext guarded(ObjectContext context) {
+    ObjectContext.Builder guarded =
+        context.toBuilder()
+            .setTerm(Math.max(context.getToken().getTerm(), session.reportedTerm()))
+            .setSize(buffer.receivedSize());
+    if (lease.isBroken()) {
+      // Nothing new begins under such a lease, so no later change can exceed this.
+      guarded.setSizeAfter(buffer.isEmpty() ? Collections.max(sizesAfter) : buffer.size());
+    }
+    return guarded.build();
   }
 
   ObjectContext context(Token token, long cycle, long epoch, List<Integer> absent) {

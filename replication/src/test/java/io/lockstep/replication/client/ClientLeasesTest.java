@@ -304,7 +304,7 @@ class ClientLeasesTest extends ClientCase {
   }
 
   @Test
-  void queryTellsTheBufferedSizeAndKeepsTheLease() throws Outcome {
+  void queryTellsTheSizeOnceTheMembersHaveItAndKeepsTheLease() throws Outcome {
     FakeCluster.Mount mount = cluster.mount();
     FileContent file = mount.open(INODE);
     for (FakeMember member : cluster.members) {
@@ -317,6 +317,9 @@ class ClientLeasesTest extends ClientCase {
             .setQueryLease(QueryLease.newBuilder().setInode(INODE).setLease(1).setQuery(3))
             .build());
     cluster.time.pass(SECOND_NS / 100);
+    assertThat(cluster.attributes(INODE).getSize()).isZero();
+    assertThat(cluster.requests).doesNotContainKey(Request.BodyCase.ANSWER_QUERY);
+    cluster.time.pass(SECOND_NS);
     assertThat(cluster.attributes(INODE).getSize()).isEqualTo(5);
     assertThat(cluster.requests).containsKey(Request.BodyCase.ANSWER_QUERY);
     assertThat(cluster.lockd.heldCount()).isEqualTo(1);

@@ -200,7 +200,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
             ReplicationOptions.DEFAULT,
             opened,
             threads.waits(),
-            variants.leases.watch(this));
+            variants.hooks.apply(variants.leases.watch(this)));
     locks = new FileLocks(this, agent, variants.mountTimes, variants.locks);
     ChangeQueue queue =
         variants.behind == null ? null : new ChangeQueue(this, agent, variants.behind);

@@ -53,6 +53,7 @@ public final class Variants {
   @Nullable BehindRules behind;
 
   LeaseWatcher leases = mount -> EagerLockHooks.PRODUCTION;
+  UnaryOperator<EagerLockHooks> hooks = UnaryOperator.identity();
   PeersWrapper peers = (role, peers) -> peers;
   Predicate<Push> pushes = push -> true;
   UnaryOperator<RowStore> rows = UnaryOperator.identity();

@@ -220,11 +220,13 @@ class KeptLeasesTest extends ReadersCase {
     assertThat(on(reader, () -> read(handle))).isEqualTo("old and lost");
     on(reader, () -> BehindCase.list(reader, root));
     on(reader, () -> reader.vfs().lookup(root, BehindCase.name("f")));
+    // lockd recalls the lease, too, but only once the file is settled.
+    arrives = push -> !push.hasRecallLease();
     cluster.storages().forEach(node -> node.kill(true));
     cluster.storages().forEach(StorageNode::start);
     pass(3);
     assertThat(on(reader, () -> reader.vfs().attributes(file)).getSize()).isEqualTo(3);
-    assertThat(on(reader, () -> read(handle))).isEqualTo("old" + "\0".repeat(mutant ? 9 : 0));
+    assertThat(on(reader, () -> read(handle))).isEqualTo(mutant ? "old and lost" : "old");
   }
 
   @Test

@@ -8,10 +8,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.SizeRules;
 import io.lockstep.core.Token;
-import io.lockstep.metadata.catalogue.KeeperRules;
 import io.lockstep.replication.leases.EagerLockHooks;
 import io.lockstep.replication.pages.CoherenceRules;
+import io.lockstep.simulation.explore.SizeVariant;
 import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.wire.Convert;
@@ -24,8 +25,6 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests writes that wait through an outage. If no master runs for longer than a lease lives, the
@@ -92,14 +91,23 @@ class LateWriteTest {
 
   @Test
   void fenceKeepsALateWriteFromNewerBytes() {
-    start(Variants.production());
+    start(Variants.production().with(new TokensAlone()));
+
     assertThat(overwriteBeforeALateWrite()).isEqualTo("theirs");
+  }
+
+  /** The fence of terms would stop the late write first. */
+  private static class TokensAlone extends MarkRules {
+    @Override
+    public SizeRules sizes() {
+      return SizeVariant.NO_FENCE.rules();
+    }
   }
 
   @Test
   void mutantThatTakesAnOlderTokenIsCaught() {
     MarkRules mutant =
-        new MarkRules() {
+        new TokensAlone() {
           @Override
           protected boolean isFenced(ObjectMarks marks, Token token) {
             return false;
@@ -109,48 +117,32 @@ class LateWriteTest {
     assertThat(overwriteBeforeALateWrite()).isEqualTo("newest");
   }
 
-  /**
-   * The recall makes the writer report its size. Settling then lowers it to that of the members.
-   */
-  @ParameterizedTest(name = "mutant: {0}")
-  @ValueSource(booleans = {false, true})
-  void writeThatWaitsThroughAPowerCutKeepsItsSize(boolean mutant) {
-    start(
-        !mutant
-            ? CoherenceRules.PRODUCTION
-            : new CoherenceRules() {
-              @Override
-              public boolean sendsSizeAgain(boolean writesWait) {
-                return false;
-              }
-            });
+  @Test
+  void writeThatWaitsThroughAPowerCutKeepsItsSize() {
+    start(Variants.production());
     cutPowerUnderAWrite(cluster.storages());
-    assertThat(finishTheWrite()).isEqualTo(mutant ? "new" : "newest");
+
+    assertThat(finishTheWrite()).isEqualTo("newest");
   }
 
-  /** The third member has run all the time, and is heard again just before settling ends. */
-  @ParameterizedTest(name = "mutant: {0}")
-  @ValueSource(booleans = {false, true})
-  void writeKeepsItsSizeIfAMemberIsInStepAfterAll(boolean mutant) {
-    start(
-        Variants.production()
-            .with(
-                !mutant
-                    ? KeeperRules.PRODUCTION
-                    : new KeeperRules() {
-                      @Override
-                      protected boolean opensAnew(boolean settlingMayHaveBegun) {
-                        return false;
-                      }
-                    }));
+  /** The third member has run all the time, and is heard again just before the set would open. */
+  @Test
+  void writeKeepsItsSizeIfAMemberIsInStepAfterAll() {
+    start(Variants.production());
     unheard = Convert.message(cluster.storages().get(2).id());
-    answeredLate = BodyCase.CLEAR_DIRTY;
+    answeredLate = BodyCase.LIST_MARKS;
     cutPowerUnderAWrite(cluster.storages().subList(0, 2));
-    cluster.await("settling to log the size", 10, () -> !delayed.isEmpty());
+    cluster.await("the master to list the dirty files", 10, () -> !delayed.isEmpty());
     // Until the others have healed, the mount would fail its write for lack of replicas.
     deaf = true;
     unheard = null;
-    assertThat(finishTheWrite()).isEqualTo(mutant ? "new" : "newest");
+    cluster
+        .masters()
+        .leader()
+        .host()
+        .after(TimeUnit.SECONDS.toNanos(2), "the late answer", delayed.get(0));
+
+    assertThat(finishTheWrite()).isEqualTo("newest");
   }
 
   private void cutPowerUnderAWrite(List<StorageNode> members) {
@@ -181,18 +173,18 @@ class LateWriteTest {
     return readElsewhere();
   }
 
-  /** A member restarts while the set is being settled, so a second round opens the set. */
+  /** A member restarts while the dirty files are listed, so a second round opens the set. */
   @Test
-  void abandonedSettlingLogsNoSize() {
+  void abandonedRoundChangesNoSize() {
     start(Variants.production());
     MountNode writer = cluster.mounts().get(0);
     applications.on(writer, () -> writeDurably(writer, "old"));
     applications.await(1);
     cluster.storages().forEach(node -> node.kill(true));
-    answeredLate = BodyCase.SYNC_OBJECTS;
+    answeredLate = BodyCase.LIST_MARKS;
     pass(4);
     cluster.storages().forEach(StorageNode::start);
-    cluster.await("settling to sync", 10, () -> !delayed.isEmpty());
+    cluster.await("the master to list the dirty files", 10, () -> !delayed.isEmpty());
     cluster.storages().get(2).kill(false);
     cluster.storages().get(2).start();
     applications.on(writer, () -> writeDurably(writer, "newest"));

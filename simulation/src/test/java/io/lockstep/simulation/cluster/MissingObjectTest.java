@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.simulation.disk.SimMarkRules;
+import io.lockstep.simulation.explore.SizeVariant;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.Copy;
 import io.lockstep.storage.marks.MarkRules;
@@ -337,7 +338,9 @@ class MissingObjectTest {
           }
         };
     assertThat(writesToOneCopy(Variants.production())).isFalse();
-    assertThat(writesToOneCopy(Variants.production().with(mutant))).isTrue();
+    // The check of the length would refuse this write, too.
+    Variants unchecked = PlantedSizeRules.variants(SizeVariant.UNCHECKED_FIRST.rules());
+    assertThat(writesToOneCopy(unchecked.with(mutant))).isTrue();
   }
 
   private static boolean writesToOneCopy(Variants variants) {

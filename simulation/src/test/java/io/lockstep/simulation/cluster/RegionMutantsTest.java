@@ -191,7 +191,7 @@ class RegionMutantsTest {
           writeUnsynced(image);
           image.storage(3).kill(true);
           image.storage(3).start();
-          image.pass(0.5);
+          image.pass(1.2);
           // The recall ends the cycle.
           assertThat(image.read(IMAGE)).isEqualTo(ErrorCode.OK);
           image.write(IMAGE, 200 * BLOCK, BLOCK, true);

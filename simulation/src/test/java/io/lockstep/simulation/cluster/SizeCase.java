@@ -7,7 +7,9 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
+import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerDirectory;
+import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.Request;
 import java.nio.ByteBuffer;
@@ -29,6 +31,8 @@ final class SizeCase implements AutoCloseable {
   final Program second;
   private final List<Runnable> delayed = new ArrayList<>();
   private Predicate<Request> held = request -> false;
+  private Predicate<Request> timedOut = request -> false;
+  private Predicate<Request> unanswered = request -> false;
 
   SizeCase(long seed, int replicas, Variants variants) {
     variants.withPeers((role, peers) -> role.equals("mount") ? delaying(peers) : peers);
@@ -43,9 +47,22 @@ final class SizeCase implements AutoCloseable {
     held = requests;
   }
 
+  /** As {@link #hold}, but the sender stops waiting for the answer in time. */
+  void holdPastTimeout(Predicate<Request> requests) {
+    held = requests;
+    timedOut = requests;
+  }
+
+  /** Lets these requests arrive, and loses their answers. */
+  void loseAnswers(Predicate<Request> requests) {
+    unanswered = requests;
+  }
+
   /** Lets new requests pass. The delayed ones stay on their way. */
   void holdNoMore() {
     held = request -> false;
+    timedOut = held;
+    unanswered = held;
   }
 
   /** Lets the delayed requests arrive. */
@@ -89,7 +106,20 @@ final class SizeCase implements AutoCloseable {
   private PeerDirectory delaying(PeerDirectory peers) {
     return address ->
         (request, payload, timeoutNs, onReply) -> {
-          Runnable call = () -> peers.peer(address).call(request, payload, timeoutNs, onReply);
+          boolean answers = !unanswered.test(request) && !timedOut.test(request);
+          Runnable call =
+              () ->
+                  peers
+                      .peer(address)
+                      .call(request, payload, timeoutNs, answers ? onReply : (reply, bytes) -> {});
+          if (timedOut.test(request)) {
+            cluster
+                .people()
+                .after(
+                    timeoutNs,
+                    "a timeout",
+                    () -> onReply.onReply(Replies.failure(ErrorCode.TIMED_OUT, ""), Payload.EMPTY));
+          }
           if (held.test(request)) {
             delayed.add(call);
           } else {
@@ -147,7 +177,10 @@ final class SizeCase implements AutoCloseable {
     }
 
     Program truncate(long size) throws Outcome {
-      AttributeChange change = new AttributeChange().size(size);
+      return set(new AttributeChange().size(size));
+    }
+
+    Program set(AttributeChange change) throws Outcome {
       mount.vfs().setAttributes(Caller.getDefaultInstance(), inode(), change);
       return this;
     }

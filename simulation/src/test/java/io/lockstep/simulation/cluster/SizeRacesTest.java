@@ -3,24 +3,304 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.fs.vfs.AttributeChange;
+import io.lockstep.simulation.explore.SizeVariant;
 import io.lockstep.wire.message.Request;
+import java.util.function.Function;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/** Orders of events in which the size of a file could go wrong. */
+/**
+ * Orders of events in which the size of a file could go wrong (I15). Each runs with the rules of
+ * production, and without the rule that it needs.
+ */
 class SizeRacesTest {
+  /** Chance decides whether a power cut undoes a change. */
+  private static final int SEEDS_MAX = 12;
+
+  private static final String OLD = "the old content";
+
   @Test
   void truncationDoesNotOvertakeAnOlderSize() {
+    check(
+        "oldnew",
+        SizeVariant.TWO_SENDERS,
+        "old",
+        3,
+        it -> {
+          delayReportOf(it, "old");
+          it.holdNoMore();
+          it.first.start(file -> file.append("new!").fsync().truncate(6).fsync());
+          it.pass(0.5);
+          it.deliver();
+          assertThat(it.first.await()).isEqualTo(ErrorCode.OK);
+          return it.second.content();
+        });
+  }
+
+  @Test
+  void oldReportAfterARestartOfAllMembersLosesNothing() {
     try (SizeCase it = new SizeCase(1, 3, Variants.production())) {
-      it.first.run(file -> file.append("old").fsync());
-      it.hold(Request::hasRefreshInodes);
-      it.pass(1.3);
-      it.holdNoMore();
-      it.first.start(file -> file.append("new!").fsync().truncate(6).fsync());
-      it.pass(0.5);
+      delayReportOf(it, "old");
+      it.first.run(file -> file.append("new").fsync());
+      it.cutPower();
+      it.restorePower();
+      it.pass(5);
       it.deliver();
-      assertThat(it.first.await()).isEqualTo(ErrorCode.OK);
+      it.first.mount.host().crash();
+      it.holdNoMore();
+      it.loseMaster(1);
+      it.pass(15);
 
       assertThat(it.second.content()).isEqualTo("oldnew");
+    }
+  }
+
+  @Test
+  void oldReportDoesNotReplaceASettledSize() {
+    check(
+        "oldnew",
+        SizeVariant.SHARES_TOKEN,
+        "old",
+        3,
+        it -> {
+          delayReportOf(it, "old");
+          it.first.run(file -> file.append("new").fsync());
+          return deliverToTheNextLockd(it);
+        });
+  }
+
+  @Test
+  void oldReportDoesNotReplaceASizeThatSettlingFoundRight() {
+    check(
+        "",
+        SizeVariant.SKIPS_SAME_SIZE,
+        "...",
+        3,
+        it -> {
+          delayReportOf(it, "old");
+          it.hold(Request::hasSetAttributes);
+          it.first.start(file -> file.truncate(0));
+          it.pass(0.2);
+          return deliverToTheNextLockd(it);
+        });
+  }
+
+  /** The mount has lost its lease before the next lockd begins, which finds no dirty mark. */
+  @Test
+  void lateTruncationIsFencedByTheNextLockd() {
+    check(
+        "confirmed",
+        SizeVariant.NO_FENCE,
+        ".........",
+        3,
+        it -> {
+          it.first.run(file -> file.append("confirmed").fsync());
+          it.pass(2);
+          it.hold(Request::hasTruncateObject);
+          it.first.start(file -> file.truncate(0));
+          it.pass(0.2);
+          return deliverToTheNextLockd(it);
+        });
+  }
+
+  @Test
+  void bytesThatNoMemberGotLeaveNoSize() {
+    check(
+        "",
+        SizeVariant.REPORTS_BUFFERED,
+        "....",
+        3,
+        it -> {
+          it.hold(Request::hasWriteObject);
+          it.first.run(file -> file.append("lost"));
+          it.second.start(file -> {});
+          it.pass(0.5);
+          it.first.mount.host().crash();
+          it.loseMaster(1);
+          it.pass(15);
+          return it.second.content();
+        });
+  }
+
+  /**
+   * An older request is open, too, so the master cannot know that the report was given up (P11).
+   */
+  @Test
+  void reportThatWasGivenUpDoesNotReplaceANewerSize() {
+    check(
+        "oldnew",
+        SizeVariant.FORGETS_REPORT,
+        "old",
+        1,
+        it -> {
+          it.first.run(file -> file.append("old").fsync());
+          it.loseAnswers(Request::hasSetAttributes);
+          it.first.start(file -> file.set(new AttributeChange().mode(0600)));
+          it.holdPastTimeout(Request::hasRefreshInodes);
+          // The lease must not become idle.
+          for (int second = 0; second < 32; second++) {
+            it.pass(1);
+            it.first.content();
+          }
+          it.holdNoMore();
+          it.first.run(file -> file.append("new").fsync());
+          it.pass(10);
+          it.deliver();
+          return it.second.content();
+        });
+  }
+
+  @Test
+  void appendAfterAnUndoneTruncationFails() {
+    check(
+        "WRONG_SIZE: " + OLD,
+        SizeVariant.UNCHECKED_FIRST,
+        "OK: new old content",
+        1,
+        it -> {
+          truncateWithoutSync(it);
+          it.hold(request -> request.hasWriteObject() || request.hasSyncObjects());
+          it.second.start(file -> file.append("new").fsync());
+          restartUnder(it);
+          return it.second.await() + ": " + it.second.content();
+        });
+  }
+
+  @Test
+  void appendThatIsRepeatedAfterAnUndoneTruncationFails() {
+    check(
+        "WRONG_SIZE: 15",
+        SizeVariant.UNCHECKED_REPEAT,
+        "OK: 15",
+        1,
+        it -> {
+          truncateWithoutSync(it);
+          it.loseAnswers(Request::hasWriteObject);
+          it.second.run(file -> file.append("new"));
+          restartUnder(it);
+          it.second.start(file -> file.fsync());
+          return it.second.await() + ": " + it.second.content().length();
+        });
+  }
+
+  @Test
+  void fileIsSettledAfterARestartThoughItsHolderWroteNothing() {
+    check(
+        "OK: " + OLD,
+        SizeVariant.TRUSTS_HOLDER,
+        "WRONG_SIZE: ",
+        1,
+        it -> {
+          restartUnderAHolder(it);
+          it.deliver();
+          return readAndAppend(it);
+        });
+  }
+
+  @Test
+  void theNextLockdSettlesItToo() {
+    check(
+        "OK: " + OLD,
+        SizeVariant.TRUSTS_REPORTED,
+        "WRONG_SIZE: ",
+        1,
+        it -> {
+          restartUnderAHolder(it);
+          it.loseMaster(0.5);
+          it.pass(3);
+          it.deliver();
+          return readAndAppend(it);
+        });
+  }
+
+  private static String readAndAppend(SizeCase it) {
+    String found = it.first.content();
+    it.second.start(file -> file.append("!").fsync());
+    return it.second.await() + ": " + found;
+  }
+
+  /** The second mount keeps the exclusive lease until the delayed requests arrive. */
+  private static void restartUnderAHolder(SizeCase it) {
+    truncateWithoutSync(it);
+    it.hold(request -> request.hasSetAttributes() || request.hasSyncObjects());
+    it.second.start(file -> file.set(new AttributeChange().mode(04755)));
+    restartUnder(it);
+    it.pass(2);
+  }
+
+  @ParameterizedTest(name = "{0} replicas")
+  @ValueSource(ints = {1, 3})
+  void programThatHasSyncedSurvivesARestartOfAllMembers(int replicas) {
+    try (SizeCase it = new SizeCase(1, replicas, Variants.production())) {
+      it.second.run(file -> file.append("a").fsync());
+      appendThroughARestart(it, "b"); // over the dirty mark of another mount
+      appendThroughARestart(it, "c"); // over its own mark
+      it.pass(15);
+      appendThroughARestart(it, "d"); // without a mark or a lease
+      it.first.run(file -> file.append("e").fsync());
+      it.cutPower();
+      it.loseMaster(1);
+      it.restorePower();
+      it.first.run(file -> file.append("f!").fsync().truncate(6).fsync());
+
+      assertThat(it.second.content()).isEqualTo("abcdef");
+    }
+  }
+
+  private static void appendThroughARestart(SizeCase it, String text) {
+    it.cutPower();
+    it.first.start(file -> file.append(text).fsync());
+    it.pass(1);
+    it.restorePower();
+    assertThat(it.first.await()).isEqualTo(ErrorCode.OK);
+  }
+
+  private static void delayReportOf(SizeCase it, String text) {
+    it.first.run(file -> file.append(text).fsync());
+    it.hold(Request::hasRefreshInodes);
+    it.pass(1.3);
+  }
+
+  private static String deliverToTheNextLockd(SizeCase it) {
+    it.loseMaster(12);
+    it.pass(5);
+    it.deliver();
+    it.pass(1);
+    return it.second.content();
+  }
+
+  private static void truncateWithoutSync(SizeCase it) {
+    it.first.run(file -> file.append(OLD).fsync());
+    it.pass(3);
+    it.hold(Request::hasSyncObjects);
+    it.first.run(file -> file.truncate(0));
+  }
+
+  private static void restartUnder(SizeCase it) {
+    it.pass(0.5);
+    it.cutPower();
+    it.holdNoMore();
+    it.restorePower();
+  }
+
+  /** Finds a seed with which the mutant goes wrong. Production must be right with that seed. */
+  private static <T> void check(
+      T right, SizeVariant mutant, T wrong, int replicas, Function<SizeCase, T> order) {
+    for (int seed = 1; seed <= SEEDS_MAX; seed++) {
+      if (run(seed, replicas, mutant, order).equals(wrong)) {
+        assertThat(run(seed, replicas, SizeVariant.LOCKSTEP, order)).isEqualTo(right);
+        return;
+      }
+    }
+    throw new AssertionError(mutant + " survives " + SEEDS_MAX + " seeds");
+  }
+
+  private static <T> T run(
+      long seed, int replicas, SizeVariant variant, Function<SizeCase, T> order) {
+    try (SizeCase it = new SizeCase(seed, replicas, PlantedSizeRules.variants(variant.rules()))) {
+      return order.apply(it);
     }
   }
 }

@@ -1,6 +1,7 @@
 package io.lockstep.storage.marks;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.SizeRules;
 import io.lockstep.core.Token;
 import io.lockstep.storage.marks.Decision.Admit;
 import io.lockstep.storage.marks.Decision.Refuse;
@@ -24,6 +25,11 @@ public class MarkRules {
   public static final MarkRules DEFAULT = new MarkRules();
 
   protected MarkRules() {}
+
+  /** The decisions about sizes (I15). */
+  public SizeRules sizes() {
+    return SizeRules.PRODUCTION;
+  }
 
   /** As the other {@code onWrite}, for a change that may touch any byte. */
   public final Decision onWrite(ObjectMarks marks, WriteContext context, boolean data) {

@@ -4,6 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskOperation;
+import io.lockstep.storage.server.disk.EpochBarrier;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.BatchReply;
 import io.lockstep.storage.server.objects.Changes;
@@ -137,7 +138,7 @@ final class RequestDispatch {
       case SETTLE_OBJECT -> settle(r.getSettleObject(), call.replica().set, call);
       case CLONE_OBJECT ->
           settle(r.getCloneObject().getCopy(), r.getCloneObject().getFromSet(), call);
-      case LIST_MARKS -> listMarks(r.getListMarks(), call);
+      case LIST_MARKS -> fenceAndList(r.getListMarks(), call);
       case LIST_OBJECTS -> listObjects(r.getListObjects(), call);
       case LIST_SHARED_BLOCKS ->
           page(call, reply -> reply.setListSharedBlocks(listings.shared(r.getListSharedBlocks())));
@@ -242,6 +243,16 @@ final class RequestDispatch {
               Convert.token(request.getToken()),
               gather));
     }
+  }
+
+  /** Each change of an older term is either refused, or has its mark in the listing (P5). */
+  private void fenceAndList(ListMarks request, Call call) {
+    if (request.getTerm() == 0 || call.responder().peer().role() != Role.MASTER) {
+      listMarks(request, call);
+      return;
+    }
+    call.replica().sweptTerm.accumulateAndGet(request.getTerm(), Math::max);
+    EpochBarrier.run(context, disk -> {}, () -> listMarks(request, call));
   }
 
   private void listMarks(ListMarks request, Call call) {

@@ -2,10 +2,10 @@ package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
+import io.lockstep.core.SizeRules;
 import io.lockstep.core.Token;
 import io.lockstep.lockd.server.Lockd;
 import io.lockstep.metadata.namespace.Namespace;
@@ -32,9 +32,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Settles objects after unclean ends (P1): one object when lockd asks for it, all dirty objects of
- * a closed set, and dirty objects that no lease covers. An object that takes long, or fails, holds
- * up only itself: lockd withholds it, and the others go on.
+ * Settles the files that lockd names, each under a token of its own (P1). After a restart of all
+ * members, a change of lockd or the death of a mount, it finds the dirty files and passes them to
+ * lockd, which then names them. So a file that takes long, or fails, holds up only itself.
  *
  * <p>Confined to the master agent.
  */
@@ -47,21 +47,15 @@ public final class MasterSettler {
 
   private static final long RETRY_MAX_NS = TimeUnit.SECONDS.toNanos(5);
 
-  /** How long a new lockd, or a closed set, waits for dirty objects. */
-  private static final long WAIT_NS = TimeUnit.SECONDS.toNanos(1);
-
-  /** The same for later sweeps, which hold up nobody. */
-  private static final long LATER_WAIT_NS = TimeUnit.SECONDS.toNanos(10);
+  /** How long a new lockd waits for the members of a set to list their dirty objects. */
+  private static final long FIRST_SWEEP_NS = TimeUnit.SECONDS.toNanos(2);
 
   /** Between two tries to fetch a missing object. */
   private static final long FETCH_NS = TimeUnit.SECONDS.toNanos(30);
 
-  /** Since when a closed set has been settling at this epoch. */
-  private record Closed(long epoch, long sinceNs) {}
-
   private final MasterContext ports;
   private final Lockd lockd;
-  private final Map<Long, Closed> closed = new HashMap<>();
+  private final SizeRules rules;
   private final Map<Long, Long> fetchedNs = new HashMap<>();
   private final Namespace namespace;
   private final ArrayDeque<Runnable> waiting = new ArrayDeque<>();
@@ -76,7 +70,9 @@ public final class MasterSettler {
   /**
    * @param patienceNs how long a new leader waits before it reports members as failed
    */
-  public MasterSettler(MasterContext ports, Namespace namespace, Lockd lockd, long patienceNs) {
+  public MasterSettler(
+      MasterContext ports, Namespace namespace, Lockd lockd, SizeRules rules, long patienceNs) {
+    this.rules = rules;
     this.lockd = lockd;
     this.ports = ports;
     this.namespace = namespace;
@@ -87,10 +83,9 @@ public final class MasterSettler {
   public void begin() {
     beginNs = ports.nowNs();
     swept = false;
-    closed.clear();
   }
 
-  /** Connects the replica sets, which call {@link #settleAll} for closed sets. */
+  /** Connects the replica sets, which call {@link #holdBackDirty} for closed sets. */
   public void wire(ReplicaSets sets) {
     board = sets;
   }
@@ -160,8 +155,7 @@ public final class MasterSettler {
       } else if (!config.open()) {
         retry(ErrorCode.SET_CLOSED, RETRY_NS);
       } else {
-        new Try(config, inode, result -> onResult(config, result))
-            .enqueue(config.writers(), token, this::isInTime);
+        new Try(config, inode, result -> onResult(config, result)).enqueue(token, this::isInTime);
       }
     }
 
@@ -212,14 +206,14 @@ public final class MasterSettler {
       this.then = then;
     }
 
-    void enqueue(List<Member> members, Token token, BooleanSupplier wanted) {
+    void enqueue(Token token, BooleanSupplier wanted) {
       Runnable refuse =
           () ->
               then.accept(new ObjectSettling.Result(ErrorCode.BUSY, null, "too many objects wait"));
       Runnable start =
           () -> {
             if (wanted.getAsBoolean()) {
-              new ObjectSettling(ports, namespace, config, members, inode, token, this).start();
+              new ObjectSettling(ports, namespace, rules, config, inode, token, this).start();
             } else {
               ports.enter(this::maybeLeave);
               refuse.run();
@@ -245,11 +239,6 @@ public final class MasterSettler {
       }
       leftBytes = nowLeftBytes;
       maybeLeave();
-    }
-
-    @Override
-    public boolean isEpochCurrent() {
-      return isCurrent(config);
     }
 
     /** Mounts may have cached the old size (P14). Settling does not wait for a silent one. */
@@ -289,82 +278,65 @@ public final class MasterSettler {
   }
 
   /**
-   * Settles every object of a closed set that is dirty on one of {@code members} (P3).
+   * Passes the files of a closed set that are dirty on one of {@code members} to lockd (P3).
    *
-   * @param then gets true if the set may open: each object is settled, or no session can use it
+   * @param then gets true if the set may open
    */
-  public void settleAll(SetConfig config, List<Member> members, Consumer<Boolean> then) {
+  public void holdBackDirty(SetConfig config, List<Member> members, Consumer<Boolean> then) {
     listDirty(
         config,
         members,
         listed -> {
-          if (listed.failed() != null) {
+          if (listed.failed() == null) {
+            holdBack(config.set(), listed.inodes(), then);
+          } else {
             then.accept(false);
-            return;
           }
-          listed.inodes().removeIf(this::isHalfCopy);
-          info(
-              String.format(
-                  "set %d: %d objects to settle before it opens",
-                  config.set(), listed.inodes().size()));
-          SettleRound round =
-              new SettleRound(
-                  ports, WAIT_NS, (left, taken) -> holdBackClosed(config, left, taken), then);
-          round.start(
-              listed.inodes(),
-              (inode, done) ->
-                  new Try(config, inode, result -> done.accept(result.code().isOk()))
-                      .enqueue(members, Token.NONE, () -> isCurrent(config)));
         });
   }
 
-  private boolean isCurrent(SetConfig config) {
-    return board.epoch(config.set()) == config.epoch();
-  }
-
-  /** Mounts that hold these files keep their leases for a while: settling may end before. */
-  private void holdBackClosed(SetConfig config, List<Long> inodes, Consumer<Boolean> then) {
-    // An older daemon would let a late post-op clear the marks of an unsettled object.
-    if (ports.level() < FeatureLevel.SECOND || !isCurrent(config)) {
-      then.accept(false);
+  private void holdBack(long set, Set<Long> dirty, Consumer<Boolean> then) {
+    dirty.removeIf(this::isHalfCopy);
+    if (dirty.isEmpty()) {
+      then.accept(true);
       return;
     }
-    Closed since =
-        closed.merge(
-            config.set(),
-            new Closed(config.epoch(), ports.nowNs()),
-            (known, now) -> known.epoch() == now.epoch() ? known : now);
-    boolean force = ports.nowNs() - since.sinceNs() >= ports.times().operationNs() / 2;
-    lockd.holdBack(config.set(), inodes, force, code -> then.accept(code.isOk()));
+    info("set " + set + ": " + dirty.size() + " dirty files are to be settled");
+    Consumer<ErrorCode> onAnswer =
+        code -> {
+          if (code == ErrorCode.IN_GRACE) {
+            ports.after(RETRY_NS, () -> holdBack(set, dirty, then));
+          } else {
+            then.accept(code.isOk() || code == ErrorCode.CONFLICT);
+          }
+        };
+    lockd.holdBack(set, dirty, false, code -> ports.enter(() -> onAnswer.accept(code)));
   }
 
   /**
-   * Settles every dirty object that no lease covers, or has lockd withhold it.
+   * Fences the changes of earlier terms, and passes every dirty file that no lease covers to lockd
+   * (P5).
    *
    * @param then gets the sets that could not be examined in time
    */
-  public void settleOrphans(
-      Set<Long> leased, Token seal, long deadlineNs, Consumer<Set<Long>> then) {
-    Sweep sweep = new Sweep(leased, seal, swept ? LATER_WAIT_NS : WAIT_NS, then);
+  public void sweep(Set<Long> leased, long term, long deadlineNs, Consumer<Set<Long>> then) {
     // lockd grants nothing before the end of its first sweep.
-    sweep.start(swept ? deadlineNs - ports.nowNs() : 2 * WAIT_NS);
+    new Sweep(leased, term, then).start(swept ? deadlineNs - ports.nowNs() : FIRST_SWEEP_NS);
     swept = true;
   }
 
   /** One sweep over all sets at once. Confined to the master agent. */
   private final class Sweep {
     private final Set<Long> leased;
-    private final Token seal;
-    private final long waitNs;
+    private final long term;
     private final Consumer<Set<Long>> then;
     private final Set<Long> awaited = new TreeSet<>();
     private final Set<Long> unswept = new TreeSet<>();
     private Agent.Timer timer;
 
-    Sweep(Set<Long> leased, Token seal, long waitNs, Consumer<Set<Long>> then) {
+    Sweep(Set<Long> leased, long term, Consumer<Set<Long>> then) {
       this.leased = leased;
-      this.seal = seal;
-      this.waitNs = waitNs;
+      this.term = term;
       this.then = then;
     }
 
@@ -382,9 +354,9 @@ public final class MasterSettler {
     private void list(long set) {
       SetConfig config = board.config(set);
       if (config != null && config.open()) {
-        listDirty(config, config.writers(), listed -> onListed(config, listed));
+        listDirty(config, config.writers(), term, listed -> onListed(config, listed));
       } else {
-        // A closed set is settled before it opens.
+
         end(set, config == null);
       }
     }
@@ -397,7 +369,7 @@ public final class MasterSettler {
       }
       if (failed == null) {
         listed.inodes().removeAll(leased);
-        settle(set, listed.inodes());
+        holdBack(set, listed.inodes(), held -> end(set, held));
       } else if (config.readers().size() == 1 && failed.mode() == MemberMode.RW) {
         // The last member in step failed, so this set cannot be read or written. It closes when
         // that member starts again.
@@ -405,32 +377,6 @@ public final class MasterSettler {
       } else {
         blame(config, failed, listed.code(), reply -> ports.after(RETRY_NS, () -> list(set)));
       }
-    }
-
-    /** A lease that was granted meanwhile is no obstacle: its holder will clear the mark. */
-    private void settle(long set, Set<Long> dirty) {
-      if (!dirty.isEmpty()) {
-        LOG.info("set {}: {} objects with marks of ended leases to settle", set, dirty.size());
-      }
-      long deadlineNs = ports.nowNs() + waitNs;
-      SettleRound.Step<List<Long>> holdBack =
-          (left, taken) ->
-              lockd.holdBack(
-                  set,
-                  left,
-                  false,
-                  code -> taken.accept(code.isOk() || code == ErrorCode.CONFLICT));
-      SettleRound.Step<Long> settle =
-          (inode, done) ->
-              settleInode(
-                  inode,
-                  set,
-                  seal,
-                  deadlineNs,
-                  reply ->
-                      done.accept(
-                          Replies.isOk(reply) || Replies.code(reply) == ErrorCode.STALE_TOKEN));
-      new SettleRound(ports, waitNs, holdBack, complete -> end(set, complete)).start(dirty, settle);
     }
 
     private void end(long set, boolean complete) {
@@ -468,6 +414,13 @@ public final class MasterSettler {
   public record Listed(Set<Long> inodes, Member failed, ErrorCode code) {}
 
   public void listDirty(SetConfig config, List<Member> members, Consumer<Listed> then) {
+    listDirty(config, members, 0, then);
+  }
+
+  /**
+   * @param term the members first fence older ones; 0 = none
+   */
+  private void listDirty(SetConfig config, List<Member> members, long term, Consumer<Listed> then) {
     Set<Long> dirty = new TreeSet<>();
     int[] left = {members.size()};
     Listed[] failure = {null};
@@ -475,6 +428,7 @@ public final class MasterSettler {
       listDirty(
           config,
           member,
+          term,
           0,
           dirty,
           code -> {
@@ -493,13 +447,19 @@ public final class MasterSettler {
   }
 
   private void listDirty(
-      SetConfig config, Member member, long cursor, Set<Long> dirty, Consumer<ErrorCode> then) {
+      SetConfig config,
+      Member member,
+      long term,
+      long cursor,
+      Set<Long> dirty,
+      Consumer<ErrorCode> then) {
     Request request =
         Request.newBuilder()
             .setListMarks(
                 ListMarks.newBuilder()
                     .setSet(config.set())
                     .setEpoch(config.epoch())
+                    .setTerm(term)
                     .setCursor(cursor)
                     .setEntriesMax(MARKS_PER_PAGE))
             .build();
@@ -528,7 +488,7 @@ public final class MasterSettler {
             then.accept(ErrorCode.OK);
           } else {
             long last = marks.getObjects(marks.getObjectsCount() - 1).getInode();
-            listDirty(config, member, last, dirty, then);
+            listDirty(config, member, term, last, dirty, then);
           }
         });
   }

@@ -5,6 +5,7 @@ import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
+import io.lockstep.core.SizeRules;
 import io.lockstep.core.Token;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.server.context.MasterContext;
@@ -21,7 +22,6 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SealObject;
 import io.lockstep.wire.message.SettleObject;
-import io.lockstep.wire.message.StatObject;
 import io.lockstep.wire.message.SyncObjects;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -30,12 +30,14 @@ import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Tries once to make the copies of one object equal after an unclean end (P1), at one epoch:
  *
  * <pre>
- * seal (or only look, if the set is closed) -> no member dirty, no RW member half repaired: done
+ * seal -> no member dirty, RW copies whole and of one length: that length to the master, done
  *   -> if all RW copies are half repaired: keep one of them as it is
  *   -> the other members copy from the newest -> sync the newest -> size to the master
  *   -> pending marks for the absent members -> clear the dirty marks
@@ -50,6 +52,8 @@ import java.util.concurrent.TimeUnit;
  * <p>Confined to the master agent.
  */
 final class ObjectSettling {
+  private static final Logger LOG = LoggerFactory.getLogger(ObjectSettling.class);
+
   /** A member that copies must get further within the time of this many calls. */
   private static final int PULL_CALLS = 15;
 
@@ -59,9 +63,6 @@ final class ObjectSettling {
   interface Listener {
     /** The members are still copying. The slowest has so many bytes left to compare. */
     void onProgress(long leftBytes);
-
-    /** Whether the set is still at the epoch of this try. */
-    boolean isEpochCurrent();
 
     /** The log has another size or time for the file. */
     void onRefreshed();
@@ -86,37 +87,37 @@ final class ObjectSettling {
   private final List<Member> members;
   private final List<Member> missing = new ArrayList<>();
   private final long inode;
-  private final boolean seal;
+  private final Token token;
+  private final SizeRules rules;
   private final Listener then;
   private final Map<Integer, ObjectState> states = new TreeMap<>();
-  private Token token;
+
   private long leftBytes = Long.MAX_VALUE;
   private long advancedNs;
 
   /**
-   * @param members that take part, RW ones among them
-   * @param token to seal with; NONE = nobody can write, so the newest token of the members is used
+   * @param token to seal with
    */
   ObjectSettling(
       MasterContext ports,
       Namespace namespace,
+      SizeRules rules,
       SetConfig config,
-      List<Member> members,
       long inode,
       Token token,
       Listener then) {
     this.ports = ports;
     this.namespace = namespace;
     this.config = config;
-    this.members = new ArrayList<>(members);
+    this.members = new ArrayList<>(config.writers());
     this.inode = inode;
     this.token = token;
-    this.seal = !token.equals(Token.NONE);
+    this.rules = rules;
     this.then = then;
   }
 
   void start() {
-    Request request = seal ? sealRequest() : statRequest();
+    Request request = sealRequest();
     ports.askAll(members, member -> request, ports.times().memberCallNs(), this::onStates);
   }
 
@@ -128,13 +129,6 @@ final class ObjectSettling {
                 .setEpoch(config.epoch())
                 .setInode(inode)
                 .setToken(Convert.message(token)))
-        .build();
-  }
-
-  private Request statRequest() {
-    return Request.newBuilder()
-        .setStatObject(
-            StatObject.newBuilder().setSet(config.set()).setInode(inode).setSettling(true))
         .build();
   }
 
@@ -154,16 +148,18 @@ final class ObjectSettling {
       return;
     }
     missing.forEach(member -> states.remove(member.id()));
-    if (members.stream().allMatch(this::isSettled)) {
-      onClean();
+    List<ObjectState> copies =
+        members.stream()
+            .filter(member -> member.mode() == MemberMode.RW)
+            .map(member -> states.get(member.id()))
+            .filter(state -> !state.getDamaged())
+            .toList();
+    if (members.stream().allMatch(this::isSettled)
+        && copies.stream().mapToLong(ObjectState::getSize).distinct().count() <= 1) {
+      copies.stream()
+          .findFirst()
+          .ifPresentOrElse(copy -> refresh(copy, false, this::onEqual), this::onEqual);
       return;
-    }
-    if (!seal) {
-      token =
-          states.values().stream()
-              .map(state -> Convert.token(state.getNewestToken()))
-              .max(Comparator.naturalOrder())
-              .orElse(Token.NONE);
     }
     Member source = source();
     if (states.get(source.id()).getHalfRepaired()) {
@@ -197,7 +193,7 @@ final class ObjectSettling {
   /** The source changes again only after a newer seal or epoch, and either one ends the fetch. */
   private void onEqual() {
     List<Member> sources = members.stream().filter(each -> each.mode() == MemberMode.RW).toList();
-    if (seal && !missing.isEmpty()) {
+    if (!missing.isEmpty()) {
       // One of them may have a bad block, so each try picks one by chance.
       int turn = Long.hashCode(ports.nowNs() / 1000);
       Request fetch = settleRequest(sources.get(Math.floorMod(turn, sources.size())), REPORT_MS);
@@ -253,38 +249,16 @@ final class ObjectSettling {
   }
 
   /**
-   * Ends a try that found no dirty mark. The master may still have an old size, because marks also
-   * go when each member in turn was healed from another. So after a lease, if the RW members agree
-   * on another size, the master takes size and time from them.
-   */
-  private void onClean() {
-    List<ObjectState> readers =
-        members.stream()
-            .filter(member -> member.mode() == MemberMode.RW)
-            .map(member -> states.get(member.id()))
-            .toList();
-    boolean equal =
-        !readers.isEmpty()
-            && readers.stream().allMatch(ObjectState::getExists)
-            && readers.stream().mapToLong(ObjectState::getSize).distinct().count() == 1;
-    Attributes known = ports.read(state -> namespace.attributes(state, inode));
-    if (seal && equal && known != null && known.getSize() != readers.get(0).getSize()) {
-      refresh(readers.get(0), this::onEqual);
-    } else {
-      // The master keeps its times: an application may have set them, and members know only writes.
-      onEqual();
-    }
-  }
-
-  /**
-   * Chooses the RW member that the others copy from: a complete copy before a half repaired one,
-   * then the shortest copy on a full disk, then the newest dirty mark, then the longest copy.
+   * Chooses the RW member that the others copy from: a complete copy before a half repaired or
+   * damaged one, then the shortest copy on a full disk, then the newest dirty mark, then the
+   * longest copy.
    */
   private Member source() {
     return members.stream()
         .filter(member -> member.mode() == MemberMode.RW)
         .max(
             Comparator.comparing((Member m) -> !states.get(m.id()).getHalfRepaired())
+                .thenComparing(member -> !states.get(member.id()).getDamaged())
                 .thenComparingLong(this::tightness)
                 .thenComparing(this::dirtyToken)
                 .thenComparingLong(member -> states.get(member.id()).getDirtyCycle())
@@ -379,20 +353,15 @@ final class ObjectSettling {
           new Result(ErrorCode.ofNumber(code), source, name(source) + " cannot sync its copy"));
       return;
     }
-    refresh(states.get(source.id()), this::standForAbsent);
+    refresh(states.get(source.id()), true, this::standForAbsent);
   }
 
   /**
-   * Updates the master's size if the settled copy has another. The time of the last write counts
+   * Gives the master the length of the settled copy as the size. The time of the last write counts
    * only if the master knows of no later write, and no application chose another one. The latter is
    * decided in the log, because a mount may report its choice meanwhile.
    */
-  private void refresh(ObjectState settled, Runnable next) {
-    if (!seal && !then.isEpochCurrent()) {
-      // The set may be open again, and a writer may have sent a newer size under the same token.
-      then.onEnded(new Result(ErrorCode.STALE_EPOCH, null, "the set has a newer epoch"));
-      return;
-    }
+  private void refresh(ObjectState settled, boolean wasDirty, Runnable next) {
     Attributes now = ports.read(state -> namespace.attributes(state, inode));
     if (now == null) {
       // The inode was deleted meanwhile. Its object will be deleted, too.
@@ -402,20 +371,27 @@ final class ObjectSettling {
     // A chmod or rename raises the ctime alone, and an application may choose a future mtime.
     long knownNs = Math.min(Convert.nanos(now.getMtime()), Convert.nanos(now.getCtime()));
     boolean newer = settled.hasMtime() && Convert.nanos(settled.getMtime()) > knownNs;
-    if (now.getSize() == settled.getSize() && !newer) {
+    if (!rules.logsSettledSize(wasDirty, now.getSize(), settled.getSize())) {
       next.run();
       return;
     }
+    if (!wasDirty) {
+      LOG.warn(
+          "inode {} had the wrong size {}: its replicas have {} bytes, which is its size now",
+          inode,
+          now.getSize(),
+          settled.getSize());
+    }
+    Token writer = members.stream().map(this::dirtyToken).max(Token::compareTo).orElseThrow();
     RefreshInodes.Update.Builder update =
         RefreshInodes.Update.newBuilder()
             .setInode(inode)
-            .setToken(Convert.message(token))
+            .setToken(Convert.message(rules.settlingToken(token, writer)))
             .setSize(settled.getSize());
     if (settled.hasAllocated()) {
       update.setAllocated(settled.getAllocated());
     }
     if (newer) {
-      Token writer = members.stream().map(this::dirtyToken).max(Token::compareTo).orElseThrow();
       update.setMtime(settled.getMtime()).setCtime(settled.getMtime());
       update.setCopyWrittenUnder(Convert.message(writer));
     }

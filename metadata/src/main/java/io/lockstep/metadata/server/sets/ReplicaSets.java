@@ -41,7 +41,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs the {@link ReplicaSetController} of each replica set, and carries out what it decides.
- * Confined to the master agent, but for {@link #epoch}.
+ * Confined to the master agent, but for {@link #epoch} and {@link #reopenedEpoch}.
  */
 public final class ReplicaSets {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaSets.class);
@@ -50,7 +50,7 @@ public final class ReplicaSets {
 
   private record Kept(ReplicaSetController keeper, long volume) {}
 
-  /** Settles every dirty object of a closed set; true if all of them are settled. */
+  /** Has lockd settle every dirty file of a closed set; true if the set may open. */
   public interface SettleAll {
     void settle(SetConfig config, List<Member> members, Consumer<Boolean> then);
   }
@@ -68,7 +68,7 @@ public final class ReplicaSets {
   private final Map<UUID, Set<Long>> byDaemon = new HashMap<>();
   private final Map<Long, List<Long>> byVolume = new HashMap<>();
   private final Map<Long, Consumer<Reply>> tickets = new HashMap<>();
-  private final ConcurrentHashMap<Long, Long> epochs = new ConcurrentHashMap<>();
+  private final ConcurrentHashMap<Long, SetConfig> logged = new ConcurrentHashMap<>();
   private long lastTicket;
   private long lastTickNs;
 
@@ -95,7 +95,7 @@ public final class ReplicaSets {
     sets.clear();
     byDaemon.clear();
     byVolume.clear();
-    epochs.clear();
+    logged.clear();
     tickets.values().forEach(ticket -> ticket.accept(notLeading()));
     tickets.clear();
     records.forEach(this::add);
@@ -113,7 +113,7 @@ public final class ReplicaSets {
       ReplicaSetController keeper =
           new ReplicaSetController(config, keeping.times(), keeping.rules(), nowNs);
       sets.put(config.set(), new Kept(keeper, record.getVolume()));
-      epochs.put(config.set(), config.epoch());
+      logged.put(config.set(), config);
       byVolume.computeIfAbsent(record.getVolume(), volume -> new ArrayList<>()).add(config.set());
       index(config);
       for (Member member : config.members()) {
@@ -129,7 +129,7 @@ public final class ReplicaSets {
 
   public void remove(long set) {
     Kept kept = sets.remove(set);
-    epochs.remove(set);
+    logged.remove(set);
     if (kept != null) {
       unindex(kept.keeper().config());
       byVolume.get(kept.volume()).remove(Long.valueOf(set));
@@ -173,7 +173,14 @@ public final class ReplicaSets {
 
   /** The newest epoch of a set, 0 if it is not known. Called on any thread. */
   public long epoch(long set) {
-    return epochs.getOrDefault(set, 0L);
+    SetConfig config = logged.get(set);
+    return config == null ? 0 : config.epoch();
+  }
+
+  /** The same for {@link SetConfig#reopenedEpoch}. */
+  public long reopenedEpoch(long set) {
+    SetConfig config = logged.get(set);
+    return config == null ? 0 : config.reopenedEpoch();
   }
 
   /**
@@ -225,9 +232,10 @@ public final class ReplicaSets {
     Kept kept = sets.get(config.set());
     if (kept != null) {
       LOG.info("set {} epoch {}: {}", config.set(), config.epoch(), describe(config));
-      epochs.merge(config.set(), config.epoch(), Math::max);
+
       unindex(kept.keeper().config());
       List<SetEffect> effects = kept.keeper().onLogged(config, ports.nowNs());
+      logged.put(config.set(), kept.keeper().config());
       index(kept.keeper().config());
       run(config.set(), effects);
     }

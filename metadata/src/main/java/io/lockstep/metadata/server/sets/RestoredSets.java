@@ -51,12 +51,13 @@ import org.slf4j.LoggerFactory;
  * <pre>
  * closed at epoch 0 -> ask the members for the newest configuration: it says who was in step
  *   -> closed at an epoch above all others -> compare all objects with the names
- *   -> settle what is dirty, as after a restart of all members -> open
+ *   -> hold back what is dirty, as after a restart of all members -> open
  * </pre>
  *
  * <p>Sets may have been added or moved since the backup. Heartbeats show where they are (P22).
  *
- * <p>Each step can be repeated. A set that was not restored is only settled. Nothing is deleted.
+ * <p>Each step can be repeated. A set that was not restored takes only the last one. Nothing is
+ * deleted.
  *
  * <p>Confined to the master agent.
  */
@@ -92,7 +93,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
   private final Map<Long, Map<UUID, Report>> reports = new HashMap<>();
 
   /**
-   * @param settler settles the dirty objects of any closed set
+   * @param settler has the dirty files of any closed set settled
    * @param gatherNs how long the members that the backup names have to answer
    */
   public RestoredSets(

@@ -105,6 +105,12 @@ public final class Replica {
   /** The objects whose heal keeps failing. Used by the control agent only. */
   public final Stalls stalls = new Stalls();
 
+  /**
+   * The term of the newest lockd that has listed the marks (P5). It need not be durable: the next
+   * run takes changes only at a new epoch.
+   */
+  public final AtomicLong sweptTerm = new AtomicLong();
+
   private volatile View view;
   private volatile long unbrokenEpoch;
   private volatile String note = "";
@@ -208,8 +214,8 @@ public final class Replica {
   }
 
   /**
-   * Checks that this member may sync data or set marks. In a closed set, only the master asks for
-   * that, to settle (P3).
+   * Checks that this member may sync data or set marks. In a closed set, only a master of version
+   * 0.2 or older asks for that.
    */
   public View checkSettling(long epoch) throws Outcome {
     View now = checkEpoch(epoch);
@@ -219,7 +225,7 @@ public final class Replica {
   private View checkInStep(long epoch) throws Outcome {
     View now = checkEpoch(epoch);
     if (!now.config().open()) {
-      throw new Outcome(ErrorCode.SET_CLOSED, "the set waits for its members to settle");
+      throw new Outcome(ErrorCode.SET_CLOSED, "the set waits for its members to return");
     }
     if (now.mode() == null) {
       throw new Outcome(ErrorCode.BUSY, "this run of the member is not in step");

@@ -4,6 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.SizeRules;
 import io.lockstep.core.Token;
 import io.lockstep.storage.heal.TakenRanges;
 import io.lockstep.storage.marks.Decision;
@@ -74,6 +75,9 @@ abstract class ChangeOperation extends RequestOperation {
     if (token.equals(Token.NONE)) {
       throw new Outcome(ErrorCode.BAD_REQUEST, "a change needs the token of its lease");
     }
+    if (agent.markRules().sizes().isFenced(context.getTerm(), replica().sweptTerm.get())) {
+      throw new Outcome(ErrorCode.BUSY, "the lockd of term " + context.getTerm() + " has ended");
+    }
     object = object(agent, context.getInode());
     if (!touchesData() && replica().misses(object)) {
       // An absent member has missed no write that this one does not know of (I14).
@@ -137,6 +141,7 @@ abstract class ChangeOperation extends RequestOperation {
     if (object.isDamaged()) {
       throw new Outcome(ErrorCode.CORRUPT, "object " + object.key() + " is damaged");
     }
+    checkSize(agent.markRules().sizes());
     checkInode(agent);
     long needed = bytesNeeded(object);
     if (needed > 0 && !agent.space().tryTake(needed, agent.nowNs())) {
@@ -145,6 +150,32 @@ abstract class ChangeOperation extends RequestOperation {
     if (view.mode() == MemberMode.WO && agent.table().hasTooMuchTaken()) {
       throw new Outcome(
           ErrorCode.IO_ERROR, "too much was written while this member heals: it begins anew");
+    }
+  }
+
+  /**
+   * An append at a wrong size would overwrite bytes, or leave a gap. A WO copy may have any length.
+   */
+  private void checkSize(SizeRules rules) throws Outcome {
+    if (!context.hasSize() || view.mode() != MemberMode.RW) {
+      return;
+    }
+    long length = object.sizeBytes();
+    boolean first = object.marks().newest().isOlderThan(Convert.token(context.getToken()));
+    boolean taken =
+        first
+            ? rules.takesFirstChange(length, context.getSize())
+            : !context.hasSizeAfter()
+                || rules.takesChangeAfterRestart(length, context.getSize(), context.getSizeAfter());
+    if (!taken) {
+      throw new Outcome(
+          ErrorCode.WRONG_SIZE,
+          "object "
+              + object.key()
+              + " has "
+              + length
+              + " bytes, this change expects "
+              + context.getSize());
     }
   }
 

@@ -220,7 +220,10 @@ public final class Reads {
             (code, message) -> {
               if (code.isOk()) {
                 Reply.Builder sealed = state(object).toBuilder();
-                sealed.getObjectStateBuilder().setDiskFull(agent.space().isFull(agent.nowNs()));
+                sealed
+                    .getObjectStateBuilder()
+                    .setDamaged(object.isDamaged())
+                    .setDiskFull(agent.space().isFull(agent.nowNs()));
                 reply(sealed.build());
               } else {
                 onFailed(code, message);
