@@ -320,6 +320,7 @@ public final class ReplicaSetController {
           || member == null
           || report.epoch() != config.epoch()
           || report.incarnation() != member.incarnation()
+          || watch(member).isRestarted(member, nowNs)
           || member.mode() == MemberMode.ERR) {
         reports.remove();
         answer(report.ticket(), ErrorCode.OK, "");
