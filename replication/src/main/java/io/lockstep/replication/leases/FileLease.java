@@ -295,7 +295,7 @@ public final class FileLease implements LeaseChannel.Holder {
 
   /** Takes a lease that came with another answer. Returns false if it cannot be used here. */
   public boolean onRidden(long lease, Mode mode, LeaseGrant grant) {
-    if (!lock.mayRide(lease)) {
+    if (!lock.mayRide(lease) || isBroken(grant.getEpoch())) {
       return false;
     }
     event(
@@ -305,7 +305,6 @@ public final class FileLease implements LeaseChannel.Holder {
           user.onGranted(grant.getAttributes(), token, mode == Mode.EXCLUSIVE);
           return lock.onRidden(lease, mode, token, grant.getEpoch());
         });
-    maybeLetBrokenGo();
     return true;
   }
 

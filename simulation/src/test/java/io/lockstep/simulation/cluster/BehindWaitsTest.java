@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Times;
 import io.lockstep.fs.behind.BehindRules;
+import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request.BodyCase;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -85,5 +86,35 @@ class BehindWaitsTest extends BehindCase {
     applications.on(second, ofSecond);
     pass(1);
     return applications.codes().stream().skip(before).toList();
+  }
+
+  /**
+   * The grant is from before a restart of all members, and the new configuration has overtaken it.
+   */
+  @Test
+  void newFileWhoseLeaseIsBrokenAsksForAnother() {
+    start(BehindRules.PRODUCTION);
+    cluster.storages().forEach(node -> node.kill(true));
+    cluster.storages().forEach(StorageNode::start);
+    pass(5);
+    run(first, () -> directory = makeDelegated(first, "later"));
+    int[] broken = {0};
+    tamperReply =
+        reply -> {
+          if (!reply.hasApplyChanges()) {
+            return reply;
+          }
+          Reply.Builder late = reply.toBuilder();
+          late.getApplyChangesBuilder()
+              .getFileLeasesBuilderList()
+              .forEach(lease -> lease.getGrantBuilder().setEpoch(1));
+          broken[0] += late.getApplyChanges().getFileLeasesCount();
+          return late.build();
+        };
+    run(first, () -> write("new"));
+    pass(1);
+
+    assertThat(broken[0]).isEqualTo(1);
+    run(second, () -> assertThat(read(second, "new")).isEqualTo("new"));
   }
 }
