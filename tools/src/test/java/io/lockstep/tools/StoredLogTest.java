@@ -24,24 +24,26 @@ import org.apache.ratis.server.RaftServerConfigKeys.Log.CorruptionPolicy;
 import org.apache.ratis.server.raftlog.segmented.LogSegment;
 import org.apache.ratis.server.raftlog.segmented.LogSegmentPath;
 import org.apache.ratis.util.SizeInBytes;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * The log of the last release gives, byte for byte, the state that it gave there. Otherwise old and
- * new masters would differ during an upgrade (P19).
+ * The log of a release gives, byte for byte, the state that it gave there. Otherwise old and new
+ * masters would differ during an upgrade (P19).
  */
 class StoredLogTest {
-  private static final String RELEASE = "src/test/releases/2944d894.tar.xz";
 
   /** The key under which the log notes its last entry. */
   private static final String LAST_ENTRY = "8f";
 
   @TempDir Path top;
 
-  @Test
-  void replayGivesTheStoredCheckpoint() throws Exception {
-    assertThat(new ProcessBuilder("tar", "-xf", RELEASE, "-C", top.toString()).start().waitFor())
+  @ParameterizedTest
+  @ValueSource(strings = {"2944d894", "e24f1d5c"})
+  void replayGivesTheStoredCheckpoint(String release) throws Exception {
+    String file = "src/test/releases/" + release + ".tar.xz";
+    assertThat(new ProcessBuilder("tar", "-xf", file, "-C", top.toString()).start().waitFor())
         .isZero();
     Path checkpoint = find(".*/master[^/]*/state/checkpoint-[^/]*").get(0);
     try (RocksKvStore stored = RocksKvStore.open(checkpoint);
@@ -66,7 +68,8 @@ class StoredLogTest {
 
   private NavigableMap<Long, LogEntryProto> entries() throws IOException {
     TreeMap<Long, LogEntryProto> entries = new TreeMap<>();
-    for (Path file : find(".*/master/raft/.*/log_.*")) {
+    // The leader may have deleted the entries before its checkpoint.
+    for (Path file : find(".*/master-3/raft/.*/log_.*")) {
       LogSegment.readSegmentFile(
           file.toFile(),
           LogSegmentPath.matchLogSegment(file).getStartEnd(),

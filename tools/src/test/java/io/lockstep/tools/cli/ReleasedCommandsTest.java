@@ -26,10 +26,11 @@ class ReleasedCommandsTest {
       ro rw allow_other nonempty handover cache=coherent cache=loose writeback=on writeback=off
       names=behind names=sync lease-idle=5 metrics=9400 noexec exec nosuid suid nodev dev noatime
       atime sync dirsync defaults auto noauto nouser nofail _netdev async relatime nostrictatime
-      nolazytime silent loud user users owner group""";
+      nolazytime silent loud user users owner group strictatime sloppy symfollow
+      diratime nodiratime iversion noiversion x-systemd.automount comment=any""";
   private static final String SIMULATE_OPTIONS =
       "--seeds 1 --seed 1 --operations 1 --minutes 1 --faults CUT --all --snapshots --trees"
-          + " --keep-going --trace --help";
+          + " --scans --images --moves --sets --keep-going --trace --help";
 
   static List<String> commands() throws IOException {
     return Files.readAllLines(Path.of("src/test/releases/commands.txt"));
