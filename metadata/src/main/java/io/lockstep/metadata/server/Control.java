@@ -23,6 +23,7 @@ import io.lockstep.metadata.server.sets.MountReports;
 import io.lockstep.metadata.server.sets.Placement;
 import io.lockstep.metadata.server.sets.ReplicaSets;
 import io.lockstep.metadata.server.sets.RestoredSets;
+import io.lockstep.metadata.server.sets.SizeScrub;
 import io.lockstep.metadata.server.sets.Volumes;
 import io.lockstep.metadata.server.snapshots.Clones;
 import io.lockstep.metadata.server.snapshots.Reverts;
@@ -78,6 +79,7 @@ final class Control {
   private final RestoredSets restored;
   private final Reaper reaper;
   private final Placement placement;
+  private final SizeScrub sizes;
   private final Status status;
   private final Upgrades upgrades;
   private final DelegationRecalls delegations;
@@ -121,6 +123,7 @@ final class Control {
     this.restored = parts.restored();
     this.reaper = parts.reaper();
     this.placement = parts.placement();
+    this.sizes = parts.sizes();
     this.status = parts.status();
     this.upgrades = parts.upgrades();
     this.delegations = parts.delegations();
@@ -152,6 +155,7 @@ final class Control {
     board.begin(liveSets(all));
     volumes.begin(all);
     growth.begin();
+    sizes.begin();
     reaper.begin();
     placement.begin();
     snapshots.begin(all);
@@ -200,6 +204,7 @@ final class Control {
             growth.tick();
             reaper.tick();
             placement.tick();
+            sizes.tick();
             tickSnapshots();
             scheduleTick(started);
           }
@@ -224,6 +229,7 @@ final class Control {
       CloneRecords.underWay(ofVolume).forEach(clones::tick);
       if (Reverting.isUnderWay(ofVolume.getRevert())) {
         reverts.tick(volume, ofVolume.getRevert());
+        sizes.onReverting(volume.getSetsList());
       } else {
         scheduler.tick(volume, ofVolume);
       }
@@ -329,10 +335,12 @@ final class Control {
       case LIST_VOLUMES -> responder.reply(status.volumes());
       case GET_VOLUME -> responder.reply(status.volume(request.getGetVolume().getName()));
       case CLUSTER_STATUS ->
-          responder.reply(status.cluster(name.cluster(), name.version(), name.address().get()));
+          responder.reply(
+              status.cluster(name.cluster(), name.version(), name.address().get(), sizes.rows()));
       case RETIRE_DAEMON -> placement.retire(request.getRetireDaemon(), responder::reply);
       case FORGET_DAEMON -> placement.forget(request.getForgetDaemon(), responder::reply);
       case SET_REPAIR -> placement.set(request.getSetRepair(), responder::reply);
+      case SCRUB_SIZES -> sizes.serve(request.getScrubSizes(), responder::reply);
       case LIST_MOVES -> responder.reply(placement.moves());
       case REVOKE_IDENTITY -> lockd.revoke(request.getRevokeIdentity(), responder::reply);
       default ->

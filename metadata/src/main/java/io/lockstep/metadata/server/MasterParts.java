@@ -10,6 +10,7 @@ import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.metadata.server.sets.Placement;
 import io.lockstep.metadata.server.sets.ReplicaSets;
 import io.lockstep.metadata.server.sets.RestoredSets;
+import io.lockstep.metadata.server.sets.SizeScrub;
 import io.lockstep.metadata.server.sets.Volumes;
 import io.lockstep.metadata.server.snapshots.ObjectKeeper;
 
@@ -26,6 +27,7 @@ record MasterParts(
     RestoredSets restored,
     Reaper reaper,
     Placement placement,
+    SizeScrub sizes,
     Status status,
     DelegationRecalls delegations,
     Upgrades upgrades) {}

@@ -69,6 +69,7 @@ final class MasterRequests {
           BodyCase.FORGET_DAEMON,
           BodyCase.LIST_MOVES,
           BodyCase.SET_REPAIR,
+          BodyCase.SCRUB_SIZES,
           BodyCase.REVOKE_IDENTITY);
 
   private MasterRequests() {}

@@ -38,6 +38,7 @@ import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.metadata.server.sets.Placement;
 import io.lockstep.metadata.server.sets.ReplicaSets;
 import io.lockstep.metadata.server.sets.RestoredSets;
+import io.lockstep.metadata.server.sets.SizeScrub;
 import io.lockstep.metadata.server.sets.Volumes;
 import io.lockstep.metadata.server.snapshots.DirtySync;
 import io.lockstep.metadata.server.snapshots.ObjectKeeper;
@@ -253,6 +254,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
     Placement placement = new Placement(ports, daemons, board, keeperRules.placement());
     Volumes volumes = new Volumes(ports, daemons, placement);
     Growth growth = new Growth(ports, keeping, daemons, sessions, board, volumes);
+    SizeScrub sizes = new SizeScrub(ports, namespace, board, daemons, lockd);
     Status status = new Status(ports, namespace, daemons, sessions, openTable, growth);
     upgrades = new Upgrades(ports, raft::otherMasters, peers, build);
     DelegationRecalls delegations = new DelegationRecalls(ports, sessions, growth::hasRoom);
@@ -269,6 +271,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
             restored,
             new Reaper(ports, namespace, openTable, board, daemons, lockd),
             placement,
+            sizes,
             status,
             delegations,
             upgrades);

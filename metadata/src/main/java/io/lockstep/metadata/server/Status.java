@@ -20,6 +20,7 @@ import io.lockstep.wire.message.SessionRow;
 import io.lockstep.wire.message.StatFilesystemReply;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeReply;
+import io.lockstep.wire.message.WrongSizeRow;
 import java.util.List;
 
 /** Answers status commands and statfs(2). Confined to the master agent. */
@@ -51,7 +52,7 @@ final class Status {
     this.growth = growth;
   }
 
-  Reply cluster(long cluster, String version, String leader) {
+  Reply cluster(long cluster, String version, String leader, List<WrongSizeRow> wrongSizes) {
     long nowNs = ports.nowNs();
     Reply reply =
         ports.read(
@@ -69,6 +70,7 @@ final class Status {
                       .addAllDaemons(daemons.rows(nowNs))
                       .addAllForeignDaemons(daemons.foreign().rows(nowNs))
                       .addAllSettleStalls(ports.stalls().rows(nowNs))
+                      .addAllWrongSizes(wrongSizes)
                       .addAllVolumes(volumes.all(state));
               for (SessionRecord session : catalogue.sessions()) {
                 status.addSessions(row(catalogue, session, nowNs));

@@ -9,6 +9,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Shell;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.cluster.KnownWrongSizes;
 import io.lockstep.tools.cluster.RootOwner;
 import io.lockstep.wire.message.BackupRow;
 import io.lockstep.wire.message.ClusterStatusReply;
@@ -105,6 +106,7 @@ public final class BackupRun {
   private Result backUp(Workspace workspace) throws UserError, IOException, Outcome {
     String snapshot = snapshotAt(PrivateMount.place(workspace, job.volume()));
     deleteAbandoned(snapshot);
+    KnownWrongSizes.of(status, job.volume()).maybeWarn("backup", messages.notes());
     Repository repository = new Repository(job.target(), messages);
     List<StoredBackup> before = open(repository);
     long snapshotMs = namedSnapshotMs();

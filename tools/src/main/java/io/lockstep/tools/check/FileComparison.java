@@ -28,6 +28,9 @@ final class FileComparison {
   private final String name;
   private final List<Difference> differences = new ArrayList<>();
   private long end;
+  private int sizeDifferences;
+  private long comparedSize;
+  private boolean sameLengths;
 
   FileComparison(long set, List<MemberView> members, long inode, String name) {
     this.set = set;
@@ -48,14 +51,32 @@ final class FileComparison {
     if (offset == 0) {
       compareSizes(size, answers);
       end = answers.stream().mapToLong(HashObjectReply::getSize).max().orElse(0);
+      comparedSize = size;
+      sameLengths = answers.stream().allMatch(answer -> answer.getSize() == end);
     }
+    sizeDifferences = differences.size();
     compareBlocks(offset, answers);
     return List.copyOf(differences);
+  }
+
+  /** The differences of the last step, without those in size. */
+  List<Difference> inBytes() {
+    return List.copyOf(differences.subList(sizeDifferences, differences.size()));
   }
 
   /** The size of the longest copy at the first step. */
   long end() {
     return end;
+  }
+
+  /** Whether all copies had one length at the first step, and the namespace another size. */
+  boolean hasWrongSize() {
+    return sameLengths && end != comparedSize;
+  }
+
+  /** What the first step has found, if {@link #hasWrongSize}. */
+  WrongSize wrongSize(WrongSize.State state) {
+    return new WrongSize(name, comparedSize, end, state);
   }
 
   private List<HashObjectReply> ask(long offset) throws Outcome {

@@ -24,37 +24,54 @@ import org.slf4j.LoggerFactory;
  * <p>Confined to its caller, but for the session's events, which arrive on the agent of the
  * connection and change nothing.
  */
-public final class LeaseSession implements SharedLeases, AutoCloseable {
+public final class LeaseSession implements SharedLeases, Settling, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(LeaseSession.class);
   private static final long ASK_NS = TimeUnit.SECONDS.toNanos(30);
 
   private final AdminConnection connection;
   private final String volume;
+  private final boolean repairs;
   private boolean open;
   private long lastLease;
 
   public LeaseSession(AdminConnection connection, String volume) {
+    this(connection, volume, false);
+  }
+
+  /**
+   * @param repairs whether {@link #settle} will be called
+   */
+  public LeaseSession(AdminConnection connection, String volume, boolean repairs) {
+    this.repairs = repairs;
     this.connection = connection;
     this.volume = volume;
   }
 
   @Override
   public <T> T under(long inode, long set, Action<T> action) throws Outcome {
+    return under(LeaseMode.SHARED, inode, set, action);
+  }
+
+  /**
+   * Takes the exclusive lease, and ends it unclean. As for any writer, mounts first drop what they
+   * have cached, and snapshots get their copy.
+   */
+  @Override
+  public void settle(long inode, long set) throws Outcome {
+    under(LeaseMode.EXCLUSIVE, inode, set, attributes -> attributes);
+  }
+
+  private <T> T under(LeaseMode mode, long inode, long set, Action<T> action) throws Outcome {
     ensureOpen();
     long lease = ++lastLease;
     AcquireLease acquire =
-        AcquireLease.newBuilder()
-            .setInode(inode)
-            .setLease(lease)
-            .setMode(LeaseMode.SHARED)
-            .setSet(set)
-            .build();
+        AcquireLease.newBuilder().setInode(inode).setLease(lease).setMode(mode).setSet(set).build();
     try {
       Reply granted = connection.ask(Request.newBuilder().setAcquireLease(acquire).build(), ASK_NS);
       return action.run(granted.getLeaseGrant().getAttributes());
     } finally {
       // Also after a refusal or a time-out, because the request may still wait at lockd.
-      release(inode, lease);
+      release(inode, lease, mode == LeaseMode.SHARED);
     }
   }
 
@@ -68,16 +85,16 @@ public final class LeaseSession implements SharedLeases, AutoCloseable {
                   .setVolume(volume)
                   .setPid((int) ProcessHandle.current().pid())
                   .setMountPoint("(volume check)")
-                  .setReadOnly(true)
+                  .setReadOnly(!repairs)
                   .build(),
               ASK_NS);
       open = true;
     }
   }
 
-  private void release(long inode, long lease) {
+  private void release(long inode, long lease, boolean clean) {
     ReleaseLease release =
-        ReleaseLease.newBuilder().setInode(inode).setLease(lease).setClean(true).build();
+        ReleaseLease.newBuilder().setInode(inode).setLease(lease).setClean(clean).build();
     try {
       connection.ask(Request.newBuilder().setReleaseLease(release).build(), ASK_NS);
     } catch (Outcome e) {

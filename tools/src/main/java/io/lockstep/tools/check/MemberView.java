@@ -88,6 +88,18 @@ final class MemberView {
         : named(reply).getObjectState();
   }
 
+  /** Whether its disk has lost, cut or deleted the object, so that the length says nothing. */
+  boolean isDamaged(long inode) throws Outcome {
+    try {
+      return stat(inode).getTombstone();
+    } catch (Outcome e) {
+      if (e.code() != ErrorCode.CORRUPT) {
+        throw e;
+      }
+      return true;
+    }
+  }
+
   ListMarksReply objects(long cursor, int entriesMax) throws Outcome {
     ListObjects list =
         ListObjects.newBuilder().setSet(set).setCursor(cursor).setEntriesMax(entriesMax).build();

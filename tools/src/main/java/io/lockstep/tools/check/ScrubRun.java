@@ -7,8 +7,11 @@ import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.ScrubReplicas;
 import io.lockstep.wire.message.ScrubRow;
+import io.lockstep.wire.message.ScrubSizes;
+import io.lockstep.wire.message.ScrubSizesReply;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRow;
+import io.lockstep.wire.message.WrongSizeRow;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -21,6 +24,9 @@ public final class ScrubRun {
   private static final long ASK_NS = TimeUnit.SECONDS.toNanos(10);
   private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(100);
   private static final int POLLS_PER_MESSAGE = 10;
+  private static final long SIZES_NS = TimeUnit.MINUTES.toNanos(1);
+  private static final int PAGES_PER_MESSAGE = 100;
+  private static final int WRONG_SIZES_MAX = 10;
 
   /**
    * The scrub of one replica. Immutable.
@@ -80,6 +86,28 @@ public final class ScrubRun {
   /** Scrubs all replicas of one daemon. */
   public List<Result> daemon(String name, String address) throws Outcome {
     return run(targets(name, address, 0));
+  }
+
+  /**
+   * Has the leader compare the sizes of a set's files with their objects. Returns the first wrong
+   * ones.
+   */
+  public List<WrongSizeRow> sizes(long set) throws Outcome {
+    List<WrongSizeRow> wrong = new ArrayList<>();
+    ScrubSizes.Builder next = ScrubSizes.newBuilder().setSet(set);
+    int pages = 0;
+    do {
+      ScrubSizesReply page =
+          connection
+              .ask(Request.newBuilder().setScrubSizes(next).build(), SIZES_NS)
+              .getScrubSizes();
+      page.getWrongList().stream().limit(WRONG_SIZES_MAX - wrong.size()).forEach(wrong::add);
+      next.setCursor(page.getCursor());
+      if (++pages % PAGES_PER_MESSAGE == 0) {
+        progress.accept("set " + set + ": comparing sizes, at inode " + page.getCursor());
+      }
+    } while (next.getCursor() != 0 && wrong.size() < WRONG_SIZES_MAX);
+    return wrong;
   }
 
   /** How far a running scrub is, in words. */

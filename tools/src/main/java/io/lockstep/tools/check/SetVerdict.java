@@ -12,6 +12,8 @@ import java.util.List;
  * @param verdict EQUAL, DIFFERENT, or INCOMPLETE if something could not be compared
  * @param differences the differences found
  * @param skipped what could not be compared, each with the reason
+ * @param wrongSizes the files whose copies agree on another length; those that are still wrong are
+ *     among the differences, too
  */
 public record SetVerdict(
     long set,
@@ -20,7 +22,20 @@ public record SetVerdict(
     long bytes,
     Verdict verdict,
     List<Difference> differences,
-    List<String> skipped) {
+    List<String> skipped,
+    List<WrongSize> wrongSizes) {
+
+  /** A verdict without wrong sizes. */
+  public SetVerdict(
+      long set,
+      List<String> members,
+      long files,
+      long bytes,
+      Verdict verdict,
+      List<Difference> differences,
+      List<String> skipped) {
+    this(set, members, files, bytes, verdict, differences, skipped, List.of());
+  }
 
   /** The result in one word. */
   public enum Verdict {

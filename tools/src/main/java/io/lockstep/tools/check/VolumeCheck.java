@@ -56,6 +56,7 @@ public final class VolumeCheck {
   private final SharedLeases leases;
   private final CheckProgress progress;
   private final long strayPauseNs;
+  private @Nullable Settling settling;
 
   public VolumeCheck(AdminConnection connection, SharedLeases leases, CheckProgress progress) {
     this(connection, leases, progress, STRAY_PAUSE_NS);
@@ -71,6 +72,12 @@ public final class VolumeCheck {
     this.connection = connection;
     this.leases = leases;
     this.progress = progress;
+  }
+
+  /** Makes this check repair each size that differs from the length on which all members agree. */
+  public VolumeCheck repairingBy(Settling port) {
+    settling = port;
+    return this;
   }
 
   private interface Step<T> {
@@ -94,7 +101,14 @@ public final class VolumeCheck {
     SetVerdict verdict = first.run();
     SetConfigMessage now = verdict.verdict() == SetVerdict.Verdict.EQUAL ? listed : first.config();
     boolean moved = now.getMembersCount() > 0 && !ids(now).equals(ids(listed));
-    return moved ? new OneSet(now, replicas).run() : verdict;
+    if (!moved) {
+      return verdict;
+    }
+    OneSet second = new OneSet(now, replicas);
+    first.wrongSizes.stream()
+        .filter(each -> each.state() == WrongSize.State.REPAIRED)
+        .forEach(second.wrongSizes::add);
+    return second.run();
   }
 
   private static List<Integer> ids(SetConfigMessage config) {
@@ -116,6 +130,8 @@ public final class VolumeCheck {
     private final List<MemberView> members = new ArrayList<>();
     private final List<Difference> differences = new ArrayList<>();
     private final List<String> skipped = new ArrayList<>();
+    private final List<WrongSize> wrongSizes = new ArrayList<>();
+    private final int membersNeeded;
     private long epoch;
     private long files;
     private long bytes;
@@ -123,6 +139,7 @@ public final class VolumeCheck {
     OneSet(SetConfigMessage config, int replicas) {
       this.set = config.getSet();
       this.epoch = config.getEpoch();
+      this.membersNeeded = needed(config, replicas).size();
       for (MemberMessage member : needed(config, replicas)) {
         MemberMode mode = MemberMode.ofNumber(member.getMode());
         if (mode != MemberMode.RW) {
@@ -162,7 +179,8 @@ public final class VolumeCheck {
           bytes,
           verdict,
           List.copyOf(differences),
-          List.copyOf(skipped));
+          List.copyOf(skipped),
+          List.copyOf(wrongSizes));
     }
 
     private void compareFiles() throws Outcome {
@@ -200,7 +218,10 @@ public final class VolumeCheck {
             progress.onPart(at, comparison.end());
           }
           long offset = at;
-          differences.addAll(patiently(() -> compare(comparison, attributes, offset)));
+          List<Difference> found = patiently(() -> compare(comparison, attributes, offset));
+          boolean wrongSize =
+              at == 0 && comparison.hasWrongSize() && patiently(() -> areAllSound(inode));
+          differences.addAll(wrongSize ? onWrongSize(comparison, attributes, found) : found);
         }
         bytes += attributes.getSize();
       } catch (Outcome e) {
@@ -211,12 +232,46 @@ public final class VolumeCheck {
       progress.onFile(attributes.getSize());
     }
 
+    /** A length counts only if every member vouches for it. */
+    private boolean areAllSound(long inode) throws Outcome {
+      for (MemberView member : members) {
+        if (member.isDamaged(inode)) {
+          return false;
+        }
+      }
+      return members.size() == membersNeeded;
+    }
+
+    /** Repairs the size if it may, and returns the differences that are left of the first step. */
+    private List<Difference> onWrongSize(
+        FileComparison comparison, Attributes file, List<Difference> found) throws Outcome {
+      if (file.getNlink() == 0) {
+        wrongSizes.add(comparison.wrongSize(WrongSize.State.KEPT));
+        // A snapshot's file of which no member has a byte stays a difference.
+        return comparison.end() == 0 ? found : comparison.inBytes();
+      }
+      WrongSize repaired = comparison.wrongSize(WrongSize.State.REPAIRED);
+      List<Difference> left = found;
+      if (settling != null) {
+        settling.settle(file.getInode(), set);
+        left = patiently(() -> compareLeased(comparison, file, 0));
+      }
+      wrongSizes.add(
+          comparison.hasWrongSize() ? comparison.wrongSize(WrongSize.State.WRONG) : repaired);
+      return left;
+    }
+
     /** Returns null if the configuration has changed: a member may have missed writes. */
     private @Nullable List<Difference> compare(
         FileComparison comparison, Attributes file, long offset) throws Outcome {
       if (comparison.step(offset, file.getSize()).isEmpty()) {
         return List.of();
       }
+      return compareLeased(comparison, file, offset);
+    }
+
+    private @Nullable List<Difference> compareLeased(
+        FileComparison comparison, Attributes file, long offset) throws Outcome {
       List<Difference> found =
           leases.under(file.getInode(), set, now -> comparison.step(offset, now.getSize()));
       return found.isEmpty() || config().getEpoch() == epoch ? found : null;

@@ -1,19 +1,23 @@
 package io.lockstep.tools.cli;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.check.ScrubRun;
 import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.options.VolumeName;
 import io.lockstep.tools.cli.output.ExitCodes;
+import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.Table;
 import io.lockstep.tools.cli.output.Terminal;
 import io.lockstep.tools.cli.output.Words;
+import io.lockstep.tools.cli.views.SizeFindings;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.VolumeRow;
+import java.io.PrintWriter;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -30,7 +34,7 @@ import picocli.CommandLine.Parameters;
       "Reads all replicas of a volume or storage daemon, and repairs what is wrong.",
       "Each block is compared with its checksum. A wrong one is replaced by that of another replica"
           + " which matches it. Each daemon also does this by itself, once a week and slowly.",
-      "Exit code 1 if a block was wrong and no other replica had it."
+      "Exit code 1 if a block was wrong and no other replica had it, or if a file has a wrong size."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep scrub demo"})
@@ -68,8 +72,34 @@ final class ScrubCommand implements Callable<Integer> {
             each.problem());
       }
       output.print(results, table);
-      return results.stream().allMatch(each -> each.problem().isEmpty()) ? 0 : ExitCodes.FAILED;
+      boolean right = scrubSizes(run, connection, results);
+      return right && results.stream().allMatch(each -> each.problem().isEmpty())
+          ? 0
+          : ExitCodes.FAILED;
     }
+  }
+
+  /** False if a size is wrong, or could not be compared. */
+  private boolean scrubSizes(
+      ScrubRun run, AdminConnection connection, List<ScrubRun.Result> results) {
+    PrintWriter err = output.err();
+    boolean right = true;
+    try {
+      for (long set : results.stream().map(ScrubRun.Result::set).distinct().toList()) {
+        for (Finding each : SizeFindings.of(connection, run.sizes(set), cluster.words())) {
+          each.lines().forEach(err::println);
+          right = false;
+        }
+      }
+    } catch (Outcome e) {
+      boolean older = e.code() == ErrorCode.BAD_REQUEST;
+      err.println(
+          "lockstep: sizes were not compared: "
+              + (older ? "the leading master runs an older version" : e.getMessage()));
+      right &= older;
+    }
+    err.flush();
+    return right;
   }
 
   private List<ScrubRun.Result> run(

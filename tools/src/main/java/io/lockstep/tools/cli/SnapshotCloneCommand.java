@@ -11,6 +11,7 @@ import io.lockstep.tools.cli.output.WideOption;
 import io.lockstep.tools.cli.views.VolumeViews;
 import io.lockstep.tools.cli.views.VolumeViews.VolumeView;
 import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.cluster.KnownWrongSizes;
 import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.VolumeRow;
 import java.util.List;
@@ -58,6 +59,8 @@ final class SnapshotCloneCommand implements Callable<Integer> {
     try (AdminConnection connection = cluster.connect()) {
       VolumeSnapshots snapshots = new VolumeSnapshots(connection, volume);
       snapshots.find(name);
+      KnownWrongSizes.of(connection.status(ClusterOptions.ASK_NS), volume.text())
+          .maybeWarn("clone", output.err()::println);
       CloneRecord ended = snapshots.clone(name, made, Terminal.progress(output.err()));
       if (ended.getPhase() != CloneRecord.Phase.DONE) {
         throw UserError.failed("%s", snapshots.describe(ended));

@@ -13,7 +13,9 @@ import io.lockstep.tools.cli.options.VolumeSnapshots.View;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.Table;
 import io.lockstep.tools.cli.output.Words;
+import io.lockstep.tools.cli.views.SizeFindings;
 import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.cluster.KnownWrongSizes;
 import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.DeleteSnapshot;
@@ -104,6 +106,8 @@ final class SnapshotCommand extends CommandGroup {
     public Integer call() throws UserError, Outcome {
       try (AdminConnection connection = cluster.connect()) {
         named.volume.find(connection);
+        KnownWrongSizes.of(connection.status(ClusterOptions.ASK_NS), named.volume.text())
+            .maybeWarn("snapshot", output.err()::println);
         CreateSnapshot create =
             CreateSnapshot.newBuilder()
                 .setVolume(named.volume.text())
@@ -241,6 +245,12 @@ final class SnapshotCommand extends CommandGroup {
     public Integer call() throws UserError, Outcome {
       try (AdminConnection connection = cluster.connectToDestroy()) {
         VolumeSnapshots snapshots = new VolumeSnapshots(connection, named.volume);
+        if (KnownWrongSizes.of(connection.status(ClusterOptions.ASK_NS), named.volume.text())
+            .hidesAWholeFile()) {
+          throw UserError.failed(
+              "volume %s has a file that wrongly seems empty, so no snapshot has its bytes; first, %s",
+              named.volume.text(), SizeFindings.repair(named.volume.text(), cluster.words()));
+        }
         RevertRecord ended = snapshots.revert(named.name, spec.commandLine().getErr()::println);
         if (ended.getPhase() != RevertRecord.Phase.DONE) {
           throw UserError.failed("%s", snapshots.describe(ended));

@@ -8,11 +8,13 @@ import io.lockstep.tools.check.LeaseSession;
 import io.lockstep.tools.check.ScrubRun;
 import io.lockstep.tools.check.SetVerdict;
 import io.lockstep.tools.check.VolumeCheck;
+import io.lockstep.tools.check.WrongSize;
 import io.lockstep.tools.cli.options.VolumeReport;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.Table;
 import io.lockstep.tools.cli.output.Terminal;
 import io.lockstep.tools.cli.output.Words;
+import io.lockstep.tools.cli.views.SizeFindings;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.message.VolumeRow;
 import java.io.PrintWriter;
@@ -29,28 +31,38 @@ import picocli.CommandLine.Option;
     description = {
       "Compares every object on the disks of all members, and with the namespace.",
       "The volume may be in use. With --repair, wrong blocks are first replaced by right ones, as "
-          + "lockstep scrub does.",
+          + "lockstep scrub does, and a file with a wrong size gets the length on which all members agree.",
       "Exit code 1 on any difference, and if anything could not be compared or repaired."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep volume check demo --output json"})
 final class VolumeCheckCommand extends VolumeReport {
-  @Option(names = "--repair", description = "first repair what does not match its checksum")
+  @Option(
+      names = "--repair",
+      description = "repair what does not match its checksum, and wrong sizes")
   private boolean repair;
 
   @Override
   public boolean report(AdminConnection connection, VolumeRow row, OutputOptions output)
       throws UserError, Outcome {
     boolean sound = !repair || scrub(connection, row, output.err());
-    try (LeaseSession leases = new LeaseSession(connection, row.getName());
+    try (LeaseSession leases = new LeaseSession(connection, row.getName(), repair);
         Progress progress = new Progress()) {
-      List<SetVerdict> verdicts = new VolumeCheck(connection, leases, progress).run(row);
+      VolumeCheck check = new VolumeCheck(connection, leases, progress);
+      List<SetVerdict> verdicts = (repair ? check.repairingBy(leases) : check).run(row);
       progress.end();
       PrintWriter out = output.out();
       if (!output.isJson()) {
         verdicts.forEach(verdict -> details(out, verdict));
       }
       output.print(verdicts, table(verdicts));
+      if (!repair
+          && verdicts.stream()
+              .flatMap(verdict -> verdict.wrongSizes().stream())
+              .anyMatch(each -> each.state() == WrongSize.State.WRONG)) {
+        output.err().println("next: " + SizeFindings.repair(row.getName(), clusterWords()));
+        output.err().flush();
+      }
       return sound && verdicts.stream().allMatch(v -> v.verdict() == SetVerdict.Verdict.EQUAL);
     }
   }
@@ -70,6 +82,9 @@ final class VolumeCheckCommand extends VolumeReport {
   private static void details(PrintWriter out, SetVerdict verdict) {
     for (Difference difference : verdict.differences()) {
       out.println(Words.oneLine(difference.toString()));
+    }
+    for (WrongSize size : verdict.wrongSizes()) {
+      out.println("set " + verdict.set() + ": " + Words.oneLine(size.toString()));
     }
     for (String skipped : verdict.skipped()) {
       out.println("set " + verdict.set() + ": skipped: " + Words.oneLine(skipped));

@@ -58,6 +58,11 @@ class VolumeCheckTest {
   /** So many requests to the third member fail, from the second step of the big file on. */
   private int failures;
 
+  /** Null = the check repairs nothing. */
+  private Settling settling;
+
+  private long damagedInode;
+
   @BeforeEach
   void threeEqualFiles() {
     file(10, 5000);
@@ -74,7 +79,7 @@ class VolumeCheckTest {
   }
 
   private static Attributes attributes(long inode, long size) {
-    return Attributes.newBuilder().setInode(inode).setSize(size).setSet(SET).build();
+    return Attributes.newBuilder().setInode(inode).setSize(size).setSet(SET).setNlink(1).build();
   }
 
   private VolumeRow volume() {
@@ -94,7 +99,8 @@ class VolumeCheckTest {
   private SetVerdict check() throws Outcome {
     try (AdminConnection connection =
         new AdminConnection(this::peer, () -> {}, List.of("master:1"))) {
-      return new VolumeCheck(connection, new Leases(), new NoProgress(), 1).run(volume()).get(0);
+      VolumeCheck check = new VolumeCheck(connection, new Leases(), new NoProgress(), 1);
+      return (settling == null ? check : check.repairingBy(settling)).run(volume()).get(0);
     }
   }
 
@@ -278,6 +284,60 @@ class VolumeCheckTest {
     assertThat(check().verdict()).isEqualTo(Verdict.EQUAL);
   }
 
+  private SetVerdict repair() throws Outcome {
+    settling =
+        (inode, set) -> namespace.put(inode, attributes(inode, disks.get(0).get(inode).length));
+    return check();
+  }
+
+  @Test
+  void wrongSizeIsRepairedOnlyOnRequest() throws Exception {
+    namespace.put(10L, attributes(10, 100));
+    assertThat(check().wrongSizes())
+        .containsExactly(new WrongSize("/file10", 100, 5000, WrongSize.State.WRONG));
+    SetVerdict verdict = repair();
+    assertThat(verdict.wrongSizes())
+        .containsExactly(new WrongSize("/file10", 100, 5000, WrongSize.State.REPAIRED));
+    assertThat(verdict.verdict()).isEqualTo(Verdict.EQUAL);
+  }
+
+  @Test
+  void sizeThatSettlingLeavesIsNotCalledRepaired() throws Exception {
+    namespace.put(10L, attributes(10, 100));
+    settling = (inode, set) -> {};
+    SetVerdict verdict = check();
+    assertThat(verdict.wrongSizes())
+        .extracting(WrongSize::state)
+        .containsExactly(WrongSize.State.WRONG);
+    assertThat(verdict.verdict()).isEqualTo(Verdict.DIFFERENT);
+  }
+
+  @Test
+  void sizeStaysUnlessEveryMemberVouchesForOneLength() throws Exception {
+    namespace.put(10L, attributes(10, 9000));
+    damagedInode = 10;
+    assertThat(repair().verdict()).isEqualTo(Verdict.DIFFERENT);
+    damagedInode = 0;
+    thirdMode = MemberMode.WO;
+    assertThat(repair().verdict()).isEqualTo(Verdict.DIFFERENT);
+    thirdMode = MemberMode.RW;
+    disks.get(2).put(10L, new byte[6000]);
+    assertThat(repair().verdict()).isEqualTo(Verdict.DIFFERENT);
+    assertThat(namespace.get(10L).getSize()).isEqualTo(9000);
+  }
+
+  @Test
+  void fileOfASnapshotKeepsItsSizeAndIsStillCompared() throws Exception {
+    namespace.put(10L, attributes(10, 100).toBuilder().setNlink(0).build());
+    SetVerdict verdict = repair();
+    assertThat(verdict.wrongSizes())
+        .extracting(WrongSize::state)
+        .containsExactly(WrongSize.State.KEPT);
+    assertThat(verdict.verdict()).isEqualTo(Verdict.EQUAL);
+    disks.get(2).get(10L)[4999]++;
+    assertThat(repair().differences()).extracting(Difference::member).containsExactly(3);
+  }
+
   private final class Leases implements SharedLeases {
     @Override
     public <T> T under(long inode, long set, Action<T> action) throws Outcome {
@@ -355,7 +415,9 @@ class VolumeCheckTest {
           Reply.newBuilder().setHashObject(hash(disk, request.getHashObject())).build();
       case STAT_OBJECT -> {
         long inode = request.getStatObject().getInode();
-        yield Reply.newBuilder().setObjectState(state(disk, inode)).build();
+        yield inode == damagedInode
+            ? Replies.failure(ErrorCode.CORRUPT, "cut")
+            : Reply.newBuilder().setObjectState(state(disk, inode)).build();
       }
       case LIST_OBJECTS -> {
         ListMarksReply.Builder page = ListMarksReply.newBuilder().setEnd(true);

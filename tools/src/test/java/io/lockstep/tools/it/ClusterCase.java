@@ -83,6 +83,7 @@ abstract class ClusterCase {
     System.out.println("no mark is left after " + ms + " ms");
     Said check = cluster.ask("volume", "check", VOLUME, "--output=json");
     assertThat(check.exitCode()).as(check.out() + check.err()).isZero();
+    assertThat(check.json().findValues("wrongSizes")).allMatch(JsonNode::isEmpty);
     assertThat(check.json().findValues("members").stream().mapToInt(JsonNode::size).sum())
         .isEqualTo(cluster.members().size());
   }

@@ -128,6 +128,7 @@ public final class Permissions {
           FORGET_DAEMON,
           LIST_MOVES,
           SET_REPAIR,
+          SCRUB_SIZES,
           CREATE_TOKEN,
           LIST_IDENTITIES,
           REVOKE_IDENTITY ->

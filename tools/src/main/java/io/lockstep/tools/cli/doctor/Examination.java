@@ -7,6 +7,7 @@ import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.NextStep;
 import io.lockstep.tools.cli.views.ClusterViews;
 import io.lockstep.tools.cli.views.RepairViews;
+import io.lockstep.tools.cli.views.SizeFindings;
 import io.lockstep.tools.cli.views.StallFindings;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
@@ -144,6 +145,7 @@ public final class Examination {
     Diagnosis.cluster(status, ill, cluster.words()).forEach(this::add);
     Stream<Long> damaged = Diagnosis.damaged(status).map(row -> row.getScrub().getLostInode());
     found.addAll(Diagnosis.damage(status, files(connection, damaged), cluster.words()));
+    found.addAll(SizeFindings.of(connection, status.getWrongSizesList(), cluster.words()));
     ListMovesReply moves = Rebuild.all(connection);
     found.replaceAll(each -> RepairViews.withOutlook(each, status, moves, cluster.words()));
     RepairViews.pause(moves, cluster.words())

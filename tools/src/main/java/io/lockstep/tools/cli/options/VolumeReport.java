@@ -24,6 +24,11 @@ public abstract class VolumeReport implements Callable<Integer> {
     }
   }
 
+  /** The options that name the cluster in a command. */
+  protected final String clusterWords() {
+    return cluster.words();
+  }
+
   /** Prints the findings. Returns true if all is well. */
   public abstract boolean report(AdminConnection connection, VolumeRow row, OutputOptions output)
       throws UserError, Outcome;
