@@ -274,9 +274,10 @@ final class FuseOperations {
         t -> {
           maybeMarkRead(node, fileInfo);
           ByteBuffer target = t.memory().data((int) size);
-          int count =
-              caches.read(
-                  node, FuseRequest.handle(fileInfo), offset, target, t.memory().readsAhead(size));
+          long handle = FuseRequest.handle(fileInfo);
+          caches.beforeRead(
+              node, handle, new Range(offset, offset + size), !t.memory().readsPages());
+          int count = caches.read(node, handle, offset, target, t.memory().readsAhead(size));
           t.replied(fuse.fuse_reply_buf(request, t.memory().dataAddress(), count));
           vfs.operations().onRead(count);
         });

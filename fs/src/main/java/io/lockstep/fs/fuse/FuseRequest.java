@@ -208,7 +208,16 @@ final class FuseRequest implements AutoCloseable {
 
   /** FUSE_READ: whether it fills several pages of the kernel. */
   boolean readsAhead(long sizeBytes) {
-    return sizeBytes > PAGE_BYTES && LinuxFlags.usesPages(MEMORY.getInt(request + READ_FLAGS));
+    return sizeBytes > PAGE_BYTES && readsPages();
+  }
+
+  /** FUSE_READ: whether it fills pages of the kernel. */
+  boolean readsPages() {
+    return LinuxFlags.usesPages(MEMORY.getInt(request + READ_FLAGS));
+  }
+
+  boolean isMappedWrite() {
+    return opcode() == OPCODE_WRITE && writeRoute() == Route.MAPPING;
   }
 
   boolean isAppend() {

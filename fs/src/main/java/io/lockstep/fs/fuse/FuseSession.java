@@ -45,6 +45,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   private static final long LOCKS_NS = TimeUnit.SECONDS.toNanos(2);
 
   private static final int EINVAL = 22;
+  private static final int POLLIN = 1;
 
   private final FuseLibrary fuse;
   private final Vfs vfs;
@@ -57,6 +58,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   private final FuseOperations operations;
   private final OperationTable table;
   private final AppendOrder appends = new AppendOrder();
+  private final MappedWrites mappedWrites;
   private final CountDownLatch initialized = new CountDownLatch(1);
   private final CountDownLatch ended = new CountDownLatch(1);
   private final AtomicInteger idle = new AtomicInteger();
@@ -82,12 +84,17 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   private RawRequests rawRequests;
   private Life.Use serving;
 
+  /** Set before FUSE_INIT is answered. */
+  private volatile boolean writesBackBeforeBypass;
+
   FuseSession(FuseLibrary fuse, Vfs vfs, MountOptions options, Journal journal, Life.Maker lives) {
     this.fuse = fuse;
     this.vfs = vfs;
     this.options = options;
     this.journal = journal;
     this.life = lives.make("the mount on " + options.mountPoint(), this::tearDown);
+    this.mappedWrites =
+        new MappedWrites(vfs.clock(), this::hasRequests, readsMax(options.threadsMax()));
     this.caches =
         new KernelCaches(
             vfs,
@@ -121,7 +128,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
     int sizeBytes = connection.init().size();
     try (FuseRequest init = new FuseRequest(memory(sizeBytes).address(), sizeBytes)) {
       connection.init().copyTo(init.view(init.address(), sizeBytes));
-      InitReply.serve(fuse, session, channel, init, vfs.options());
+      serveInit(init);
     }
     startServing(options.threads() + connection.requests());
   }
@@ -197,6 +204,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
       }
       // All are known before one runs: they may have inherited the pieces of one append.
       added.forEach(appends::add);
+      added.forEach(mappedWrites::add);
       added.forEach(Thread::start);
     } finally {
       lock.unlock();
@@ -218,9 +226,14 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
     return size;
   }
 
+  private void serveInit(FuseRequest request) {
+    writesBackBeforeBypass = InitReply.offersDirectMappings(request);
+    InitReply.serve(fuse, session, channel, request, vfs.options());
+  }
+
   private void serve(FuseRequest request) {
     if (request.opcode() == InitReply.OPCODE) {
-      InitReply.serve(fuse, session, channel, request, vfs.options());
+      serveInit(request);
     } else if (!rawRequests.serve(request)) {
       request.maybeTurnIntoCreate();
       fuse.fuse_session_process(session, request.address(), request.length(), channel);
@@ -239,6 +252,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
 
   @Override
   public void onThreadEnd(FuseThread thread, boolean spare) {
+    mappedWrites.remove(thread);
     boolean last;
     lock.lock();
     try {
@@ -267,6 +281,13 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
     StoreNotice.putEmpty(memory.data(StoreNotice.BYTES), node);
     long written = libC.write(device(), memory.dataAddress(), StoreNotice.BYTES);
     return written >= 0 || LastError.getLastError(Runtime.getSystemRuntime()) == EINVAL;
+  }
+
+  /** Whether the device has a request that no thread has taken. */
+  private boolean hasRequests() {
+    // struct pollfd: descriptor 4 | events 2 | returned events 2
+    int[] watched = {device(), POLLIN};
+    return libC.poll(watched, 1, 0) < 0 || ((watched[1] >> Short.SIZE) & POLLIN) != 0;
   }
 
   /** Runs a call that uses the device. Skips it if the session is closed. */
@@ -306,6 +327,16 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
       Pointer memory = Runtime.getSystemRuntime().getMemoryManager().allocateDirect(bytes, true);
       StoreNotice.put(memory, node, atLeast - 1);
       ifLive(() -> libC.writev(device(), memory.address() + StoreNotice.BYTES, 2));
+    }
+
+    @Override
+    public boolean writesBackBeforeBypass() {
+      return writesBackBeforeBypass;
+    }
+
+    @Override
+    public KernelCache.WriteBack awaitWriteBack(long node, long timeoutNs) {
+      return mappedWrites.await(node, timeoutNs);
     }
   }
 

@@ -15,9 +15,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Takes requests from the kernel one by one and serves each to the end. libfuse calls back on the
  * same thread, so an operation finds the memory of its request through the current thread. Confined
- * to its own thread, but for {@link #mayHoldUnannounced}.
+ * to its own thread, but for the methods of its interface.
  */
-final class FuseThread extends Thread implements AppendOrder.Receiver {
+final class FuseThread extends Thread implements MappedWrites.Receiver {
   private static final int EINTR = 4;
   private static final int EAGAIN = 11;
 
@@ -40,6 +40,8 @@ final class FuseThread extends Thread implements AppendOrder.Receiver {
     void onThreadEnd(FuseThread thread, boolean spare);
   }
 
+  private record MappedWrite(long node, long number) {}
+
   private final Source source;
   private final OperationLog operations;
   private final AppendOrder appends;
@@ -51,6 +53,7 @@ final class FuseThread extends Thread implements AppendOrder.Receiver {
   private long request;
   private boolean replied;
   private AppendOrder.@Nullable Append append;
+  private volatile @Nullable MappedWrite mappedWrite;
 
   /** True from the start, because the slot may hold a request of an earlier process. */
   private volatile boolean receiving = true;
@@ -97,6 +100,7 @@ final class FuseThread extends Thread implements AppendOrder.Receiver {
         if (size > 0) {
           awaitTurn();
           spare = !source.process(memory, requestSlot);
+          mappedWrite = null;
           endTurn();
         }
         more = size > 0 || size == -EINTR || size == -EAGAIN;
@@ -126,6 +130,9 @@ final class FuseThread extends Thread implements AppendOrder.Receiver {
     } else {
       appends.announce(memory.number());
     }
+    if (memory.isMappedWrite()) {
+      mappedWrite = new MappedWrite(memory.node(), memory.number());
+    }
     receiving = false;
     if (append != null) {
       appends.turn(append).join();
@@ -143,6 +150,12 @@ final class FuseThread extends Thread implements AppendOrder.Receiver {
   @Override
   public boolean mayHoldUnannounced() {
     return receiving && (proc == null || !sleepsOnDevice());
+  }
+
+  @Override
+  public long mappedWriteOf(long node) {
+    MappedWrite write = mappedWrite;
+    return write != null && write.node == node ? write.number : 0;
   }
 
   /** Whether this thread waits in the kernel for a request. True if /proc does not say. */

@@ -101,6 +101,12 @@ final class InitReply {
         | (options.process() == 0 ? listings : 0);
   }
 
+  /** Such a kernel also writes dirty pages back before a read or write bypasses them. */
+  static boolean offersDirectMappings(FuseRequest init) {
+    return (init.offeredFlags() & INIT_EXT) != 0
+        && (init.offeredFlags2() & DIRECT_IO_ALLOW_MMAP) != 0;
+  }
+
   /** Serves the kernel's first request. */
   static void serve(
       FuseLibrary fuse, Pointer session, Pointer channel, FuseRequest request, VfsOptions options) {

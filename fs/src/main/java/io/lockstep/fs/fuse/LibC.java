@@ -11,4 +11,6 @@ public interface LibC {
   long write(int fd, long address, long sizeBytes);
 
   long writev(int fd, long vectors, int count);
+
+  int poll(int[] watched, long count, int timeoutMs);
 }

@@ -53,6 +53,11 @@ public final class HandleTable<T> {
     return handle;
   }
 
+  /** No handle so far is above this number, and all later ones will be. */
+  public long newest() {
+    return last.get();
+  }
+
   public T get(long handle) throws Outcome {
     T opened = open.get(handle);
     if (opened == null) {

@@ -15,7 +15,6 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ConcurrentSkipListSet;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
@@ -43,8 +42,7 @@ final class Requests implements Journal {
   /** The unanswered writes of earlier processes to the kernel's pages, with their nodes. */
   private final Map<Turn, Long> inheritedWrites = new ConcurrentHashMap<>();
 
-  /** Each request that is being served holds one permit. */
-  private final Semaphore serving = new Semaphore(StateMemory.SLOTS, true);
+  private final RequestGate gate = new RequestGate(StateMemory.SLOTS);
 
   Requests(
       StateMemory memory, EntryLog log, Handles handles, Takeover.Left left, MasterClient master) {
@@ -76,11 +74,11 @@ final class Requests implements Journal {
    * they do not end in time: nothing is paused then.
    */
   boolean tryPause(long timeoutNs) throws InterruptedException {
-    return serving.tryAcquire(StateMemory.SLOTS, timeoutNs, TimeUnit.NANOSECONDS);
+    return gate.tryClose(timeoutNs);
   }
 
   void resume() {
-    serving.release(StateMemory.SLOTS);
+    gate.open();
   }
 
   /** See {@link Once#number}. Does nothing on a thread without a slot. */
@@ -179,14 +177,14 @@ final class Requests implements Journal {
 
     @Override
     public void serve(Runnable code) {
-      serving.acquireUninterruptibly();
+      Runnable leave = gate.enter(slot.request.usesPages());
       CURRENT.set(this);
       try {
         begin(slot.request);
         code.run();
       } finally {
         end();
-        serving.release();
+        leave.run();
       }
     }
 

@@ -15,6 +15,7 @@ import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.RenameMode;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.pages.KernelCache;
+import io.lockstep.replication.pages.KernelCache.WriteBack;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.FileType;
@@ -54,6 +55,7 @@ public final class KernelCaches {
   private final double looseSeconds;
   private final Nodes nodes;
   private final ShownInodes shownInodes = new ShownInodes();
+  private final BypassedPages bypassed;
   private final SizeNotices sizes;
   private final MovedDirectories moved;
   private final KernelAcls acls;
@@ -86,7 +88,8 @@ public final class KernelCaches {
     this.kernel = kernel;
     this.looseSeconds = looseSeconds;
     this.nodes = new Nodes(vfs.options().root());
-    this.sizes = new SizeNotices(vfs, kernel, nodes);
+    this.bypassed = new BypassedPages(vfs, kernel, nodes);
+    this.sizes = new SizeNotices(vfs, kernel, nodes, bypassed);
     this.moved = new MovedDirectories(PLACES_MAX, mountsBelow);
     this.acls = new KernelAcls(kernel::dropAttributes);
     this.timeouts = new Timeouts(vfs, nodes, moved, acls, known, looseSeconds, rules);
@@ -347,6 +350,15 @@ public final class KernelCaches {
   }
 
   /**
+   * To be called before each {@link #read}.
+   *
+   * @param direct whether the read bypasses the kernel's pages
+   */
+  public void beforeRead(long node, long handle, Range bytes, boolean direct) throws Outcome {
+    bypassed.beforeRead(node, handle, bytes, direct);
+  }
+
+  /**
    * Returns the number of bytes: fewer than fit into {@code target} only at the end of the file.
    *
    * @param ahead whether the kernel reads ahead, so that no program sees a failure
@@ -367,15 +379,15 @@ public final class KernelCaches {
   public void write(Write write, Write.Store store, Runnable answer) throws Outcome {
     try {
       failed.checkPiece(write);
-      sizes.write(write, store, answer);
+      sizes.write(write, () -> bypassed.store(write, store), answer);
     } catch (Throwable e) {
       failed.onFailed(write, e instanceof Outcome outcome ? outcome.code() : ErrorCode.IO_ERROR);
       throw e;
+    } finally {
+      bypassed.onEnded(write);
     }
-    if (write.append()) {
-      // The kernel may have pages of the old end, read through other descriptors. An older
-      // kernel (6.1) keeps them when a write bypasses them, and no kernel knows the real
-      // offset of an append.
+    if (write.append() && write.route() == Write.Route.PAGES) {
+      // The kernel does not know the real offset of an append.
       kernel.drop(write.node());
     }
   }
@@ -396,9 +408,24 @@ public final class KernelCaches {
    * descriptor that is open to read and write.
    */
   public long seek(long node, long handle, long offset, boolean hole) throws Outcome {
-    if (vfs.files().isOpenToReadAndWrite(inode(node)) && !kernel.dropNow(node, MAPPED_NS)) {
-      throw new Outcome(ErrorCode.TIMED_OUT, "the kernel does not write back the file's pages");
+    WriteBack stores = WriteBack.DONE;
+    if (vfs.files().isOpenToReadAndWrite(inode(node))) {
+      stores =
+          kernel.dropNow(node, MAPPED_NS) ? kernel.awaitWriteBack(node, MAPPED_NS) : WriteBack.LATE;
     }
-    return vfs.files().seek(handle, offset, hole);
+    return switch (stores) {
+      case DONE -> vfs.files().seek(handle, offset, hole);
+      case UNSURE -> seekWithoutHoles(node, offset, hole);
+      case LATE -> throw BypassedPages.lateWriteBack();
+    };
+  }
+
+  /** lseek(2) may always call a hole data. */
+  private long seekWithoutHoles(long node, long offset, boolean hole) throws Outcome {
+    long size = vfs.attributes(inode(node)).getSize();
+    if (offset < 0 || offset >= size) {
+      throw new Outcome(ErrorCode.NO_SUCH_DEVICE_OR_ADDRESS, "offset " + offset);
+    }
+    return hole ? size : offset;
   }
 }

@@ -28,8 +28,10 @@ final class SizeNotices {
   private final Vfs vfs;
   private final KernelCache kernel;
   private final KernelSizes sizes;
+  private final BypassedPages bypassed;
 
-  SizeNotices(Vfs vfs, KernelCache kernel, Nodes nodes) {
+  SizeNotices(Vfs vfs, KernelCache kernel, Nodes nodes, BypassedPages bypassed) {
+    this.bypassed = bypassed;
     this.vfs = vfs;
     this.kernel = kernel;
     this.sizes =
@@ -46,17 +48,28 @@ final class SizeNotices {
    * dropped first. The drop also waits for reads, behind which such a write may be waiting.
    */
   Attributes beforeShowing(long node, Attributes found) {
-    if (found.getType() != FileType.REGULAR
-        || !sizes.hasGrownElsewhere(node, found.getSize())
-        || !vfs.files().isOpenToWrite(found.getInode())) {
+    if (found.getType() != FileType.REGULAR) {
       return found;
+    }
+    if (!sizes.hasGrownElsewhere(node, found.getSize())
+        || !vfs.files().isOpenToWrite(found.getInode())) {
+      return bypassed.maybeDropOldEnd(node) ? raiseAfterDrop(node, found) : found;
     }
     kernel.dropAndWait(node, DROP_NS);
     Attributes shown = newest(found);
+    bypassed.maybeDropOldEnd(node);
     // After a drop, the kernel ignores the size in the answer.
     raise(node, shown.getSize());
     // A write may have begun between the first drop and the new size.
     kernel.dropAndWait(node, DROP_NS);
+    return shown;
+  }
+
+  /** The file may have been cut during the drop. A larger size would need another drop. */
+  private Attributes raiseAfterDrop(long node, Attributes found) {
+    Attributes now = newest(found);
+    Attributes shown = now.getSize() < found.getSize() ? now : found;
+    raise(node, shown.getSize());
     return shown;
   }
 

@@ -213,6 +213,19 @@ public final class Files {
         .anyMatch(file -> file.inode() == inode && file.mode().read() && file.mode().write());
   }
 
+  /** The same, but only for handles that use the kernel's pages. */
+  public boolean isOpenToReadAndWritePages(long inode) {
+    return handles.all().stream()
+        .filter(file -> file.inode() == inode)
+        .map(OpenFile::mode)
+        .anyMatch(mode -> mode.read() && mode.write() && !mode.direct() && !mode.append());
+  }
+
+  /** See {@link HandleTable#newest}. */
+  public long newestHandle() {
+    return handles.newest();
+  }
+
   /**
    * lseek(2) with SEEK_DATA, or with SEEK_HOLE: the first offset from {@code offset} on where data
    * is, or a hole. NO_SUCH_DEVICE_OR_ADDRESS if there is none in the file.

@@ -20,6 +20,7 @@ import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.IntStream;
 
 /**
  * Bytes of files in memory; sizes go to the master at once. Guarded by the monitor of each file.
@@ -127,10 +128,12 @@ public final class MemoryContents implements Contents {
     /** It has no holes but the end. */
     @Override
     public synchronized long seek(long offset, boolean hole) throws Outcome {
-      if (offset >= size) {
+      // A file of zeros is one hole, and other files have none.
+      boolean zeros = IntStream.range(0, bytes.capacity()).allMatch(i -> bytes.get(i) == 0);
+      if (offset >= size || (zeros && !hole)) {
         throw new Outcome(ErrorCode.NO_SUCH_DEVICE_OR_ADDRESS, "");
       }
-      return hole ? size : offset;
+      return hole && !zeros ? size : offset;
     }
 
     @Override

@@ -4,8 +4,6 @@ import io.lockstep.core.Range;
 import io.lockstep.replication.pages.DropQueue.Drop;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
@@ -51,6 +49,26 @@ public final class KernelCache {
      * end of the file.
      */
     void size(long node, long atLeast);
+
+    /** Whether the kernel writes dirty pages back before a read or write that bypasses them. */
+    default boolean writesBackBeforeBypass() {
+      return true;
+    }
+
+    /** Waits for the write-backs of a node that the kernel has begun. A drop may not. */
+    default WriteBack awaitWriteBack(long node, long timeoutNs) {
+      return WriteBack.DONE;
+    }
+  }
+
+  /** How a wait for write-backs has ended. */
+  public enum WriteBack {
+    /** All are served. */
+    DONE,
+    /** The mount has so many requests that the kernel may still hold some back. */
+    UNSURE,
+    /** The time is over. */
+    LATE
   }
 
   private final DropQueue queue = new DropQueue(THREADS, QUEUE_MAX);
@@ -63,9 +81,7 @@ public final class KernelCache {
 
   private final Semaphore probesFree = new Semaphore(PROBES_MAX);
   private final AtomicLong skipped = new AtomicLong();
-
-  /** Nodes with a shared drop under way, each with the latch of the one that follows, if any. */
-  private final Map<Long, Optional<CountDownLatch>> shared = new ConcurrentHashMap<>();
+  private final SharedDrops shared = new SharedDrops(this::offer);
 
   private volatile boolean stopped;
 
@@ -100,35 +116,27 @@ public final class KernelCache {
    * is blocked by such drops.
    */
   public void drop(long node) {
-    dropShared(node);
+    shared.add(node, Range.ALL);
   }
 
   /** The same, and waits for that. Called on a FUSE thread. Gives up after the timeout. */
   public void dropAndWait(long node, long timeoutNs) {
-    isOpenedInTime(dropShared(node), timeoutNs);
+    tryDrop(node, Range.ALL, timeoutNs);
   }
 
-  /** Returns the latch of the next shared drop, which begins when the running one has ended. */
-  private CountDownLatch dropShared(long node) {
-    CountDownLatch mine = new CountDownLatch(1);
-    Optional<CountDownLatch> next =
-        shared.merge(
-            node, Optional.empty(), (queued, unused) -> queued.or(() -> Optional.of(mine)));
-    if (next.isEmpty()) {
-      beginShared(node, mine);
-    }
-    return next.orElse(mine);
+  /** The same for the pages of these bytes. False if it is not done in time; it is done later. */
+  public boolean tryDrop(long node, Range bytes, long timeoutNs) {
+    return bytes.isEmpty() || isOpenedInTime(shared.add(node, bytes), timeoutNs);
   }
 
-  private void beginShared(long node, CountDownLatch dropped) {
-    PagePlan all = PagePlan.of(WaitingRequests.NONE);
-    offer(new Drop(node, all, false, List.of(dropped::countDown, () -> onSharedEnded(node))));
+  /** See {@link Invalidation#writesBackBeforeBypass}. */
+  public boolean writesBackBeforeBypass() {
+    return kernel.writesBackBeforeBypass();
   }
 
-  private void onSharedEnded(long node) {
-    if (!shared.remove(node, Optional.empty())) {
-      beginShared(node, shared.put(node, Optional.empty()).orElseThrow());
-    }
+  /** See {@link Invalidation#awaitWriteBack}. Called on a FUSE thread. */
+  public WriteBack awaitWriteBack(long node, long timeoutNs) {
+    return kernel.awaitWriteBack(node, timeoutNs);
   }
 
   /**
@@ -144,7 +152,8 @@ public final class KernelCache {
 
   /**
    * Drops what the kernel keeps of the node, and waits for that. The kernel first writes back what
-   * programs have stored through mappings. Called on a FUSE thread.
+   * programs have stored through mappings; but see {@link #awaitWriteBack}. Called on a FUSE
+   * thread.
    *
    * @return false if it is not done in time
    */

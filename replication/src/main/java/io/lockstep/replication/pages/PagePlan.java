@@ -15,7 +15,10 @@ import java.util.List;
  *     write is answered, unless it could be read already; then it has to be dropped
  */
 record PagePlan(List<Range> certain, List<Range> doubtful) {
+  static final PagePlan NOTHING = new PagePlan(List.of(), List.of());
+
   private static final long PAGE_BYTES = 4096;
+  private static final int RANGES_MAX = 64;
 
   static PagePlan of(WaitingRequests waiting) {
     List<Range> reads = waiting.reads().stream().map(PagePlan::pages).toList();
@@ -29,8 +32,18 @@ record PagePlan(List<Range> certain, List<Range> doubtful) {
     return new PagePlan(without(Range.ALL, all), doubtful);
   }
 
+  /** This plan and the pages of these bytes. Too many ranges become one, with their gaps. */
+  PagePlan with(Range bytes) {
+    List<Range> all = new ArrayList<>(certain);
+    all.add(pages(bytes));
+    List<Range> joined = without(Range.ALL, without(Range.ALL, all));
+    Range span = new Range(joined.get(0).offset(), joined.get(joined.size() - 1).end());
+    return new PagePlan(joined.size() > RANGES_MAX ? List.of(span) : joined, doubtful);
+  }
+
   private static Range pages(Range bytes) {
-    long end = (bytes.end() + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
+    long last = (bytes.end() - 1) | (PAGE_BYTES - 1);
+    long end = last == Range.ALL.end() ? last : last + 1;
     return new Range(bytes.offset() / PAGE_BYTES * PAGE_BYTES, end);
   }
 

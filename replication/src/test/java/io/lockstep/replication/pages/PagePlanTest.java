@@ -17,6 +17,18 @@ class PagePlanTest {
   }
 
   @Test
+  void addedRangesAreJoinedAndStayFew() {
+    PagePlan plan = PagePlan.NOTHING.with(new Range(4100, 4101)).with(new Range(1, 2));
+    assertThat(plan.certain()).containsExactly(new Range(0, 8192));
+    assertThat(plan.with(new Range(20_000, Long.MAX_VALUE)).certain())
+        .containsExactly(new Range(0, 8192), new Range(16_384, Long.MAX_VALUE));
+    for (long i = 1; i <= 64; i++) {
+      plan = plan.with(new Range(i << 20, (i << 20) + 4096));
+    }
+    assertThat(plan.certain()).containsExactly(new Range(0, (64 << 20) + 4096));
+  }
+
+  @Test
   void allPagesGoWhenNobodyWaits() {
     PagePlan plan = plan(List.of(), List.of());
     assertThat(plan.certain()).containsExactly(Range.ALL);

@@ -55,14 +55,26 @@ class FsxIT extends ClusterCase {
     provesEqual();
   }
 
-  /** See {@code move-bytes.c}. A failure shows its last steps. */
-  @Test
-  void everyWayToMoveBytesWorksAsOnALocalFile() throws Exception {
-    Path program = cluster.top().resolve("move-bytes");
-    try (InputStream source = FsxIT.class.getResourceAsStream("/programs/move-bytes.c")) {
+  private static Path compile(String name) throws Exception {
+    Path program = cluster.top().resolve(name);
+    try (InputStream source = FsxIT.class.getResourceAsStream("/programs/" + name + ".c")) {
       Files.copy(source, Path.of(program + ".c"));
     }
     TestCluster.shell("gcc -Wall -Wextra -Werror -O1 -o \"$1\" \"$1.c\"", program);
+    return program;
+  }
+
+  /** See {@code two-views.c}. */
+  @Test
+  void descriptorsAndMappingsOfOneMountAgree() throws Exception {
+    Path directory = Files.createDirectory(here.resolve("two-views"));
+    TestCluster.shell("\"$@\" >&2", compile("two-views"), directory, directory, 2 * SEEDS);
+  }
+
+  /** See {@code move-bytes.c}. A failure shows its last steps. */
+  @Test
+  void everyWayToMoveBytesWorksAsOnALocalFile() throws Exception {
+    Path program = compile("move-bytes");
     long first = SEED != null ? SEED : 3;
     for (long seed = first; seed < first + SEEDS; seed++) {
       String name = "moved-" + seed;
