@@ -14,12 +14,20 @@ public interface FuseLibrary extends LibFuse {
   String FILE = "libfuse.so.2";
 
   /**
-   * Loads the library.
+   * Loads the library of the system, or else the copy that a package brings.
    *
    * @throws UnsatisfiedLinkError if it is not installed
    */
   static FuseLibrary load() {
-    return LibraryLoader.create(FuseLibrary.class).failImmediately().load(FILE);
+    try {
+      return LibraryLoader.create(FuseLibrary.class).failImmediately().load(FILE);
+    } catch (UnsatisfiedLinkError e) {
+      String packaged = System.getProperty("lockstep.libfuse");
+      if (packaged == null) {
+        throw e;
+      }
+      return LibraryLoader.create(FuseLibrary.class).failImmediately().load(packaged);
+    }
   }
 
   Pointer fuse_mount(Pointer mountPoint, Pointer args);
