@@ -168,6 +168,7 @@ public record MountFlags(
 
   /** Checks that the directory can be mounted on, before anything is started. */
   public void prepare() throws UserError {
+    KernelVersion.warning(System.getProperty("os.version")).ifPresent(LOG::warn);
     try {
       Mount.prepare(mount);
     } catch (MountFailed e) {
