@@ -21,6 +21,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -60,9 +61,54 @@ class StoredClustersIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void clusterWithThreeMastersSnapshotsAndAClone() throws Exception {
     unpack("2944d894");
+    hasSnapshotsAndAnswers(opensWhole());
+  }
+
+  @Test
+  void clusterWithSeveralSetsAQuotaAclsAndWrongSizes() throws Exception {
+    unpack("e24f1d5c");
     Path demo = opensWhole();
+    assertThat(Files.getFileStore(demo).getTotalSpace()).as("the quota").isEqualTo(1L << 30);
+    assertThat(cluster.ask("volume", "check", VOLUME, "--output=json").json().findValues("files"))
+        .as("sets with files")
+        .filteredOn(files -> files.asInt() > 0)
+        .hasSizeGreaterThan(1);
+    new WrongSizes(cluster).areFoundAndRepaired();
+    hasSnapshotsAndAnswers(demo);
+  }
+
+  @Test
+  @Tag("soak")
+  void copiesKeepTheBytesBehindAWrongSize() throws Exception {
+    unpack("e24f1d5c");
+    opensWhole();
+    WrongSizes sizes = new WrongSizes(cluster);
+    sizes.areFoundAndRepaired();
+    sizes.surviveARevertAMoveAndAClone();
+    sizes.surviveAWriter();
+  }
+
+  @Test
+  @Tag("soak")
+  void backupsOfLevelTwo() throws Exception {
+    restoresTheMasters("e24f1d5c");
+    Path top = cluster.top();
+    TestCluster.Said said =
+        cluster.lockstep(
+            "backup",
+            "restore",
+            "small",
+            "--as=restored",
+            "--from=" + top.resolve("backups"),
+            "--password-file=" + top.resolve("password"));
+    assertThat(said.exitCode()).as(said.err()).isZero();
+    shows(cluster.mount("mount-2", "restored"), "small");
+  }
+
+  private void hasSnapshotsAndAnswers(Path demo) throws Exception {
     // It shares its blocks with the snapshots and the clone.
     Files.write(demo.resolve("blocks"), new byte[10_000], StandardOpenOption.WRITE);
     shows(demo.resolve(".snapshots/first"), "first");
@@ -76,7 +122,11 @@ class StoredClustersIT extends ClusterCase {
 
   @Test
   void backupInPlaceOfAllMasters() throws Exception {
-    unpack("2944d894");
+    restoresTheMasters("2944d894");
+  }
+
+  private void restoresTheMasters(String release) throws Exception {
+    unpack(release);
     TestCluster.shell("cd \"$1\"; rm -r master master-2* master-3*", cluster.top());
     try (InputStream in = Files.newInputStream(cluster.top().resolve("backup"))) {
       Restore restore = Restore.open(in);
