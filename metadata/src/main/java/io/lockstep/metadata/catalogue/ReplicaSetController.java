@@ -64,6 +64,7 @@ public final class ReplicaSetController {
     final long epoch;
     final long round;
     boolean clean;
+    boolean reopens;
 
     Promotion(long ticket, Member member, long epoch, long round) {
       this.ticket = ticket;
@@ -151,6 +152,12 @@ public final class ReplicaSetController {
   /** A WO member reports that it has healed everything as of {@code epoch} (P9). */
   public List<SetEffect> onHealed(
       long ticket, long epoch, int memberId, long incarnation, long nowNs) {
+    return onHealed(ticket, epoch, memberId, incarnation, /* reopens= */ false, nowNs);
+  }
+
+  /** With {@code reopens}, the mounts learn that unsynced writes may be lost (I14). */
+  public List<SetEffect> onHealed(
+      long ticket, long epoch, int memberId, long incarnation, boolean reopens, long nowNs) {
     Member member = config.member(memberId);
     boolean current =
         member != null
@@ -165,6 +172,7 @@ public final class ReplicaSetController {
       answer(ticket, ErrorCode.CONFLICT, "the set is at epoch " + config.epoch());
     } else {
       promotion = new Promotion(ticket, member, epoch, ++round);
+      promotion.reopens = reopens;
       effects.add(new SetEffect.AskPending(round, config, member, config.readers()));
     }
     return decide(nowNs);
@@ -449,6 +457,7 @@ public final class ReplicaSetController {
         propose(
             replace(member.with(MemberMode.RW, member.incarnation())),
             true,
+            promotion.reopens ? config.epoch() + 1 : config.reopenedEpoch(),
             "member " + member.id() + " is healed");
       } else {
         endPromotion(ErrorCode.CONFLICT, "member " + member.id() + " is not heard");

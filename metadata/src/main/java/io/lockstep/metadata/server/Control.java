@@ -533,11 +533,6 @@ final class Control {
   }
 
   private void reportHealed(ReportHealed report, Responder responder) {
-    board.onHealed(
-        report.getSet(),
-        report.getEpoch(),
-        report.getMember(),
-        report.getIncarnation(),
-        responder::reply);
+    board.onHealed(report, responder::reply);
   }
 }

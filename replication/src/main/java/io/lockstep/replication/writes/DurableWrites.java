@@ -89,6 +89,15 @@ final class DurableWrites {
     leftToSettling = done;
   }
 
+  /** A post-op has synced these writes, but a member in step had no copy. fsync must ask (I14). */
+  void onSyncSkipped(long upTo) {
+    leftToSettling = Math.max(leftToSettling, upTo);
+  }
+
+  boolean hasUnsynced() {
+    return synced < done;
+  }
+
   /** Whether a post-op of this mount has yet to sync a write. */
   boolean awaitsPostOp() {
     return Math.max(synced, leftToSettling) < done;

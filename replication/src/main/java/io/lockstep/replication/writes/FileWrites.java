@@ -415,6 +415,7 @@ public final class FileWrites implements LeaseUser {
                             .setSet(file.set())
                             .setEpoch(epoch)
                             .addInodes(file.inode())
+                            .setAwaited(durable.hasUnsynced())
                             .setTimes(times))
                     .build(),
             Payload.EMPTY,

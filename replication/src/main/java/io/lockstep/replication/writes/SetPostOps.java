@@ -17,9 +17,11 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SyncObjects;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
@@ -156,7 +158,11 @@ final class SetPostOps {
           }
           for (int i = 0; i < batch.size(); i++) {
             WriteCycles cycles = batch.get(i).cycles();
-            cycles.durable().onOwnSynced(versions.get(i));
+            if (sync.skipped.contains(cycles.file().inode())) {
+              cycles.durable().onSyncSkipped(versions.get(i));
+            } else {
+              cycles.durable().onOwnSynced(versions.get(i));
+            }
             Long allocated = sync.allocated.get(cycles.file().inode());
             if (allocated != null) {
               cycles.learnAllocated(states.get(i), allocated);
@@ -173,6 +179,7 @@ final class SetPostOps {
     private final long set;
     private final List<Long> inodes;
     private final Map<Long, Long> allocated = new HashMap<>();
+    private final Set<Long> skipped = new HashSet<>();
 
     Sync(long set, List<Long> inodes) {
       this.set = set;
@@ -193,6 +200,7 @@ final class SetPostOps {
 
     @Override
     public void onReply(Reply reply) {
+      skipped.addAll(reply.getSyncObjects().getSkippedList());
       reply
           .getSyncObjects()
           .getAllocatedList()

@@ -11,16 +11,23 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
+import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.ReplicaDirectory;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.HashObject;
 import io.lockstep.wire.message.ListMarks;
+import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.StatObject;
 import io.lockstep.wire.message.SyncObjects;
 import io.lockstep.wire.message.WriteObject;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Random;
@@ -105,6 +112,29 @@ final class ImageCase implements AutoCloseable {
 
   long inode() {
     return files.get(IMAGE).attributes().getInode();
+  }
+
+  /** The file of the image on the disk of a member. */
+  Path file(int member) {
+    try {
+      return new ReplicaDirectory(storage(member).disk().root(), storage(member).id())
+          .object(new ObjectKey(cluster.masters().config().set(), inode()));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  ObjectState state(int member) {
+    StatObject.Builder stat =
+        StatObject.newBuilder()
+            .setSet(cluster.masters().config().set())
+            .setInode(inode())
+            .setSettling(true);
+    return ask(storage(member), Request.newBuilder().setStatObject(stat)).getObjectState();
+  }
+
+  ErrorCode fsync(String name) {
+    return run(writer(), () -> writer().vfs().files().fsync(files.get(name).handle(), false));
   }
 
   MountNode writer() {

@@ -219,33 +219,6 @@ class MissingObjectTest {
   }
 
   @Test
-  void givingUpAGoodCopyForABadSourceIsCaught() {
-    HealRules mutant =
-        new HealRules() {
-          @Override
-          public boolean waitsForBadSources() {
-            return false;
-          }
-        };
-    assertThat(waitsWhileTheSourceCannotRead(Variants.production())).isTrue();
-    assertThat(waitsWhileTheSourceCannotRead(Variants.production().with(mutant))).isFalse();
-  }
-
-  private static boolean waitsWhileTheSourceCannotRead(Variants variants) {
-    try (ImageCase image = new ImageCase(variants, BLOCK)) {
-      image.storage(1).kill(false);
-      image.write(IMAGE, 0, BLOCK, true);
-      image.refuse(ErrorCode.CORRUPT, (host, request) -> request.hasHashObject());
-      restart(image, 2);
-      boolean waits = image.cluster.masters().config().readers().size() == 1;
-      image.refuseNothing();
-      image.storage(1).start();
-      assertThat(image.endsEqual()).isTrue();
-      return waits;
-    }
-  }
-
-  @Test
   void errorThatHasPassedDoesNotMakeAGoodCopyBad() {
     try (ImageCase image = new ImageCase(Variants.production(), BLOCK)) {
       image.storage(1).kill(false);
@@ -261,7 +234,7 @@ class MissingObjectTest {
       image.storage(2).start();
       image.pass(10);
       assertThat(failed).isTrue();
-      assertThat(image.cluster.masters().config().readers()).as("the member waits").hasSize(1);
+      assertThat(image.state(2).getMissing()).isFalse();
       image.refuseNothing();
       image.storage(1).start();
       assertThat(image.endsEqual()).isTrue();
@@ -287,10 +260,13 @@ class MissingObjectTest {
       image.dieWriting(0, "storage1");
       assertThat(image.syncsOn(1)).isFalse();
       image.storage(1).kill(false);
+      breakImage(image, 1);
       image.storage(1).start();
       image.pass(2);
-      // A sync would empty the lost copy of a member that is being healed.
+      // The first sync stops the copy of the healing member, and the second would empty it.
       image.syncsOn(1);
+      image.syncsOn(1);
+      image.storage(1).disk().heal();
       image.pass(45);
       return image.read(IMAGE).isOk();
     }
@@ -310,20 +286,26 @@ class MissingObjectTest {
   }
 
   private static boolean readsFromAnEmptiedCopy(Variants variants) {
-    try (ImageCase image = syncFailsOnOneOfTwo(variants)) {
-      // Settling empties the lost copy, and cannot fill it before its source is gone.
-      image.refuse((host, request) -> request.hasPullObject());
-      image.writer().host().crash();
+    try (ImageCase image = new ImageCase(variants, BLOCK)) {
+      spoil(image, 3);
+      // Heal puts the second copy aside, and cannot fill the new one before its source is gone.
+      image.dieWriting(0, "storage2");
+      image.refuse(
+          (host, request) ->
+              request.hasPullObject() || request.hasSealObject() || request.hasStatObject());
+      breakImage(image, 2);
       image.storage(2).kill(false);
-      image.storage(3).kill(false);
-      image.pass(4);
       image.storage(2).start();
-      image.storage(3).start();
+      image.pass(2);
+      image.syncsOn(2);
+      image.refuse((host, request) -> request.hasPullObject() || request.hasSealObject());
+      image.syncsOn(2);
+      image.storage(2).disk().heal();
+      image.pass(5);
+      image.storage(1).kill(false);
       image.pass(25);
-      image.storage(2).kill(false);
       image.refuseNothing();
-      image.storage(1).start();
-      image.pass(25);
+      image.pass(35);
       return image.read(IMAGE).isOk();
     }
   }

@@ -36,8 +36,8 @@ public sealed interface HealEffect {
       implements HealEffect {}
 
   /**
-   * Durably marks the local object as missing, unless it may be the last good copy (I14): {@code
-   * onDone}, CONFLICT = the heal must go on trying.
+   * Durably marks the local object as missing, or leaves it to settling (I14): {@code onDone},
+   * CONFLICT = the heal must go on trying.
    *
    * @param missedBy members that a source has a pending mark about
    * @param holders the sources that do not miss the object

@@ -65,18 +65,48 @@ public class HealRules {
     return true;
   }
 
-  /** I14: whether heal goes on trying if only the sources fail a copy that has missed no write. */
+  /** I14: whether a copy that has missed nothing is spared if only its sources fail. */
   public boolean waitsForBadSources() {
     return true;
   }
 
-  /** I14: whether heal gives up on a dirty object only after its sources have synced it. */
+  /** I14: whether unsynced writes count as doubtful if a source cannot sync them. */
   public boolean needsSyncedSources() {
     return true;
   }
 
-  /** I14: whether a client's request empties a lost copy only if a source has the object. */
+  /** I14: whether a client's request empties an unusable copy only if a source has the object. */
   public boolean asksBeforeEmptying() {
+    return true;
+  }
+
+  /** I14: whether a copy keeps its bytes after a failed write or sync. */
+  public boolean repairsInPlace() {
+    return true;
+  }
+
+  /** I5: whether a lost copy is written again before a repair relies on what it reads. */
+  public boolean rewritesLostCopy() {
+    return true;
+  }
+
+  /** I14: whether a bad block is also looked for in copies that are not whole or not in step. */
+  public boolean takesBlocksFromAnyCopy() {
+    return true;
+  }
+
+  /** P2: whether a sync leaves pending marks about the copies that it does not cover. */
+  public boolean notesMissedSyncs() {
+    return true;
+  }
+
+  /** I14: whether a member that gives up marks all others that are out of step. */
+  public boolean marksOthersWhenGivingUp() {
+    return true;
+  }
+
+  /** I14: whether a post-op learns that a member in step has no copy to sync. */
+  public boolean tellsOfSkippedSyncs() {
     return true;
   }
 

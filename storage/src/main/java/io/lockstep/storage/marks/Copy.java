@@ -8,16 +8,18 @@ public enum Copy {
   HALF,
   /**
    * A sync of the bytes failed. What is read may exist in memory only, and be gone after a power
-   * failure. So a heal must not rely on these bytes, not even in a later run.
+   * failure. So a repair writes the marked regions again, also in a later run. Heal also leaves
+   * this state on a copy that it cannot compare, but that has all synced bytes (I14).
    */
   LOST,
   /**
-   * Heal has given up, or a lost copy was emptied (I14). The bytes are as little to be trusted as
-   * lost ones, and may also lack writes that were synced. Stored from feature level 2 on.
+   * Heal has given up, or an unusable file was put aside (I14). The bytes are as little to be
+   * trusted as lost ones, and may also lack writes that were synced. Stored from feature level 2
+   * on.
    */
   MISSING;
 
-  /** Whether a repair must delete the bytes before it begins. */
+  /** Whether a repair must write the marked regions again before it begins. */
   public boolean isUntrusted() {
     return this == LOST || this == MISSING;
   }

@@ -110,6 +110,11 @@ public class MarkRules {
     return onInStep(maybeClearRegions(marks));
   }
 
+  /** As {@link #onHealed(ObjectMarks)}. The member also drops its pending mark about itself. */
+  public final ObjectMarks onHealed(ObjectMarks marks, int self) {
+    return onHealed(marks.withoutPending(self));
+  }
+
   /** A heal is about to copy bytes that have this mark at their source (I13). */
   public final ObjectMarks onCopyOfDirty(ObjectMarks marks, DirtyMark mark) {
     ObjectMarks next = marks.withDirty(DirtyMark.newer(marks.dirty(), mark));
@@ -237,6 +242,25 @@ public class MarkRules {
     return onRepairBegin(marks, marks.newest(), sourceDirty, missedBy, epoch) instanceof Admit admit
         ? admit.marks().withCopy(afterGivingUp())
         : marks;
+  }
+
+  /** The same for a copy that has all synced bytes, so that settling may keep it. */
+  public final ObjectMarks onLeftToSettling(
+      ObjectMarks marks,
+      @Nullable DirtyMark sourceDirty,
+      Collection<Integer> missedBy,
+      long epoch) {
+    Regions scope = marks.regions().missed();
+    return onRepairBegin(marks, marks.newest(), sourceDirty, missedBy, epoch, scope)
+            instanceof Admit admit
+        ? admit.marks().withCopy(Copy.LOST)
+        : marks;
+  }
+
+  /** A sync does not cover the copies of these members. */
+  public final ObjectMarks onSyncMissed(
+      ObjectMarks marks, Collection<Integer> members, long epoch) {
+    return renewPending(marks, members, epoch);
   }
 
   /** The master has settled the other copies of a missing object, and knows its size. */

@@ -120,9 +120,9 @@ public record ObjectMarks(
     return new ObjectMarks(newest, dirty, pending, versions, tombstone, copy, present, size);
   }
 
-  /** A lost copy may differ anywhere. */
+  /** A missing copy may differ anywhere. A failed sync harms only regions that are marked. */
   ObjectMarks withCopy(Copy now) {
-    MarkedRegions where = now.isUntrusted() ? regions.onRepair(Regions.ALL) : regions;
+    MarkedRegions where = now == Copy.MISSING ? regions.onRepair(Regions.ALL) : regions;
     return new ObjectMarks(newest, dirty, pending, versions, tombstone, now, present, size, where);
   }
 

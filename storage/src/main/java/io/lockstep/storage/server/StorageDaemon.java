@@ -127,6 +127,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     LayerSweeper sweeper = new LayerSweeper(context);
     this.leftovers = new LeftoverSweeper(context, quarantine, sweeper);
     context.disks().forEach(disk -> disk.table().whenForeign(quarantine::takeObject));
+    context.disks().forEach(disk -> disk.table().whenUnusable(quarantine::takeUnusable));
     context.disks().forEach(disk -> disk.use(new OtherCopies(context)));
     context.layers().whenReleased(family -> context.toControl(() -> sweeper.onReleased(family)));
     context

@@ -168,6 +168,13 @@ final class BlockChecks {
     }
   }
 
+  /** Keeps the checksum of these bytes if none is known for their block. */
+  void learn(long block, ByteBuffer bytes) throws IOException, Outcome {
+    if (!sums.isKnown(block)) {
+      sums.put(block, paddedSum(bytes.duplicate()));
+    }
+  }
+
   /** Computes the checksum of a partly changed block from the file. */
   void updateFromFile(ObjectBytes open, long block) throws IOException, Outcome {
     sums.put(block, readSum(open, block));
@@ -219,8 +226,8 @@ final class BlockChecks {
         for (int i = 0; i < read; i += BLOCK) {
           chunk.limit(Math.min(read, i + BLOCK)).position(i);
           long block = (at + i) / BLOCK;
-          if (learn && !sums.isKnown(block)) {
-            sums.put(block, paddedSum(chunk.duplicate()));
+          if (learn) {
+            learn(block, chunk);
           }
           result.add(chunk);
         }

@@ -8,8 +8,12 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.StandardOpenOption;
+import java.util.Arrays;
 import java.util.List;
+import java.util.NavigableMap;
+import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Looks at the blocks of one object for scrub, heal and {@code volume check}: finds the wrong ones,
@@ -114,19 +118,61 @@ public final class ObjectAudit {
     }
   }
 
-  /** The same for the open file. Also keeps the checksums of blocks for which none was known. */
+  /** The blocks of a damaged object that still match their checksums, by offset. */
+  public NavigableMap<Long, byte[]> soundBlocks(long offset, long end) {
+    NavigableMap<Long, byte[]> sound = new TreeMap<>();
+    for (long at = offset; at < Math.min(end, backing.size()); at += BLOCK) {
+      byte[] block = soundBlock(at);
+      if (block != null) {
+        sound.put(at, block);
+      }
+    }
+    return sound;
+  }
+
+  private byte @Nullable [] soundBlock(long offset) {
+    try {
+      if (!checks.sums().isKnown(offset / BLOCK)) {
+        return null;
+      }
+      byte[] block = uncheckedBlock(offset);
+      return checks.isWrong(offset / BLOCK, ByteBuffer.wrap(block)) ? null : block;
+    } catch (IOException | Outcome e) {
+      return null;
+    }
+  }
+
+  /** One block as it is on the disk, whatever the state of the copy. Nothing verifies it. */
+  public byte[] uncheckedBlock(long offset) throws IOException {
+    ByteBuffer block = ByteBuffer.allocate(BLOCK);
+    try (FileChannel channel = FileChannel.open(backing.path(), StandardOpenOption.READ)) {
+      backing.withLayers(ObjectFile.of(channel)).read(block, offset);
+    }
+    return Arrays.copyOf(block.array(), block.position());
+  }
+
+  /**
+   * Hashes blocks of the open file, and keeps the checksums that were not known. Empty if the disk
+   * cannot read them: a repair then overwrites them, which mends bad sectors.
+   */
   public BlockHashes learnHashes(long offset, int blocks) throws Outcome {
     backing.checkUsable();
     if (offset >= backing.size()) {
       return new BlockHashes(0);
     }
+    ObjectBytes open = null;
     try {
-      return checks.hash(backing.bytes()::readSome, backing.size(), offset, blocks, true);
+      open = backing.bytes();
+      return checks.hash(open::readSome, backing.size(), offset, blocks, true);
     } catch (LostLayer e) {
       // The next heal begins the object anew.
       throw backing.stop(e);
     } catch (IOException e) {
-      throw backing.failed(e);
+      Outcome failure = backing.failed(e);
+      if (open == null) {
+        throw failure;
+      }
+      return new BlockHashes(0);
     }
   }
 }

@@ -420,6 +420,9 @@ final class ObjectBacking {
   /** Stops the object: the content of the disk is unknown. */
   Outcome stop(IOException e) {
     failure = IoReason.of(e);
+    if (e instanceof LostLayer layer) {
+      lostLayer = layer;
+    }
     owner.onFailed(e);
     owner.onStopped();
     return new Outcome(ErrorCode.IO_ERROR, "object " + key + " stopped: " + failure);
@@ -442,6 +445,32 @@ final class ObjectBacking {
       return stop(again);
     }
     return failed(e);
+  }
+
+  boolean isUnusable() {
+    try {
+      if (Files.exists(path)) {
+        ObjectFile.open(path).letGo();
+      }
+      return lostLayer != null;
+    } catch (IOException e) {
+      return !IoReason.of(e).contains("many open files");
+    }
+  }
+
+  /** Ends a stop. As in a crash, the changes of the map that were not stored are lost. */
+  void reopen() throws Outcome {
+    closeFile();
+    try {
+      map = layers.load(key);
+      exists = Files.exists(path);
+      setSize(exists ? Files.size(path) : 0);
+    } catch (IOException e) {
+      throw failed(e);
+    }
+    changes++;
+    entryUnsynced = true;
+    resume();
   }
 
   /** Lets a stopped object be used again, after its bytes were deleted. */

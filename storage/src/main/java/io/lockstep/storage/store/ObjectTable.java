@@ -9,6 +9,7 @@ import io.lockstep.storage.marks.ObjectMarks;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -65,7 +66,7 @@ public final class ObjectTable {
     }
   }
 
-  /** Takes away the file of an object that has no record. */
+  /** Takes away the file of an object that has no record, or cannot use it. */
   public interface ForeignFiles {
     void putAside(ObjectKey key) throws IOException;
   }
@@ -83,6 +84,7 @@ public final class ObjectTable {
   private final LinkedHashSet<ObjectKey> forgotten = new LinkedHashSet<>();
   private int sumGroups;
   private ForeignFiles whenForeign = key -> {};
+  private ForeignFiles whenUnusable = key -> {};
   private ObjLongConsumer<ObjectKey> whenCorrupt = (key, block) -> {};
 
   public ObjectTable(
@@ -107,6 +109,18 @@ public final class ObjectTable {
 
   public void whenForeign(ForeignFiles taker) {
     whenForeign = taker;
+  }
+
+  public void whenUnusable(ForeignFiles taker) {
+    whenUnusable = taker;
+  }
+
+  /** Puts the file of a stopped object aside, and begins the object anew. */
+  public void replace(StoredObject object) throws IOException, Outcome {
+    if (Files.exists(path(object.key()))) {
+      whenUnusable.putAside(object.key());
+    }
+    object.renew();
   }
 
   /**

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  *   task     the repair that owns the object; a later one replaces an earlier one
  *   cleared  the newest dirty mark that a client or the master has cleared in this run
  *   taken    the ranges that clients changed on a WO member, which heal leaves alone (P10)
- *   renewed  whether a lost object was emptied and begun anew in this run
+ *   rewritten how far a lost copy was written again since it failed
  *   residue  whether an earlier run left a mark, and no heal or settling has followed
  *   position how far the last repair has got, so that the next try goes on there
  *   stamp    tells other members whether the bytes have changed since they last asked
@@ -39,8 +39,9 @@ public final class RepairState {
   private long stamp;
   private boolean stamped;
   private long task;
-  private boolean renewed;
+  private long rewritten;
   private boolean copiedDirty;
+  private long changedEpoch;
 
   /** The newest dirty mark that was cleared in this run, or null. */
   private @Nullable DirtyMark cleared;
@@ -133,20 +134,23 @@ public final class RepairState {
 
   // ---- renewal
 
-  boolean isRenewed() {
-    return renewed;
+  /** The offset up to which a lost copy was written again; {@code Long.MAX_VALUE} = all of it. */
+  long rewritten() {
+    return rewritten;
   }
 
-  /** The object was emptied. Ends a repair under way, since it compared bytes that are gone. */
+  void onRewritten(long offset) {
+    rewritten = offset;
+  }
+
+  /** Ends a repair under way, since it compared bytes that may be gone. */
   void onRenewed() {
-    renewed = true;
     basis = null;
     end();
   }
 
-  /** The object has failed, so a heal may empty it once more. */
   void onStopped() {
-    renewed = false;
+    rewritten = 0;
   }
 
   // ---- clears
@@ -164,6 +168,15 @@ public final class RepairState {
   }
 
   // ---- what clients changed
+
+  public void noteChange(long epoch) {
+    changedEpoch = epoch;
+  }
+
+  /** Whether a client has changed the object in this run, at this epoch or later. */
+  public boolean isChangedSince(long epoch) {
+    return changedEpoch != 0 && changedEpoch >= epoch;
+  }
 
   /** The ranges that clients changed since this epoch was adopted. */
   public TakenRanges taken(long epoch) {

@@ -4,14 +4,12 @@ import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
-import io.lockstep.core.Range;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.marks.Regions;
 import io.lockstep.wire.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * ones.
  *
  * <p>After the first failed write or sync, except on a full disk, the content of the disk is
- * unknown. Every later use then fails with IO_ERROR, until a heal begins the object anew.
+ * unknown. Every later use then fails with IO_ERROR, until the object is {@link #reopen reopened}.
  *
  * <p>Confined to the disk agent of the object.
  */
@@ -133,10 +131,11 @@ public final class StoredObject {
 
   /**
    * Whether the file's bytes must not be trusted, because the object stopped, or a sync failed in
-   * an earlier run. The object is {@link #renew renewed} before anything is added to it.
+   * an earlier run. A {@link #rewriteSome rewrite} ends that.
    */
   public boolean isLost() {
-    return backing.failure() != null || (marks.copy().isUntrusted() && !repair.isRenewed());
+    return backing.failure() != null
+        || (marks.copy().isUntrusted() && repair.rewritten() < Long.MAX_VALUE);
   }
 
   /** Whether a file of a settled record is missing or has another size: damage (P15). */
@@ -202,18 +201,26 @@ public final class StoredObject {
     repair.begin(task);
   }
 
-  /**
-   * Deletes the bytes of a {@link #isLost lost} object, so that a heal copies all of them. A file
-   * with a failed sync is useless, and the members in step have a whole copy. Must run only once: a
-   * second time would delete newer writes. Ends a repair under way, since it compared bytes that
-   * are gone.
-   */
+  /** Whether no repair in place is possible: the file cannot be opened, or a layer is lost. */
+  public boolean isUnusable() {
+    return backing.isUnusable();
+  }
+
+  /** Lets a stopped object go on as a new run would find it. Its marks must call it lost. */
+  public void reopen() throws Outcome {
+    backing.reopen();
+    sums.distrust(marks.regions().intent());
+    repair.onRenewed();
+  }
+
+  /** Begins a {@link #isLost lost} object anew, without any bytes. */
   public void renew() throws Outcome {
     Check.that(isLost(), "object %s is renewed, but not lost", key);
     deleteFile();
     sums.distrust();
     backing.resume();
     repair.onRenewed();
+    repair.onRewritten(Long.MAX_VALUE);
   }
 
   /** The task that repairs the object; 0 = none. */
@@ -386,23 +393,26 @@ public final class StoredObject {
   }
 
   /**
-   * Reads and writes the bytes of the head again, so that the next sync brings them to the disk.
+   * Writes a part of a lost copy again. The copy {@link #isLost is lost} until all parts are done.
    */
+  public void rewriteSome() throws Outcome {
+    repair.onRewritten(rewriting().step(marks.regions().unsettled(), repair.rewritten()));
+  }
+
+  /**
+   * Writes all bytes of the head again.
+   *
+   * @deprecated holds up the disk agent; use {@link #rewriteSome}
+   */
+  @Deprecated
   public void rewrite() throws Outcome {
-    ByteBuffer chunk = table.buffers().take(ZERO_CHUNK);
-    try {
-      for (long at = 0; at < backing.size(); at += ZERO_CHUNK) {
-        Range whole = new Range(at, Math.min(backing.size(), at + ZERO_CHUNK));
-        for (Range part : backing.map() == null ? List.of(whole) : backing.map().inHead(whole)) {
-          backing.bytes().read(chunk.clear().limit((int) part.length()), part.offset());
-          write(part.offset(), new ByteBuffer[] {chunk.flip()});
-        }
-      }
-    } catch (IOException e) {
-      throw backing.stop(e);
-    } finally {
-      table.buffers().give(chunk);
+    for (long at = 0; at < Long.MAX_VALUE; ) {
+      at = rewriting().step(Regions.ALL, at);
     }
+  }
+
+  private Rewriting rewriting() {
+    return new Rewriting(backing, checks, table.buffers());
   }
 
   /** Reads from {@code offset}, fewer bytes at the object's end. CORRUPT if a block is bad. */

@@ -91,7 +91,7 @@ class DamageTest {
     return bytes;
   }
 
-  private static Path file(TestCluster cluster, int member, long inode) {
+  static Path file(TestCluster cluster, int member, long inode) {
     String name = ReplicaDirectory.hex(inode);
     return cluster
         .directory(member)
@@ -111,7 +111,7 @@ class DamageTest {
         .getRows(0);
   }
 
-  private static ScrubRow scrubbed(TestCluster cluster, int member) throws Exception {
+  static ScrubRow scrubbed(TestCluster cluster, int member) throws Exception {
     long before = scrub(cluster, member, false).getFinished();
     ScrubRow row = scrub(cluster, member, true);
     while (row.getFinished() == before) {
@@ -253,5 +253,47 @@ class DamageTest {
   private static long corruptReads(TestCluster cluster) {
     return cluster.daemon(1).counters().get("corrupt_blocks")
         + cluster.daemon(2).counters().get("corrupt_blocks");
+  }
+
+  @Test
+  void cutFileKeepsTheBlockThatItsOnlySourceHasWrong() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 2).start()) {
+      byte[] bytes = write(cluster, FIRST, 1);
+      Files.write(file(cluster, 1, FIRST), Arrays.copyOf(bytes, (WRONG + 2) * BLOCK));
+      damage(file(cluster, 2, FIRST), Damage.ZEROED, bytes);
+      assertThat(scrubbed(cluster, 1).getLostBlocks()).isZero();
+      assertThat(file(cluster, 1, FIRST)).hasBinaryContent(bytes);
+    }
+  }
+
+  @Test
+  void cutFileKeepsItsBlocksIfItsSourceHasNoChecksumsForThem() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 2).start()) {
+      byte[] bytes = StorageCase.filled(1, BLOCKS * BLOCK);
+      cluster.writeAll(FIRST, TOKEN, 1, 0, bytes);
+      TestCluster.ok(cluster.clear(1, FIRST, TOKEN, 1));
+      cluster.stopDaemon(2);
+      damage(file(cluster, 2, FIRST), Damage.ZEROED, bytes);
+      cluster.startDaemon(2);
+      Files.write(file(cluster, 1, FIRST), Arrays.copyOf(bytes, (WRONG + 2) * BLOCK));
+      assertThat(scrubbed(cluster, 1).getLostBlocks()).isZero();
+      assertThat(file(cluster, 1, FIRST)).hasBinaryContent(bytes);
+    }
+  }
+
+  @Test
+  void restoredFileHasTheHolesOfItsSource() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 2).start()) {
+      cluster.writeAll(FIRST, TOKEN, 1, 3 * BLOCK, new byte[] {1});
+      cluster.writeAll(FIRST, TOKEN, 1, (5 << 20) + 7 * BLOCK, new byte[] {2});
+      cluster.truncateAll(FIRST, TOKEN, 1, 9_000_000);
+      cluster.clearAll(FIRST, TOKEN, 1);
+      Files.delete(file(cluster, 1, FIRST));
+      assertThat(scrubbed(cluster, 1).getLostBlocks()).isZero();
+      assertThat(Files.mismatch(file(cluster, 1, FIRST), file(cluster, 2, FIRST))).isNegative();
+      assertThat(cluster.stat(1, FIRST).getAllocated())
+          .isPositive()
+          .isEqualTo(cluster.stat(2, FIRST).getAllocated());
+    }
   }
 }

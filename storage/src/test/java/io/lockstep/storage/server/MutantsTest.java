@@ -155,12 +155,12 @@ class MutantsTest {
       var write = cluster.write(1, LEASE, 1, 0);
       for (int member = 1; member <= 2; member++) {
         ok(cluster.call(member, write, Payload.of(filled(2, SIZE))));
+        ok(cluster.sync(member, 1));
       }
       cluster.stopDaemon(3);
       cluster.become(3, MemberMode.ERR);
       cluster.adopt(false, 1, 2);
       for (int member = 1; member <= 2; member++) {
-        ok(cluster.sync(member, 1));
         ErrorCode code = cluster.clear(member, 1, LEASE, 1).code();
         assertThat(code).isIn(ErrorCode.OK, ErrorCode.CONFLICT);
       }

@@ -7,6 +7,7 @@ import io.lockstep.core.Limits;
 import io.lockstep.core.MemberMode;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.file.Files;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
 
@@ -19,6 +20,18 @@ class SelfCheckedBlocksTest extends StorageCase {
     crc.update(block, 0, end);
     ByteBuffer.wrap(block).order(ByteOrder.LITTLE_ENDIAN).putInt(end, (int) crc.getValue());
     return block;
+  }
+
+  @Test
+  void outdatedOneDoesNotMendABadBlock() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 2).start()) {
+      cluster.writeAll(1, LEASE, 1, 0, selfChecked(1));
+      cluster.become(2, MemberMode.ERR);
+      cluster.adopt(false, 1, 2);
+      cluster.writeAll(1, LEASE, 2, 0, selfChecked(2));
+      Files.write(DamageTest.file(cluster, 1, 1), filled(3, Limits.BLOCK_BYTES));
+      assertThat(DamageTest.scrubbed(cluster, 1).getLostBlocks()).isEqualTo(1);
+    }
   }
 
   @Test

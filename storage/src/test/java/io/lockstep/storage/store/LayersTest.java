@@ -343,6 +343,7 @@ class LayersTest {
   }
 
   @Test
+  @SuppressWarnings("deprecation")
   void rewriteLeavesSharedBlocksShared() throws Exception {
     copy();
     write(MIB, 1, 100);

@@ -22,6 +22,7 @@ import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.ReportHealed;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.SetConfigsReply;
@@ -292,14 +293,24 @@ public final class ReplicaSets {
     }
   }
 
-  public void onHealed(long set, long epoch, int member, long incarnation, Consumer<Reply> then) {
+  public void onHealed(ReportHealed report, Consumer<Reply> then) {
+    long set = report.getSet();
     Kept kept = sets.get(set);
     if (kept == null) {
       then.accept(Replies.failure(ErrorCode.NOT_FOUND, "there is no replica set " + set));
       return;
     }
     long ticket = ticket(then);
-    run(set, kept.keeper().onHealed(ticket, epoch, member, incarnation, ports.nowNs()));
+    run(
+        set,
+        kept.keeper()
+            .onHealed(
+                ticket,
+                report.getEpoch(),
+                report.getMember(),
+                report.getIncarnation(),
+                report.getReopens(),
+                ports.nowNs()));
   }
 
   /** Asks for other members at this epoch. Nothing happens if the set is being changed already. */

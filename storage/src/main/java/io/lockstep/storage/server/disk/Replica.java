@@ -60,6 +60,14 @@ public final class Replica {
           .toList();
     }
 
+    /** The other members that can be reached, in any mode. */
+    public List<Integer> reachable() {
+      return config.members().stream()
+          .map(Member::id)
+          .filter(id -> id != member && !address(id).isEmpty())
+          .toList();
+    }
+
     /** The address of a member, or an empty string. */
     public String address(int id) {
       for (MemberMessage m : message.getMembersList()) {
@@ -161,6 +169,18 @@ public final class Replica {
   /** Whether this member is in step but for this object (I14). */
   public boolean misses(StoredObject object) {
     return object.marks().isMissing() && view.isReader();
+  }
+
+  /** Whether this member is in step, but its copy is missing or lost, and so confirms nothing. */
+  public boolean lacks(StoredObject object) {
+    return object.marks().copy().isUntrusted() && view.isReader();
+  }
+
+  public void checkWhole(StoredObject object) throws Outcome {
+    checkHas(object);
+    if (lacks(object)) {
+      throw new Outcome(ErrorCode.CORRUPT, "object " + object.key() + " must be settled first");
+    }
   }
 
   public void checkHas(StoredObject object) throws Outcome {

@@ -55,6 +55,16 @@ public final class BatchReply {
     }
   }
 
+  /** Must be called before the outcome of the same object. */
+  void noteSkipped(long inode) {
+    lock.lock();
+    try {
+      body.addSkipped(inode);
+    } finally {
+      lock.unlock();
+    }
+  }
+
   void onOutcome(long inode, ErrorCode code, String message) {
     Reply answer = null;
     lock.lock();

@@ -112,6 +112,10 @@ abstract class ChangeOperation extends RequestOperation {
     } else {
       object.setMarks(admit.marks());
     }
+    if (durability() != Durability.RECEIVED) {
+      MissedSyncs.tryMark(agent, replica(), object, batch);
+    }
+    object.repair().noteChange(view.epoch());
     object.admit();
     return true;
   }
@@ -131,12 +135,13 @@ abstract class ChangeOperation extends RequestOperation {
   }
 
   private void checkObject(DiskAgent agent) throws Outcome {
-    if (agent.healRules().refusesChangesOfMissing()) {
-      replica().checkHas(object);
-    }
+
     if (object.failure() != null) {
       throw new Outcome(
           ErrorCode.IO_ERROR, "object " + object.key() + " stopped: " + object.failure());
+    }
+    if (touchesData() && agent.healRules().refusesChangesOfMissing()) {
+      replica().checkWhole(object);
     }
     if (object.isDamaged()) {
       throw new Outcome(ErrorCode.CORRUPT, "object " + object.key() + " is damaged");

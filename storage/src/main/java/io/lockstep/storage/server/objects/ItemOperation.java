@@ -74,13 +74,23 @@ public abstract class ItemOperation extends DiskOperation {
           return false;
         }
         // Only post-ops ask for the allocated bytes. They would fail for all their files, for ever.
-        boolean awaited = object.marks().dirty() != null && !request.getAllocated();
-        if (replica.misses(object) && !awaited) {
+        boolean awaited =
+            request.getAwaited() || (object.marks().dirty() != null && !request.getAllocated());
+        boolean skips =
+            replica.misses(object) || (replica.lacks(object) && object.failure() == null);
+        if (skips && !awaited) {
+          if (agent.healRules().tellsOfSkippedSyncs()) {
+            gather.noteSkipped(inode);
+          }
           done();
           return false;
         }
-        replica.checkHas(object);
         checkUsable(object);
+        replica.checkWhole(object);
+        if (MissedSyncs.tryMark(agent, replica, object, batch)) {
+          agent.resume(this);
+          return false;
+        }
         DiskAgent.SyncListener listener =
             (code, message) -> {
               if (code.isOk()) {

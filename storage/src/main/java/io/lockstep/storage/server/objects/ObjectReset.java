@@ -3,6 +3,8 @@ package io.lockstep.storage.server.objects;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
+import io.lockstep.storage.marks.Decision;
+import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.DiskOperation;
@@ -12,62 +14,89 @@ import io.lockstep.storage.store.StoredObject;
 import java.io.IOException;
 
 /**
- * Empties a lost object (a write or sync of it failed) on a member that is being healed, so that a
- * client's operation on it can go on. The file is deleted, and the marks tell heal to copy all of
- * it.
+ * Lets a stopped object (a write or sync of it failed) go on as a lost copy, which keeps its bytes
+ * (I14). Otherwise each write would put a healing member out of step again.
  *
- * <p>Otherwise the operation would be refused, and the member reported as failed again, until heal
- * reaches the object. Or it would be accepted, and heal would later delete its bytes with the rest.
- *
- * <p>If no member in step has the object, this may be its last copy (I14). Then the bytes stay, and
- * the operation fails.
+ * <p>Only a file that cannot be used at all goes to quarantine, and only if a member in step has
+ * the object.
  *
  * <p>Confined to one disk agent.
  */
-final class ObjectReset extends DiskOperation {
+public final class ObjectReset extends DiskOperation {
   private final Replica replica;
   private final StoredObject object;
   private final DiskOperation next;
-  private final boolean replaceable;
+  private final boolean empties;
+  private final long epoch;
 
-  private ObjectReset(
-      Replica replica, StoredObject object, DiskOperation next, boolean replaceable) {
+  private ObjectReset(Replica replica, StoredObject object, DiskOperation next, boolean empties) {
     this.replica = replica;
     this.object = object;
     this.next = next;
-    this.replaceable = replaceable;
+    this.empties = empties;
+    this.epoch = replica.view().epoch();
   }
 
-  /** Returns true if {@code next} must wait. It is resumed when the object has been emptied. */
+  /** Resets the object for a repair that has a source, and then resumes that repair. */
+  public static void before(
+      DiskAgent agent, Replica replica, StoredObject object, DiskOperation repair) {
+    agent.resume(new ObjectReset(replica, object, repair, mustEmpty(agent, object)));
+  }
+
+  /** Returns true if a client's operation must wait. It is resumed after the reset. */
   static boolean holds(DiskAgent agent, Replica replica, StoredObject object, DiskOperation next) {
-    if (!isDue(replica, object)) {
+    if (replica.view().mode() != MemberMode.WO || !isDue(replica, object)) {
       return false;
     }
-    if (agent.isSyncing(object)) {
-      // The result of that sync does not matter: the object is lost already.
-      agent.sync(object, (code, message) -> agent.resume(next));
-    } else if (agent.marksMissing()
-        && !object.marks().isMissing()
-        && agent.healRules().asksBeforeEmptying()) {
+    ObjectReset reset = new ObjectReset(replica, object, next, mustEmpty(agent, object));
+    if (reset.empties && agent.healRules().asksBeforeEmptying()) {
       agent
           .otherCopies()
           .find(
               replica,
               object.key().inode(),
-              found -> agent.resume(new ObjectReset(replica, object, next, found)));
+              found -> {
+                if (found) {
+                  agent.resume(reset);
+                } else {
+                  next.onFailed(
+                      ErrorCode.IO_ERROR,
+                      "object " + object.key() + " has failed here, and no other copy was found");
+                }
+              });
     } else {
-      agent.resume(new ObjectReset(replica, object, next, /* replaceable= */ true));
+      agent.resume(reset);
     }
     return true;
   }
 
-  /** False if clients wrote at this epoch: the sources may not have those bytes yet. */
-  private static boolean isDue(Replica replica, StoredObject object) {
+  /**
+   * The same for a seal on a member in step. Settling may keep this copy, so a reopening must have
+   * told the mounts that their unsynced writes may be lost (P3).
+   */
+  static boolean holdsSeal(
+      DiskAgent agent, Replica replica, StoredObject object, DiskOperation seal) {
     Replica.View view = replica.view();
-    return object.isLost()
-        && view.mode() == MemberMode.WO
+    boolean due =
+        view.isReader()
+            && isDue(replica, object)
+            && !object.repair().isChangedSince(view.config().reopenedEpoch())
+            && !object.isUnusable();
+    if (due) {
+      agent.resume(new ObjectReset(replica, object, seal, /* empties= */ false));
+    }
+    return due;
+  }
+
+  private static boolean mustEmpty(DiskAgent agent, StoredObject object) {
+    return object.isUnusable() || !agent.healRules().repairsInPlace();
+  }
+
+  /** False if clients wrote during this heal, which would not bring their bytes back (P10). */
+  private static boolean isDue(Replica replica, StoredObject object) {
+    return object.failure() != null
         && !object.marks().tombstone()
-        && !object.repair().taken(view.epoch()).isTouched();
+        && !object.repair().taken(replica.view().epoch()).isTouched();
   }
 
   @Override
@@ -76,31 +105,35 @@ final class ObjectReset extends DiskOperation {
       agent.resume(this);
       return false;
     }
+    if (agent.isSyncing(object)) {
+      agent.sync(object, (code, message) -> agent.resume(this));
+      return false;
+    }
+    replica.checkEpoch(epoch);
     // The object may have left the memory while the other members were asked.
-    boolean dropped = agent.table().object(object.key()) != object;
-    if (dropped || !isDue(replica, object) || agent.isSyncing(object)) {
+    if (agent.table().object(object.key()) != object || !isDue(replica, object)) {
       agent.resume(next);
       return false;
     }
-    if (!replaceable) {
-      throw new Outcome(
-          ErrorCode.IO_ERROR,
-          "object " + object.key() + " has failed here, and no other copy was found");
+    MarkRules rules = agent.markRules();
+    ObjectMarks lost = ((Decision.Admit) rules.onSyncFailed(object.marks())).marks();
+    if (empties) {
+      lost = rules.onRenewal(lost).marks();
+      lost = agent.marksMissing() ? rules.onEmptying(lost) : lost;
     }
-    ObjectMarks emptied = agent.markRules().onRenewal(object.marks()).marks();
-    if (agent.marksMissing()) {
-      emptied = agent.markRules().onEmptying(emptied);
-    }
-    if (!emptied.equals(object.marks())) {
-      agent.putMarks(replica, object, emptied, batch, true);
-    }
+    agent.putMarks(replica, object, lost, batch, true);
     return true;
   }
 
   @Override
-  public void onCommitted(DiskAgent agent) throws Outcome {
-    if (object.isLost()) {
-      object.renew();
+  public void onCommitted(DiskAgent agent) throws IOException, Outcome {
+    // Another reset of this batch may have come first.
+    if (object.failure() != null) {
+      if (empties) {
+        agent.table().replace(object);
+      } else {
+        object.reopen();
+      }
     }
     agent.resume(next);
   }

@@ -104,12 +104,19 @@ public final class Reads {
         checkDeadline(agent);
         checkRead(request.getOffset(), request.getLength());
         StoredObject object = object(agent, request.getInode());
+        if (request.getUnchecked()) {
+          reply(Replies.OK, Payload.of(object.audit().uncheckedBlock(request.getOffset())));
+          return false;
+        }
         Regions pulled = Regions.of(request.getOffset(), request.getOffset() + request.getLength());
         boolean unsettled = !pulled.narrowedTo(object.marks().regions().unsettled()).isEmpty();
+        ObjectState.Builder state = Replica.state(unsettled ? object.marks().dirty() : null);
+        if (request.getTellsHole()) {
+          long data = object.seek(request.getOffset(), /* hole= */ false);
+          state.setHoleEnd(data < 0 ? object.sizeBytes() : data);
+        }
         reply(
-            Reply.newBuilder()
-                .setObjectState(Replica.state(unsettled ? object.marks().dirty() : null))
-                .build(),
+            Reply.newBuilder().setObjectState(state).build(),
             object.read(request.getOffset(), request.getLength()));
         return false;
       }
@@ -194,6 +201,9 @@ public final class Reads {
         // A new run may have lost writes with its power. The master would copy from it (P3).
         Replica.View view = replica().checkSettling(request.getEpoch());
         object = object(agent, request.getInode());
+        if (ObjectReset.holdsSeal(agent, replica(), object, this)) {
+          return false;
+        }
         Token token = Convert.token(request.getToken());
         // An absent member may have the last good copy, which a pending mark would discredit (I14).
         List<Integer> absent = replica().misses(object) ? List.of() : view.config().absent();

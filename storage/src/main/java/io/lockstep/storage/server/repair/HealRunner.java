@@ -299,7 +299,8 @@ public final class HealRunner implements RepairSteps.Machine {
                     .setSet(replica.set)
                     .setEpoch(view.epoch())
                     .setMember(view.member())
-                    .setIncarnation(context.data().incarnation()))
+                    .setIncarnation(context.data().incarnation())
+                    .setReopens(steps.reopens()))
             .build(),
         reply -> ifRunning(() -> onReported(reply)));
   }

@@ -15,13 +15,15 @@ import java.util.ArrayDeque;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.zip.CRC32C;
 
 /**
- * Compares one object with its checksums, and repairs wrong blocks from other members in step.
+ * Compares one object with its checksums, and repairs wrong blocks from other members: first from
+ * whole copies in step, then from any copy (I14).
  *
  * <p>The checksum decides which copy is right: bytes of another member are written only if they
- * match it. So this needs no lease, and writes of clients may go on. A missing or cut file is
- * copied whole ({@link FileRestore}).
+ * match it. So this needs no lease, and writes of clients may go on. {@link FileRestore} handles a
+ * missing or cut file.
  *
  * <p>Confined to the control agent.
  */
@@ -35,6 +37,11 @@ final class ObjectScrub {
   private static final int ROUNDS_MAX = 5;
 
   private static final long PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(100);
+
+  /** The CRC32C of every block that ends with its own. It cannot tell an outdated one. */
+  private static final long SELF_CHECKED_SUM = 0x48674bc7L;
+
+  private record Source(int member, boolean unchecked) {}
 
   /** Slows a scrub down. */
   interface Pace {
@@ -161,10 +168,16 @@ final class ObjectScrub {
     }
   }
 
+  private static boolean isSelfChecked(byte[] block) {
+    CRC32C crc = new CRC32C();
+    crc.update(block);
+    return crc.getValue() == SELF_CHECKED_SUM;
+  }
+
   /** Repairs one block. Confined to the control agent. */
   private final class BlockRepair {
     private final long block;
-    private final ArrayDeque<Integer> sources = new ArrayDeque<>();
+    private final ArrayDeque<Source> sources = new ArrayDeque<>();
     private int rounds;
 
     BlockRepair(long block) {
@@ -172,13 +185,16 @@ final class ObjectScrub {
     }
 
     void start() {
-      sources.addAll(replica.view().others());
+      replica.view().others().forEach(member -> sources.add(new Source(member, false)));
+      if (context.disk(key.inode()).healRules().takesBlocksFromAnyCopy()) {
+        replica.view().reachable().forEach(member -> sources.add(new Source(member, true)));
+      }
       rounds++;
       tryNext();
     }
 
     private void tryNext() {
-      Integer source = sources.poll();
+      Source source = sources.poll();
       if (source != null) {
         pull(source);
       } else if (rounds < ROUNDS_MAX && !replica.view().others().isEmpty()) {
@@ -190,24 +206,28 @@ final class ObjectScrub {
       }
     }
 
-    private void pull(int source) {
+    private void pull(Source source) {
       PullObject pull =
           PullObject.newBuilder()
               .setSet(key.set())
               .setInode(key.inode())
               .setOffset(block * Limits.BLOCK_BYTES)
               .setLength(Limits.BLOCK_BYTES)
+              .setUnchecked(source.unchecked())
               .build();
       context
           .peers()
-          .peer(replica.view().address(source))
+          .peer(replica.view().address(source.member()))
           .call(
               Request.newBuilder().setPullObject(pull).build(),
               context.options().callTimeoutNs(),
               (reply, payload) -> {
                 byte[] bytes = payload.toByteArray();
                 payload.release();
-                boolean usable = Replies.isOk(reply) && bytes.length <= Limits.BLOCK_BYTES;
+                boolean usable =
+                    Replies.isOk(reply)
+                        && bytes.length <= Limits.BLOCK_BYTES
+                        && !(source.unchecked() && isSelfChecked(bytes));
                 context.toControl(() -> onPulled(usable, bytes));
               });
     }

@@ -11,6 +11,7 @@ import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.server.disk.DiskAgent;
+import io.lockstep.storage.server.objects.ObjectReset;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.RepairState;
 import java.util.function.BiConsumer;
@@ -24,31 +25,29 @@ import org.jspecify.annotations.Nullable;
 final class RepairBegin extends RepairOperation {
   private final HealEffect.Begin begin;
   private final SourceState source;
-  private final boolean copy;
+
   private final BiConsumer<ErrorCode, Regions> then;
   private Regions scope = Regions.ALL;
 
   /**
-   * @param copy whether the source is another object
    * @param then gets the bytes that are still to be compared
    */
-  RepairBegin(
-      Owner owner, HealEffect.Begin begin, boolean copy, BiConsumer<ErrorCode, Regions> then) {
+  RepairBegin(Owner owner, HealEffect.Begin begin, BiConsumer<ErrorCode, Regions> then) {
     super(owner, begin.inode(), (code, sums, object) -> then.accept(code, Regions.ALL));
     this.begin = begin;
     this.source = begin.source();
-    this.copy = copy;
+
     this.then = then;
   }
 
   /**
-   * A heal can begin a stopped object anew, but not if a client wrote to it at this epoch: the
-   * source may not have those bytes yet.
+   * A heal can reset a stopped object, but not if a client wrote to it at this epoch: the source
+   * may not have those bytes yet.
    */
   @Override
   boolean servesStopped(DiskAgent agent) {
     boolean replaceable = !owner.settling() || object().marks().isMissing();
-    return replaceable && !taken().isTouched() && !agent.isSyncing(object());
+    return replaceable && !taken().isTouched();
   }
 
   @Override
@@ -60,6 +59,13 @@ final class RepairBegin extends RepairOperation {
     checkSeal(object().marks().newest());
     checkSeal(source.newest());
     checkNotSettling();
+    if (object().failure() != null && !object().marks().tombstone()) {
+      ObjectReset.before(agent, owner.replica(), object(), this);
+      return false;
+    }
+    if (rewritesFirst(agent)) {
+      return false;
+    }
     if (!object().exists() && !object().marks().tombstone() && source.sizeBytes() > 0) {
       agent.space().inodes().checkRoomForRepair();
     }
@@ -78,10 +84,7 @@ final class RepairBegin extends RepairOperation {
       throw new Outcome(refuse.code(), "object " + object().key() + " is dead here");
     }
     ObjectMarks next = ((Decision.Admit) decision).marks();
-    // The master makes an unfinished copy of another object anew, and never keeps it.
-    if (object().isLost() && !copy && agent.marksMissing()) {
-      next = agent.markRules().onEmptying(next);
-    }
+
     if (!next.equals(object().marks())) {
       agent.putMarks(owner.replica(), object(), next, batch, true);
     }
@@ -89,9 +92,7 @@ final class RepairBegin extends RepairOperation {
   }
 
   private Regions scope(DiskAgent agent) throws Outcome {
-    if (object().isLost()) {
-      return Regions.ALL;
-    }
+
     object().refresh();
     if (!agent.marksRegions() || object().isDamaged()) {
       return Regions.ALL;
@@ -111,11 +112,8 @@ final class RepairBegin extends RepairOperation {
 
   @Override
   public void onCommitted(DiskAgent agent) throws Outcome {
-    if (object().isLost()) {
-      if (!scope.equals(Regions.ALL)) {
-        throw new Outcome(ErrorCode.IO_ERROR, "object " + object().key() + " has just failed");
-      }
-      object().renew();
+    if (object().failure() != null) {
+      throw new Outcome(ErrorCode.IO_ERROR, "object " + object().key() + " has just failed");
     }
     HealRules rules = agent.healRules();
     boolean superseded = rules.isSuperseded(taken(), source.newest());

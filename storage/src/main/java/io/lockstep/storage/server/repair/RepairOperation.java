@@ -7,7 +7,6 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.core.Token;
 import io.lockstep.storage.heal.TakenRanges;
-import io.lockstep.storage.marks.Copy;
 import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.marks.DirtyMark;
 import io.lockstep.storage.marks.ObjectMarks;
@@ -179,6 +178,16 @@ abstract class RepairOperation extends DiskOperation {
     return changes;
   }
 
+  /** Returns true if this step must wait, because a part of a lost copy is written again first. */
+  final boolean rewritesFirst(DiskAgent agent) throws Outcome {
+    if (!object.isLost() || object.marks().tombstone() || !agent.healRules().rewritesLostCopy()) {
+      return false;
+    }
+    object.rewriteSome();
+    agent.sync(object, (code, message) -> onSynced(agent, code, message));
+    return true;
+  }
+
   /** Submits this step again after the sync that it waited for. */
   final void onSynced(DiskAgent agent, ErrorCode code, String message) {
     if (code.isOk()) {
@@ -319,7 +328,7 @@ abstract class RepairOperation extends DiskOperation {
         ObjectMarks next = admit.marks();
 
         if (copy || !owner.settling()) {
-          next = agent.markRules().onHealed(next);
+          next = agent.markRules().onHealed(next, owner.replica().view().member());
           object().repair().forgetResidue();
         }
         if (!next.equals(marks)) {
@@ -360,7 +369,6 @@ abstract class RepairOperation extends DiskOperation {
    */
   static DiskOperation keep(Owner owner, long inode, Listener listener) {
     return new RepairOperation(owner, inode, listener) {
-      private boolean rewritten;
 
       @Override
       boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
@@ -369,9 +377,8 @@ abstract class RepairOperation extends DiskOperation {
           agent.resume(this);
           return false;
         }
-        if (object().marks().copy() == Copy.LOST && !rewritten) {
-          rewritten = true;
-          object().rewrite();
+        if (rewritesFirst(agent)) {
+          return false;
         }
         if (object().isUnsynced()) {
           agent.sync(object(), (code, message) -> onSynced(agent, code, message));

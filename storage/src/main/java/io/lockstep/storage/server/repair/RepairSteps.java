@@ -3,6 +3,7 @@ package io.lockstep.storage.server.repair;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Token;
@@ -84,6 +85,7 @@ final class RepairSteps {
   private final long sourceSet;
   private final OwnReads own;
   private final Machine machine;
+  private volatile boolean reopens;
 
   /** By inode: the task of its last try, if the local copy has failed a step of it. */
   private final Map<Long, Long> badCopies = new HashMap<>();
@@ -118,11 +120,10 @@ final class RepairSteps {
           new RepairBegin(
               owner(begin.task()),
               begin,
-              copiesOther(begin.inode()),
               (code, scope) ->
                   context.toControl(() -> machine.onBegun(begin.task(), code, scope))));
     } else if (effect instanceof HealEffect.GiveUp giveUp) {
-      giveUp(giveUp, giveUp.holders().iterator());
+      giveUp(giveUp, giveUp.holders().iterator(), /* syncFailed= */ false);
     } else if (effect instanceof HealEffect.DeleteLocal delete) {
       submit(
           delete.inode(),
@@ -353,7 +354,7 @@ final class RepairSteps {
   }
 
   /** The sources sync first: this copy will not make up for their power cut. */
-  private void giveUp(HealEffect.GiveUp effect, Iterator<Integer> unsynced) {
+  private void giveUp(HealEffect.GiveUp effect, Iterator<Integer> unsynced, boolean syncFailed) {
     if (unsynced.hasNext()) {
       SyncObjects.Builder sync =
           SyncObjects.newBuilder().setSet(replica.set).setEpoch(epoch).addInodes(effect.inode());
@@ -366,17 +367,36 @@ final class RepairSteps {
             boolean needed =
                 effect.sourceDirty() != null
                     && context.disks().get(0).healRules().needsSyncedSources();
-            if (synced || !needed) {
-              giveUp(effect, unsynced);
+            if (Replies.isOk(reply) || !needed) {
+              giveUp(effect, unsynced, syncFailed || (needed && !synced));
             } else {
               machine.onDone(effect.task(), ErrorCode.CONFLICT);
             }
           });
     } else {
-      boolean bad = badCopies.containsKey(effect.inode());
+      RepairGiveUp.Findings findings =
+          new RepairGiveUp.Findings(badCopies.containsKey(effect.inode()), syncFailed);
       submit(
-          effect.inode(), new RepairGiveUp(owner(effect.task()), effect, bad, done(effect.task())));
+          effect.inode(),
+          new RepairGiveUp(
+              owner(effect.task()), effect, findings, this::tryReopen, done(effect.task())));
     }
+  }
+
+  /**
+   * A reopening fails the unsynced writes of all files, so it is only for a set that takes no
+   * writes without this member. On any thread.
+   */
+  private boolean tryReopen() {
+    if (context.data().level() >= FeatureLevel.THIRD && !replica.view().config().isWritable()) {
+      reopens = true;
+    }
+    return reopens;
+  }
+
+  /** Whether the set must count as reopened when this heal ends (I14). */
+  boolean reopens() {
+    return reopens;
   }
 
   private void clearPending(HealEffect.ClearPendingAt effect) {

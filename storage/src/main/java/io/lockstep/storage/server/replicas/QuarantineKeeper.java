@@ -42,6 +42,11 @@ public final class QuarantineKeeper {
         "no record of this object in set " + Long.toHexString(key.set()));
   }
 
+  /** The same for a file that heal replaces. */
+  public void takeUnusable(ObjectKey key) throws IOException {
+    take(context.directories().object(key), "it cannot be opened, or its shared blocks are lost");
+  }
+
   /** Deletes what was put aside long enough ago. Called every hour. */
   public void onHour() {
     long hours = TimeUnit.NANOSECONDS.toHours(context.options().upkeep().quarantineNs());

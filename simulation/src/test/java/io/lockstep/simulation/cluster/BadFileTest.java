@@ -1,0 +1,185 @@
+package io.lockstep.simulation.cluster;
+
+import static io.lockstep.simulation.cluster.ImageCase.BLOCK;
+import static io.lockstep.simulation.cluster.ImageCase.IMAGE;
+import static io.lockstep.simulation.cluster.ImageCase.SMALL;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.storage.heal.HealRules;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** Tests I14: a file without enough good copies stops no other file, and deceives no program. */
+class BadFileTest {
+  private static void restart(ImageCase image, int member) {
+    image.storage(member).kill(false);
+    image.storage(member).start();
+    image.pass(15);
+  }
+
+  @Test
+  void failedSyncOnTheLastMemberInStepNeedsNoRestart() {
+    try (ImageCase image = new ImageCase(Variants.production(), BLOCK)) {
+      image.storage(1).kill(false);
+      image.write(IMAGE, 0, BLOCK, true);
+      image.storage(3).disk().failSyncs(1);
+      assertThat(image.tryWrite(IMAGE, 0, BLOCK, true)).isNotEqualTo(ErrorCode.OK);
+      restart(image, 2);
+      image.write(SMALL, 0, BLOCK, true);
+      assertThat(image.read(IMAGE)).isEqualTo(ErrorCode.OK);
+      image.storage(1).start();
+      assertThat(image.endsEqual()).isTrue();
+    }
+  }
+
+  /** The first member is away. The second is back, and cannot read the dirty image of the third. */
+  private static ImageCase sourceCannotRead(Variants variants) {
+    ImageCase image = new ImageCase(variants, BLOCK);
+    image.storage(1).kill(false);
+    image.write(IMAGE, 0, BLOCK, true);
+    image.write(IMAGE, 0, BLOCK, false);
+    failAsSource(image, "storage3");
+    restart(image, 2);
+    return image;
+  }
+
+  private static void failAsSource(ImageCase image, String source) {
+    image.refuse(
+        ErrorCode.CORRUPT, (host, request) -> host.startsWith(source) && request.hasHashObject());
+  }
+
+  /** The third member is lost, and the first takes its place. */
+  private static boolean readsWithoutTheSource(ImageCase image) {
+    image.storage(3).kill(true);
+    image.storage(1).start();
+    image.pass(45);
+    return image.read(IMAGE).isOk();
+  }
+
+  @Test
+  void badSourceStopsNoOtherFileAndCostsNoGoodCopy() {
+    try (ImageCase image = sourceCannotRead(Variants.production())) {
+      image.write(SMALL, 0, BLOCK, true);
+      assertThat(readsWithoutTheSource(image)).isTrue();
+      assertThat(image.fsync(IMAGE))
+          .as("the unsynced write is in doubt")
+          .isNotEqualTo(ErrorCode.OK);
+    }
+  }
+
+  @Test
+  void givingUpAGoodCopyForABadSourceIsCaught() {
+    HealRules mutant =
+        new HealRules() {
+          @Override
+          public boolean waitsForBadSources() {
+            return false;
+          }
+        };
+    try (ImageCase image = sourceCannotRead(Variants.production().with(mutant))) {
+      assertThat(readsWithoutTheSource(image)).isFalse();
+    }
+  }
+
+  @Test
+  void keepingACopyThatMissedASyncIsCaught() {
+    HealRules mutant =
+        new HealRules() {
+          @Override
+          public boolean notesMissedSyncs() {
+            return false;
+          }
+        };
+    for (boolean healing : List.of(false, true)) {
+      assertThat(keepsCopyThatMissedASync(Variants.production(), healing)).isFalse();
+      assertThat(keepsCopyThatMissedASync(Variants.production().with(mutant), healing)).isTrue();
+    }
+  }
+
+  /** The second member loses power between a write and its sync, and is away or healing then. */
+  private static boolean keepsCopyThatMissedASync(Variants variants, boolean healing) {
+    try (ImageCase image = new ImageCase(variants, BLOCK)) {
+      image.write(IMAGE, 0, BLOCK, false);
+      failAsSource(image, "storage");
+      image.storage(2).kill(true);
+      if (healing) {
+        image.storage(2).start();
+        image.pass(0.5);
+      }
+      assertThat(image.fsync(IMAGE)).isEqualTo(ErrorCode.OK);
+      image.storage(1).kill(false);
+      restart(image, 2);
+      image.pass(10);
+      image.write(SMALL, 0, BLOCK, true);
+      return !image.state(2).getMissing();
+    }
+  }
+
+  @Test
+  void copyThatMayHaveLostASyncedWriteIsNotTheLastGoodOne() {
+    assertThat(readsFromACopyThatLostPower(Variants.production())).isFalse();
+  }
+
+  @Test
+  void givingUpWithoutMarksAboutOthersIsCaught() {
+    HealRules mutant =
+        new HealRules() {
+          @Override
+          public boolean marksOthersWhenGivingUp() {
+            return false;
+          }
+        };
+    assertThat(readsFromACopyThatLostPower(Variants.production().with(mutant))).isTrue();
+  }
+
+  private static boolean readsFromACopyThatLostPower(Variants variants) {
+    try (ImageCase image = new ImageCase(variants, BLOCK)) {
+      image.write(IMAGE, 0, BLOCK, false);
+      image.refuse((host, request) -> request.hasStatObject());
+      image.storage(1).kill(true);
+      image.storage(1).start();
+      image.pass(0.5);
+      assertThat(image.fsync(IMAGE)).isEqualTo(ErrorCode.OK);
+      image.storage(1).kill(false);
+      image.refuse((host, request) -> request.hasSealObject());
+      image.storage(2).disk().breakFiles(image.file(2)::equals);
+      restart(image, 2);
+      assertThat(image.state(2).getMissing()).isTrue();
+      image.storage(3).kill(true);
+      image.storage(1).start();
+      image.pass(20);
+      image.refuseNothing();
+      return image.read(IMAGE).isOk();
+    }
+  }
+
+  @Test
+  void fsyncFailsWhileTooFewCopiesAreWhole() {
+    assertThat(syncsOnOneCopy(Variants.production())).isFalse();
+  }
+
+  @Test
+  void confirmingASyncWithoutTheObjectIsCaught() {
+    HealRules mutant =
+        new HealRules() {
+          @Override
+          public boolean tellsOfSkippedSyncs() {
+            return false;
+          }
+        };
+    assertThat(syncsOnOneCopy(Variants.production().with(mutant))).isTrue();
+  }
+
+  private static boolean syncsOnOneCopy(Variants variants) {
+    try (ImageCase image = new ImageCase(variants, BLOCK)) {
+      image.storage(1).kill(false);
+      image.write(IMAGE, 0, BLOCK, true);
+      image.write(IMAGE, 0, BLOCK, false);
+      image.storage(2).disk().breakFiles(image.file(2)::equals);
+      restart(image, 2);
+      assertThat(image.state(2).getMissing()).isTrue();
+      return image.fsync(IMAGE).isOk();
+    }
+  }
+}
