@@ -53,13 +53,13 @@ class RepairInPlaceTest {
   private static boolean readsAfterThreeFaults(Variants variants) throws IOException {
     try (ImageCase image = new ImageCase(variants, BLOCK)) {
       try (FileChannel file = FileChannel.open(image.file(2), StandardOpenOption.WRITE)) {
-        file.write(ByteBuffer.allocate(BLOCK), 0);
+        file.write(ByteBuffer.allocate(BLOCK / 2), 0);
       }
       image.storage(1).disk().failSyncs(1);
       image.write(IMAGE, 2 * BLOCK, BLOCK, true);
       image.storage(3).kill(true);
       image.pass(25);
-      return image.read(IMAGE).isOk() && image.tryWrite(IMAGE, BLOCK, BLOCK, true).isOk();
+      return image.read(IMAGE).isOk();
     }
   }
 

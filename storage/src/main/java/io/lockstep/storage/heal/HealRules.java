@@ -90,6 +90,11 @@ public class HealRules {
     return true;
   }
 
+  /** I14: whether a source checks the blocks that a repair only compares. */
+  public boolean verifiesSource() {
+    return true;
+  }
+
   /** I14: whether a bad block is also looked for in copies that are not whole or not in step. */
   public boolean takesBlocksFromAnyCopy() {
     return true;

@@ -210,8 +210,13 @@ final class BlockChecks {
     int read(ByteBuffer target, long offset) throws IOException;
   }
 
+  /** What else happens to each block that is hashed. */
+  interface Visitor {
+    void onBlock(long block, ByteBuffer bytes) throws IOException, Outcome;
+  }
+
   /** Hashes each block. The last block is not filled up with zeros. */
-  BlockHashes hash(Source source, long sourceSize, long offset, int blocks, boolean learn)
+  BlockHashes hash(Source source, long sourceSize, long offset, int blocks, Visitor visitor)
       throws IOException, Outcome {
     long end = Math.min(sourceSize, offset + (long) blocks * BLOCK);
     int count = offset >= end ? 0 : (int) (BlockSums.blocks(end) - offset / BLOCK);
@@ -226,9 +231,7 @@ final class BlockChecks {
         for (int i = 0; i < read; i += BLOCK) {
           chunk.limit(Math.min(read, i + BLOCK)).position(i);
           long block = (at + i) / BLOCK;
-          if (learn) {
-            learn(block, chunk);
-          }
+          visitor.onBlock(block, chunk);
           result.add(chunk);
         }
       }

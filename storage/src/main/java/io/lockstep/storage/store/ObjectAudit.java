@@ -102,13 +102,25 @@ public final class ObjectAudit {
    * not filled up. Empty if there is no file.
    */
   public BlockHashes hashesOnDisk(long offset, int blocks) throws Outcome {
+    return hashes(offset, blocks, (block, bytes) -> {});
+  }
+
+  /**
+   * The same for the source of a repair: CORRUPT if a block is bad. Else a block that the disk has
+   * zeroed would equal the hole of a new copy, and pass for right there.
+   */
+  public BlockHashes verifiedHashes(long offset, int blocks) throws Outcome {
+    return hashes(offset, blocks, (block, bytes) -> checks.verify(bytes.slice(), block * BLOCK));
+  }
+
+  private BlockHashes hashes(long offset, int blocks, BlockChecks.Visitor visitor) throws Outcome {
     if (backing.map() != null) {
       // A freeze that failed may have left no head. A heal must not take that for an empty object.
       backing.checkUsable();
     }
     try (FileChannel channel = FileChannel.open(backing.path(), StandardOpenOption.READ)) {
       ObjectBytes found = backing.withLayers(ObjectFile.of(channel));
-      return checks.hash(found::readSome, found.size(), offset, blocks, false);
+      return checks.hash(found::readSome, found.size(), offset, blocks, visitor);
     } catch (LostLayer e) {
       throw backing.onLost(e);
     } catch (NoSuchFileException e) {
@@ -163,7 +175,7 @@ public final class ObjectAudit {
     ObjectBytes open = null;
     try {
       open = backing.bytes();
-      return checks.hash(open::readSome, backing.size(), offset, blocks, true);
+      return checks.hash(open::readSome, backing.size(), offset, blocks, checks::learn);
     } catch (LostLayer e) {
       // The next heal begins the object anew.
       throw backing.stop(e);

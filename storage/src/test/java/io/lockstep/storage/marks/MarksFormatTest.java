@@ -50,7 +50,7 @@ class MarksFormatTest {
     assertThat(MarksFormat.decode(HexFormat.of().parseHex(FULL_BYTES))).isEqualTo(FULL);
     assertThat(HexFormat.of().formatHex(MarksFormat.encode(ObjectMarks.NONE)))
         .isEqualTo("01" + "00" + "00".repeat(32) + "00");
-    ObjectMarks lost = ObjectMarks.NONE.withCopy(Copy.LOST);
+    ObjectMarks lost = ObjectMarks.NONE.withCopy(Copy.LOST).withoutRegions();
     assertThat(HexFormat.of().formatHex(MarksFormat.encode(lost)))
         .isEqualTo("01" + "14" + "00".repeat(32) + "00");
     assertThat(MarksFormat.decode(MarksFormat.encode(lost))).isEqualTo(lost);

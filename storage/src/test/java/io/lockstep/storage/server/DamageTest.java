@@ -6,6 +6,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Token;
+import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.server.TestCluster.Answer;
 import io.lockstep.storage.store.ReplicaDirectory;
 import io.lockstep.wire.message.Request;
@@ -294,6 +295,31 @@ class DamageTest {
       assertThat(cluster.stat(1, FIRST).getAllocated())
           .isPositive()
           .isEqualTo(cluster.stat(2, FIRST).getAllocated());
+    }
+  }
+
+  @Test
+  void comparingWithAnUnverifiedSourceIsCaught() throws Exception {
+    HealRules mutant =
+        new HealRules() {
+          @Override
+          public boolean verifiesSource() {
+            return false;
+          }
+        };
+    assertThat(spreadsAZeroedBlock(HealRules.DEFAULT, "production")).isFalse();
+    assertThat(spreadsAZeroedBlock(mutant, "mutant")).isTrue();
+  }
+
+  private boolean spreadsAZeroedBlock(HealRules rules, String name) throws Exception {
+    try (TestCluster cluster = new TestCluster(root.resolve(name), 2).with(rules).start()) {
+      cluster.become(2, MemberMode.ERR);
+      cluster.adopt(false, 1, 2);
+      byte[] bytes = write(cluster, FIRST, 1);
+      damage(file(cluster, 1, FIRST), Damage.ZEROED, bytes);
+      cluster.become(2, MemberMode.WO);
+      cluster.adopt(false, 1, 2);
+      return cluster.call(2, StorageCase.settle(cluster, FIRST, StorageCase.NEXT, 1)).code().isOk();
     }
   }
 }

@@ -176,7 +176,10 @@ public final class Reads {
         StoredObject object = object(agent, request.getInode());
         int blocks = Math.max(0, Math.min(request.getBlocks(), HASH_BLOCKS_MAX));
         object.refresh();
-        BlockHashes hashes = object.audit().hashesOnDisk(request.getOffset(), blocks);
+        BlockHashes hashes =
+            request.getVerified() && agent.healRules().verifiesSource()
+                ? object.audit().verifiedHashes(request.getOffset(), blocks)
+                : object.audit().hashesOnDisk(request.getOffset(), blocks);
         reply(
             Reply.newBuilder()
                 .setHashObject(

@@ -435,6 +435,7 @@ final class RepairSteps {
           Request.newBuilder()
               .setHashObject(
                   HashObject.newBuilder()
+                      .setVerified(true)
                       .setSet(sourceSet)
                       .setInode(RepairSteps.this.source.inode(effect.inode()))
                       .setOffset(effect.offset())
