@@ -32,6 +32,7 @@ import io.lockstep.storage.store.DiskSpace;
 import io.lockstep.storage.store.LayerRules;
 import io.lockstep.storage.store.Layers;
 import io.lockstep.storage.store.ObjectTable;
+import io.lockstep.storage.store.OpenFiles;
 import io.lockstep.storage.store.ReplicaDb;
 import io.lockstep.storage.store.ReplicaDirectory;
 import io.lockstep.storage.store.RocksRows;
@@ -210,6 +211,8 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
                           new ObjectTable(
                               tools.db(), directories, layers, buffers, filesMax, counters.objects),
                           tools)));
+      int unsyncedMax = OpenFiles.affordable() / disks.size();
+      disks.forEach(disk -> disk.table().openFiles().limitUnsynced(unsyncedMax));
       DaemonContext context =
           new DaemonContext(
               options,

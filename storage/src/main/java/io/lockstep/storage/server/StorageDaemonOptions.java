@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param machine for placement; may be empty
  * @param version of the software, shown to people
  * @param reserveBytes free space that is kept on the disk: below it, writes fail with NO_SPACE
- * @param openFilesMax limit of object files that are kept open
+ * @param openFilesMax limit of object files that are kept open, besides those that await a sync
  * @param heartbeatNs time between heartbeats
  * @param callTimeoutNs limit for a call to a master or member
  * @param verifyNs time between runs of the background verify

@@ -23,9 +23,8 @@ import java.util.function.ObjLongConsumer;
 
 /**
  * Keeps the objects of one disk agent in memory, and a limited number of their files open. The
- * least recently used are dropped first. An object that is not settled stays in memory, but its
- * file may be closed. The kernel then keeps its pages, and reports a failed write-back to the next
- * sync. Confined to one disk agent.
+ * least recently used are dropped first. An object that is not settled stays in memory. Confined to
+ * one disk agent.
  */
 public final class ObjectTable {
   private static final int OBJECTS_MAX = 8192;
@@ -75,12 +74,12 @@ public final class ObjectTable {
   private final ReplicaDirectory directories;
   private final Layers layers;
   private final BufferPool buffers;
-  private final int filesMax;
+
   private final Counters counters;
   private final ByteBuffer blockBuffer = ByteBuffer.allocateDirect(Limits.BLOCK_BYTES);
   private final LinkedHashMap<ObjectKey, StoredObject> objects =
       new LinkedHashMap<>(256, 0.75f, true);
-  private final LinkedHashSet<ObjectBacking> open = new LinkedHashSet<>();
+  private final OpenFiles open;
   private final LinkedHashSet<ObjectKey> forgotten = new LinkedHashSet<>();
   private int sumGroups;
   private ForeignFiles whenForeign = key -> {};
@@ -98,7 +97,7 @@ public final class ObjectTable {
     this.directories = directories;
     this.layers = layers;
     this.buffers = buffers;
-    this.filesMax = filesMax;
+    this.open = new OpenFiles(filesMax);
     this.counters = counters;
   }
 
@@ -193,7 +192,11 @@ public final class ObjectTable {
   }
 
   public void closeAll() {
-    List.copyOf(open).forEach(ObjectBacking::closeFile);
+    open.closeAll();
+  }
+
+  public OpenFiles openFiles() {
+    return open;
   }
 
   /** The number of ranges written by clients that the whole daemon remembers. */
@@ -247,21 +250,13 @@ public final class ObjectTable {
     }
   }
 
-  void onOpened(ObjectBacking backing) {
-    open.add(backing);
+  void onOpened(StoredObject object) {
     counters.openFiles.increment();
-    while (open.size() > filesMax) {
-      open.iterator().next().closeFile();
-    }
+    open.onOpened(object);
   }
 
-  void onUsed(ObjectBacking backing) {
-    open.remove(backing);
-    open.add(backing);
-  }
-
-  void onClosed(ObjectBacking backing) {
-    open.remove(backing);
+  void onClosed(StoredObject object) {
+    open.onClosed(object);
     counters.openFiles.decrement();
   }
 

@@ -68,17 +68,17 @@ public final class StoredObject {
 
     @Override
     public void onOpened() {
-      table.onOpened(backing);
+      table.onOpened(StoredObject.this);
     }
 
     @Override
     public void onUsed() {
-      table.onUsed(backing);
+      table.openFiles().onUsed(StoredObject.this);
     }
 
     @Override
     public void onClosed() {
-      table.onClosed(backing);
+      table.onClosed(StoredObject.this);
     }
 
     @Override
@@ -95,6 +95,7 @@ public final class StoredObject {
     public void onStopped() {
       repair.onStopped();
       table.onStopped();
+      table.openFiles().maybeClose(StoredObject.this);
     }
   }
 
@@ -518,6 +519,7 @@ public final class StoredObject {
   /** Ends a sync. {@code problem} is its failure, or null. */
   public void onSynced(ObjectSync sync, @Nullable IOException problem) {
     backing.onSynced(sync, problem);
+    table.openFiles().maybeClose(this);
   }
 
   /** Puts the checksums into the batch that clears the last mark. */

@@ -377,17 +377,22 @@ class StoredObjectTest {
   }
 
   @Test
-  void fewFilesAreOpenAtOnce() throws Exception {
+  void fewFilesStayOpenButNoneIsClosedBeforeItsSync() throws Exception {
+    table.openFiles().limitUnsynced(40);
     for (int inode = 1; inode <= 50; inode++) {
       table
           .object(new ObjectKey(7, inode))
           .write(0, new ByteBuffer[] {ByteBuffer.wrap(new byte[] {(byte) inode})});
     }
-    assertThat(counters.openFiles.sum()).isEqualTo(4);
-    for (int inode = 1; inode <= 50; inode++) {
-      ObjectSync sync = table.object(new ObjectKey(7, inode)).beginSync(false);
+    assertThat(counters.openFiles.sum()).isEqualTo(50);
+    assertThat(table.openFiles().isFull()).isTrue();
+    for (StoredObject due : table.openFiles().dueForSync()) {
+      ObjectSync sync = due.beginSync(false);
       sync.run();
+      due.onSynced(sync, null);
     }
+    assertThat(counters.openFiles.sum()).isEqualTo(4);
+    assertThat(table.openFiles().isFull()).isFalse();
   }
 
   @Test

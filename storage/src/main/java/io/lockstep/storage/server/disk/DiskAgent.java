@@ -247,6 +247,11 @@ public final class DiskAgent {
   private void drain() {
     try {
       runBatch(take());
+      for (StoredObject due : table.openFiles().dueForSync()) {
+        if (!isSyncing(due)) {
+          startSync(due, false, List.of(), true);
+        }
+      }
       table.trimSums();
     } catch (IOException e) {
       // The database has stopped, and the next heartbeat ends the daemon.

@@ -147,6 +147,9 @@ abstract class ChangeOperation extends RequestOperation {
       throw new Outcome(ErrorCode.CORRUPT, "object " + object.key() + " is damaged");
     }
     checkSize(agent.markRules().sizes());
+    if (touchesData() && !object.isUnsynced() && agent.table().openFiles().isFull()) {
+      throw new Outcome(ErrorCode.BUSY, "too many files of this member wait for a sync");
+    }
     checkInode(agent);
     long needed = bytesNeeded(object);
     if (needed > 0 && !agent.space().tryTake(needed, agent.nowNs())) {
