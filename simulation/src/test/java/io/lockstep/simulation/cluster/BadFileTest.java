@@ -118,7 +118,7 @@ class BadFileTest {
 
   @Test
   void copyThatMayHaveLostASyncedWriteIsNotTheLastGoodOne() {
-    assertThat(readsFromACopyThatLostPower(Variants.production())).isFalse();
+    assertThat(keepsCopyThatLostPower(Variants.production())).isFalse();
   }
 
   @Test
@@ -130,10 +130,10 @@ class BadFileTest {
             return false;
           }
         };
-    assertThat(readsFromACopyThatLostPower(Variants.production().with(mutant))).isTrue();
+    assertThat(keepsCopyThatLostPower(Variants.production().with(mutant))).isTrue();
   }
 
-  private static boolean readsFromACopyThatLostPower(Variants variants) {
+  private static boolean keepsCopyThatLostPower(Variants variants) {
     try (ImageCase image = new ImageCase(variants, BLOCK)) {
       image.write(IMAGE, 0, BLOCK, false);
       image.refuse((host, request) -> request.hasStatObject());
@@ -149,8 +149,8 @@ class BadFileTest {
       image.storage(3).kill(true);
       image.storage(1).start();
       image.pass(20);
-      image.refuseNothing();
-      return image.read(IMAGE).isOk();
+      assertThat(image.cluster.masters().config().readers()).hasSize(2);
+      return !image.state(1).getMissing();
     }
   }
 
