@@ -48,6 +48,9 @@ public final class CachedEntries {
   /** Every entry is known: a name that is not among them does not exist. */
   private boolean complete;
 
+  /** False if {@link #bare} has no absent name. */
+  private boolean mayHaveAbsent;
+
   private long evictedNames;
   private int slots;
   private int aclBytesMax;
@@ -70,7 +73,7 @@ public final class CachedEntries {
     aclBytesMax = Math.max(aclBytesMax, bytes);
   }
 
-  /** How many names of existing entries were evicted so far. */
+  /** How often names of existing entries were evicted, or may have been added elsewhere. */
   long evictedNames() {
     return evictedNames;
   }
@@ -109,6 +112,7 @@ public final class CachedEntries {
       described.put(name, inode);
       sizeBytes += bytesOf(name) + ATTRIBUTES_BYTES;
     } else if (!complete) {
+      mayHaveAbsent = true;
       putBare(name, inode);
     }
     if (count() > slots) {
@@ -134,12 +138,26 @@ public final class CachedEntries {
     return remove(oldest.getKey());
   }
 
+  /** Another mount may have added names: none is known to be absent any more. */
+  void forgetAbsent() {
+    complete = false;
+    evictedNames++;
+    if (mayHaveAbsent) {
+      mayHaveAbsent = false;
+      bare.keySet().stream()
+          .filter(name -> bare.get(name) == ABSENT)
+          .toList()
+          .forEach(this::remove);
+    }
+  }
+
   private void putBare(ByteString name, long inode) {
     bare.put(name, inode);
     sizeBytes += bytesOf(name);
   }
 
-  private @Nullable Long remove(ByteString name) {
+  /** Forgets a name. Returns the inode whose attributes belonged to it, or null. */
+  @Nullable Long remove(ByteString name) {
     Long inode = described.remove(name);
     if (inode != null) {
       sizeBytes -= bytesOf(name) + ATTRIBUTES_BYTES;

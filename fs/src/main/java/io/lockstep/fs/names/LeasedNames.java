@@ -15,6 +15,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -409,6 +410,19 @@ public final class LeasedNames {
       lease(inode, directory.lease);
     }
     removeFile(inode);
+  }
+
+  /** Forgets these names, and all that is known of the directory as a whole. */
+  void forgetEntries(Directory directory, List<ByteString> changed) {
+    sizeBytes -= directory.entries.sizeBytes();
+    directory.entries.forgetAbsent();
+    changed.stream()
+        .map(directory.entries::remove)
+        .filter(Objects::nonNull)
+        .forEach(inode -> forgetChild(directory, inode));
+    sizeBytes += directory.entries.sizeBytes();
+    directory.ownListing = null;
+    forgetAttributes(directory.inode);
   }
 
   void drop(Directory directory) {

@@ -28,6 +28,9 @@ final class LocalMutations {
 
     /** When the last one ended. */
     long ended;
+
+    /** When the last notice came that another mount has changed entries of this directory. */
+    long noticed;
   }
 
   private final Map<Long, Mark> marks = new HashMap<>();
@@ -56,7 +59,9 @@ final class LocalMutations {
     questions.remove(moment);
     if (marks.size() >= limit) {
       long oldest = questions.isEmpty() ? Long.MAX_VALUE : questions.first();
-      marks.values().removeIf(mark -> mark.open == 0 && mark.ended < oldest);
+      marks
+          .values()
+          .removeIf(mark -> mark.open == 0 && Math.max(mark.ended, mark.noticed) < oldest);
       limit = 2 * marks.size() + KEPT;
     }
   }
@@ -69,6 +74,16 @@ final class LocalMutations {
   boolean isQuietSince(long inode, long moment) {
     Mark mark = marks.get(inode);
     return mark == null || (mark.open == 0 && mark.ended < moment);
+  }
+
+  /** Records that another mount has changed entries of the directory. */
+  void notice(long directory) {
+    marks.computeIfAbsent(directory, i -> new Mark()).noticed = next();
+  }
+
+  boolean isNoticedSince(long directory, long moment) {
+    Mark mark = marks.get(directory);
+    return mark != null && mark.noticed > moment;
   }
 
   void begin(long inode) {

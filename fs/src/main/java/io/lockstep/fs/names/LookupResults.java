@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.lockstep.fs.names.LeasedNames.Directory;
 import io.lockstep.fs.names.LeasedNames.Listing;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.ChangedEntries;
 import io.lockstep.wire.message.DirectoryEntry;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.NamesGrant;
@@ -18,10 +19,16 @@ import org.jspecify.annotations.Nullable;
  * <p>A recall may overtake the answer that grants the lease. It is remembered while a question is
  * open that may have proposed the lease (P4).
  *
+ * <p>A notice of changed entries may overtake an answer, too. Of such an answer, only the entries
+ * are kept whose files no notice has named.
+ *
  * <p>Confined to the lock of its {@link NameCache}, which documents the calls that it passes on.
  */
 final class LookupResults {
   private static final int RECALLED_MAX = 10_000;
+
+  /** No count of evicted names equals this, so a listing with it proves no name absent. */
+  private static final long INCOMPLETE = -1;
 
   private final LeasedNames names;
   private final LocalMutations changes;
@@ -62,7 +69,10 @@ final class LookupResults {
     if (found != null) {
       noteDirectory(ask, found, grant);
     }
-    if (parent != null && isQuiet(ask.directory, ask)) {
+    if (parent != null
+        && (found == null
+            ? isQuiet(ask.directory, ask)
+            : isEntryRight(parent, found.getInode(), ask))) {
       names.put(parent, name, found == null ? CachedEntries.ABSENT : found.getInode());
       if (found != null) {
         noteFile(ask, parent, found, grant.getHeldElsewhere());
@@ -118,11 +128,15 @@ final class LookupResults {
       long cursor,
       ReadDirectoryReply page) {
     Listing listing = null;
-    if (directory != null && isQuiet(directory.inode, ask)) {
+    if (directory != null && changes.isQuietSince(directory.inode, ask.moment)) {
+      boolean whole = isQuiet(directory.inode, ask);
       Listing before = cursor == 0 ? Listing.atStart(directory) : soFar;
       long next = cursor;
       for (DirectoryEntry entry : page.getEntriesList()) {
         next = entry.getCursor();
+        if (!isEntryRight(directory, entry.getInode(), ask)) {
+          continue;
+        }
         names.put(directory, entry.getName(), entry.getInode());
         if (entry.getType() == FileType.DIRECTORY) {
           directory.subdirectories.add(entry.getInode());
@@ -131,12 +145,12 @@ final class LookupResults {
         }
       }
       if (names.isLive(directory) && before != null && before.directory == directory) {
-        listing = new Listing(directory, before.evictedBefore, next);
+        listing = new Listing(directory, whole ? before.evictedBefore : INCOMPLETE, next);
         if (page.getEnd()) {
-          directory.entries.onAllStored(before.evictedBefore);
+          directory.entries.onAllStored(listing.evictedBefore);
         }
         directory.unfinished = page.getEnd() ? null : listing;
-        directory.listing = cursor == 0 && page.getEnd() ? withoutAttributes(page) : null;
+        directory.listing = whole && cursor == 0 && page.getEnd() ? withoutAttributes(page) : null;
         if (cursor == 0) {
           directory.order = new ListedOrder(directory.inode, page.getParent());
         }
@@ -188,7 +202,29 @@ final class LookupResults {
   }
 
   boolean isQuiet(long inode, PendingLookup ask) {
-    return changes.isQuietSince(inode, ask.moment);
+    return changes.isQuietSince(inode, ask.moment) && !changes.isNoticedSince(inode, ask.moment);
+  }
+
+  private boolean isEntryRight(Directory directory, long inode, PendingLookup ask) {
+    return isQuiet(directory.inode, ask)
+        || (changes.isQuietSince(directory.inode, ask.moment) && isQuiet(inode, ask));
+  }
+
+  boolean tryForget(long inode, ChangedEntries changed) {
+    if (!changes.isQuietSince(inode, Long.MAX_VALUE)) {
+      // The order of that change and of this mount's own is unknown.
+      return false;
+    }
+    if (changes.isAnyAsked() && rules.noticeOutdatesAnswers()) {
+      changes.notice(inode);
+      changed.getFilesList().forEach(changes::touch);
+    }
+    changed.getFilesList().forEach(names::forgetAttributes);
+    Directory directory = names.directory(inode);
+    if (directory != null) {
+      names.forgetEntries(directory, changed.getNamesList());
+    }
+    return true;
   }
 
   void onRecall(long inode, long lease) {

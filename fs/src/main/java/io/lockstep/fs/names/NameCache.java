@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.lockstep.fs.names.LeasedNames.Directory;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.ChangedEntries;
 import io.lockstep.wire.message.NamesGrant;
 import io.lockstep.wire.message.ReadDirectoriesReply;
 import io.lockstep.wire.message.ReadDirectoryReply;
@@ -489,6 +490,18 @@ public final class NameCache {
     lock.lock();
     try {
       lookups.onRecall(inode, lease);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Forgets what another mount has changed in a directory. False if the lease has to be released.
+   */
+  public boolean tryForget(long directory, ChangedEntries changed) {
+    lock.lock();
+    try {
+      return lookups.tryForget(directory, changed);
     } finally {
       lock.unlock();
     }

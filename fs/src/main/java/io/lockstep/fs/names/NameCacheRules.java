@@ -12,6 +12,11 @@ public class NameCacheRules {
     return lease <= recalled;
   }
 
+  /** Whether a notice of changed entries also counts for the answers that it has overtaken. */
+  boolean noticeOutdatesAnswers() {
+    return true;
+  }
+
   /** Whether a kept listing is dropped when this mount changes an entry of its directory. */
   boolean changeEndsListing() {
     return true;

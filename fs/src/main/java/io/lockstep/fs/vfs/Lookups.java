@@ -79,7 +79,9 @@ final class Lookups {
       list(parent, listing.cursor, listing);
       shown = cached(parent, name);
     }
-    return shown == null ? walk(parent, name) : shown;
+    shown = shown == null ? walk(parent, name) : shown;
+    names.inUse().onFound(parent, master.clock().nowNs());
+    return shown;
   }
 
   /** As {@link #lookup}, without a message. Null if the name is absent, or not cached. */
@@ -160,6 +162,7 @@ final class Lookups {
   Page listFromStart(long inode, boolean withAttributes) throws Outcome {
     ReadDirectoryReply kept = withAttributes ? null : names.listing(inode);
     ahead.onListing(inode, kept != null);
+    names.inUse().onListed(inode, master.clock().nowNs());
     return kept == null ? list(inode, 0, null) : new Page(kept, null);
   }
 

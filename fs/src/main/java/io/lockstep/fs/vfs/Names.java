@@ -12,6 +12,7 @@ import io.lockstep.wire.SessionEvents;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.ReadDirectoryReply;
+import io.lockstep.wire.message.RecallNames;
 import io.lockstep.wire.message.ReleaseNames;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -43,6 +44,7 @@ public final class Names implements SessionEvents {
   private static final long LENT_NS = TimeUnit.SECONDS.toNanos(1);
 
   private final NameCache cache;
+  private final DirectoriesInUse inUse = new DirectoriesInUse();
   private final Clock clock;
   private final long holderLifeNs;
   private final Consumer<Request> tell;
@@ -207,6 +209,10 @@ public final class Names implements SessionEvents {
     }
   }
 
+  DirectoriesInUse inUse() {
+    return inUse;
+  }
+
   NameCache cache() {
     return cache;
   }
@@ -246,15 +252,23 @@ public final class Names implements SessionEvents {
     if (push.hasRecallDelegation() && queue != null) {
       queue.giveBack(push.getRecallDelegation());
     } else if (push.hasRecallNames()) {
-      long directory = push.getRecallNames().getDirectory();
-      long lease = push.getRecallNames().getLease();
-      cache.onRecall(directory, lease);
-      cache.dropOutdated(kernel);
-      ReleaseNames.Item.Builder item =
-          ReleaseNames.Item.newBuilder().setDirectory(directory).setLease(lease);
-      tell.accept(
-          Request.newBuilder().setReleaseNames(ReleaseNames.newBuilder().addLeases(item)).build());
+      onRecall(push.getRecallNames());
     }
+  }
+
+  private void onRecall(RecallNames recall) {
+    long directory = recall.getDirectory();
+    ReleaseNames.Builder answer = ReleaseNames.newBuilder();
+    if (recall.getNotice() != 0
+        && inUse.contains(directory, clock.nowNs())
+        && cache.tryForget(directory, recall.getChanged())) {
+      answer.addKept(recall.toBuilder().clearChanged());
+    } else {
+      cache.onRecall(directory, recall.getLease());
+      answer.addLeasesBuilder().setDirectory(directory).setLease(recall.getLease());
+    }
+    cache.dropOutdated(kernel);
+    tell.accept(Request.newBuilder().setReleaseNames(answer).build());
   }
 
   @Override

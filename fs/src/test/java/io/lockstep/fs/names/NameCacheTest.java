@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.ChangedEntries;
 import io.lockstep.wire.message.DirectoryEntry;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.NamesGrant;
@@ -432,5 +433,42 @@ class NameCacheTest {
       walked(D, ByteString.copyFromUtf8("name" + i), file(100 + i, 1));
     }
     assertThat(cache.entries()).isLessThanOrEqualTo(4);
+  }
+
+  @Test
+  void pageThatANoticeHasOvertakenIsKeptWithoutWhatChanged() {
+    listAcrossANotice();
+    assertThat(cache.attributes(FILE)).isNull();
+    assertThat(cache.attributes(FILE + 1)).isNotNull();
+    assertThat(cache.lookup(D, X)).as("it may have been added").isNull();
+    assertThat(cache.listing(D)).isNull();
+  }
+
+  @Test
+  void mutantThatBelievesAnAnswerAfterANoticeIsCaught() {
+    cache =
+        new NameCache(
+            1 << 20,
+            new NameCacheRules() {
+              @Override
+              boolean noticeOutdatesAnswers() {
+                return false;
+              }
+            });
+    listAcrossANotice();
+    assertThat(cache.attributes(FILE)).isNotNull();
+  }
+
+  private void listAcrossANotice() {
+    PendingLookup ask = cache.ask(D, true, false);
+    assertThat(cache.tryForget(D, ChangedEntries.newBuilder().addFiles(FILE).build())).isTrue();
+    cache.onListed(ask, null, 0, page(true, file(FILE, 1), file(FILE + 1, 1)), ASKED);
+  }
+
+  @Test
+  void noticeDuringAChangeOfThisMountCostsTheLease() {
+    walked(D, X, null);
+    cache.change(false, D);
+    assertThat(cache.tryForget(D, ChangedEntries.getDefaultInstance())).isFalse();
   }
 }

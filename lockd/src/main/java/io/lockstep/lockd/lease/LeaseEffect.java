@@ -2,6 +2,7 @@ package io.lockstep.lockd.lease;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Token;
+import io.lockstep.wire.message.ChangedEntries;
 import io.lockstep.wire.message.LeaseMode;
 import java.util.List;
 
@@ -76,6 +77,10 @@ public sealed interface LeaseEffect {
 
   /** Asks the holder of a directory lease to release it: another session changes names there. */
   record RecallNames(long session, long directory, long lease) implements LeaseEffect {}
+
+  /** Like {@link RecallNames}, but the session may keep its lease if it forgets these entries. */
+  record NoticeNames(long session, long directory, long lease, long notice, ChangedEntries changed)
+      implements LeaseEffect {}
 
   /** Answers the master about a change of names. */
   record AnswerChange(long request, ErrorCode code) implements LeaseEffect {}

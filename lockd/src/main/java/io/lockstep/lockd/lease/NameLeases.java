@@ -2,6 +2,7 @@ package io.lockstep.lockd.lease;
 
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.wire.message.ChangedEntries;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -11,7 +12,10 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The directory leases of one lockd as a pure state machine (P14). It decides which session may
@@ -24,6 +28,9 @@ import java.util.TreeSet;
  * it. All leases are shared. Only a change by another session conflicts with them, and a change
  * waits without holding a lease.
  *
+ * <p>If a change concerns only a few entries, the recall is a notice that names them. A holder may
+ * forget just these, and keep its lease.
+ *
  * <p>Leases end with the term. A mount drops its directory leases before it reports its other
  * leases to a new lockd. Until every session has reported, or the grace period is over, a change
  * waits as if the missing sessions held every directory.
@@ -33,6 +40,9 @@ import java.util.TreeSet;
 public final class NameLeases {
   /** The session of the master's own changes, which wait for all holders. */
   public static final long MASTER = 0;
+
+  /** A directory counts as being read for this long after a holder has kept its lease. */
+  private static final long READ_NS = 500_000_000;
 
   /**
    * A lease on a directory, for {@code lock dump}. Immutable.
@@ -60,13 +70,28 @@ public final class NameLeases {
     /** Recalled by force: the session gets no newer lease here until it has released this one. */
     boolean cleared;
 
+    /** The whole lease is recalled, so that only its release lets a change go on. */
+    boolean whole;
+
+    /** The notices that are not answered, by the request of their change. */
+    final TreeMap<Long, ChangedEntries> notices = new TreeMap<>();
+
+    /** When the session last kept the lease after a notice; null = never. */
+    @Nullable Long keptNs;
+
     Held(long lease, long grantedNs) {
       this.lease = lease;
       this.grantedNs = grantedNs;
     }
   }
 
-  private record Change(long session, Set<Long> directories, long deadlineNs) {}
+  /** With {@code entries} null, anything in the directories may have changed. */
+  private record Change(
+      long request,
+      long session,
+      Set<Long> directories,
+      @Nullable ChangedEntries entries,
+      long deadlineNs) {}
 
   private final NameLimits limits;
   private final NameRules rules;
@@ -196,17 +221,38 @@ public final class NameLeases {
    */
   public List<LeaseEffect> onChange(
       long request, long session, Collection<Long> changed, long deadlineNs, long nowNs) {
-    Change change = new Change(session, new TreeSet<>(changed), deadlineNs);
-    if (!isBlocked(change)) {
+    return onChange(request, session, changed, null, deadlineNs, nowNs);
+  }
+
+  /**
+   * The same for a change of a few entries. Holders may answer with {@link #onKept}.
+   *
+   * @param request above 0, and above all earlier ones
+   * @param entries null = anything may have changed
+   */
+  public List<LeaseEffect> onChange(
+      long request,
+      long session,
+      Collection<Long> changed,
+      @Nullable ChangedEntries entries,
+      long deadlineNs,
+      long nowNs) {
+    Change change = new Change(request, session, new TreeSet<>(changed), entries, deadlineNs);
+    if (!isBlocked(change, held -> true)) {
       effects.add(new LeaseEffect.AnswerChange(request, ErrorCode.OK));
       return take();
     }
     if (changes.size() >= limits.waitersMax()) {
+      giveUp(change, nowNs);
       effects.add(new LeaseEffect.AnswerChange(request, ErrorCode.BUSY));
       return take();
     }
     for (long directory : change.directories) {
-      recallOthers(directory, session, nowNs);
+      if (entries == null) {
+        recallOthers(directory, session, nowNs);
+      } else {
+        noticeOthers(directory, change, nowNs);
+      }
     }
     if (!rules.waitsForRecall()) {
       effects.add(new LeaseEffect.AnswerChange(request, ErrorCode.OK));
@@ -222,37 +268,122 @@ public final class NameLeases {
     boolean waiting = changing.containsKey(directory);
     holders.forEach(
         (holder, held) -> {
-          if (holder != session && (held.repeat == null || !waiting)) {
+          if (holder != session && (!held.whole || held.repeat == null || !waiting)) {
             beginRecall(holder, directory, held, nowNs);
           }
         });
-    if (limits.coolNs() > 0 && !holders.isEmpty()) {
+    if (!holders.isEmpty()) {
+      cool(directory, nowNs);
+    }
+  }
+
+  private void noticeOthers(long directory, Change change, long nowNs) {
+    others(change, directory)
+        .forEach(
+            (holder, held) -> {
+              held.notices.put(change.request, change.entries);
+              if (held.repeat == null) {
+                beginRepeats(held, nowNs);
+              }
+              effects.add(
+                  held.whole
+                      ? new LeaseEffect.RecallNames(holder, directory, held.lease)
+                      : notice(holder, directory, held, change.request));
+            });
+  }
+
+  private Map<Long, Held> others(Change change, long directory) {
+    Map<Long, Held> others = new HashMap<>(directories.getOrDefault(directory, Map.of()));
+    others.remove(change.session);
+    return others;
+  }
+
+  /** The holders may never learn of this change, so their whole leases are recalled. */
+  private void giveUp(Change change, long nowNs) {
+    for (long directory : change.directories) {
+      others(change, directory)
+          .forEach(
+              (holder, held) -> {
+                held.notices.remove(change.request);
+                if (!held.whole) {
+                  beginRecall(holder, directory, held, nowNs);
+                }
+              });
+    }
+  }
+
+  private void cool(long directory, long nowNs) {
+    if (limits.coolNs() > 0) {
       cooling.remove(directory);
       cooling.put(directory, nowNs + limits.coolNs());
     }
   }
 
   private void beginRecall(long holder, long directory, Held held, long nowNs) {
-    held.recalledNs = held.repeat == null ? nowNs : held.recalledNs;
-    held.repeat = new Repeat(limits.recallPauseNs(), limits.recallPauseMaxNs(), nowNs);
+    held.whole = true;
+    beginRepeats(held, nowNs);
     recall(holder, directory, held);
   }
 
-  private void recall(long holder, long directory, Held held) {
-    effects.add(new LeaseEffect.RecallNames(holder, directory, held.lease));
+  private void beginRepeats(Held held, long nowNs) {
+    held.recalledNs = held.repeat == null ? nowNs : held.recalledNs;
+    held.repeat = new Repeat(limits.recallPauseNs(), limits.recallPauseMaxNs(), nowNs);
   }
 
-  private boolean isBlocked(Change change) {
-    if (!started || isUntoldBy(change.session)) {
+  private void recall(long holder, long directory, Held held) {
+    if (held.whole) {
+      effects.add(new LeaseEffect.RecallNames(holder, directory, held.lease));
+    } else {
+      held.notices.keySet().forEach(each -> effects.add(notice(holder, directory, held, each)));
+    }
+  }
+
+  private static LeaseEffect notice(long holder, long directory, Held held, long request) {
+    return new LeaseEffect.NoticeNames(
+        holder, directory, held.lease, request, held.notices.get(request));
+  }
+
+  private boolean waitsFor(Change change, Held held) {
+    if (change.entries == null || held.whole) {
       return true;
     }
-    for (long directory : change.directories) {
-      Map<Long, Held> holders = directories.getOrDefault(directory, Map.of());
-      if (holders.size() > (holders.containsKey(change.session) ? 1 : 0)) {
+    return rules.waitsForEarlierNotices()
+        ? held.notices.floorKey(change.request) != null
+        : held.notices.containsKey(change.request);
+  }
+
+  private boolean isBlocked(Change change, Predicate<Held> inTheWay) {
+    return !started
+        || isUntoldBy(change.session)
+        || change.directories.stream()
+            .anyMatch(directory -> hasOther(change.session, directory, inTheWay));
+  }
+
+  private boolean hasOther(long session, long directory, Predicate<Held> which) {
+    for (Map.Entry<Long, Held> each : directories.getOrDefault(directory, Map.of()).entrySet()) {
+      if (each.getKey() != session && which.test(each.getValue())) {
         return true;
       }
     }
     return false;
+  }
+
+  /** Whether another session has just kept its lease after a notice. */
+  public boolean isReadElsewhere(long session, long directory, long nowNs) {
+    return hasOther(
+        session, directory, held -> held.keptNs != null && nowNs - held.keptNs < READ_NS);
+  }
+
+  /** The session has forgotten the entries of a notice, and keeps its lease. */
+  public List<LeaseEffect> onKept(
+      long session, long directory, long lease, long notice, long nowNs) {
+    Held held = directories.getOrDefault(directory, Map.of()).get(session);
+    if (held != null && held.lease == lease && !held.whole && held.notices.remove(notice) != null) {
+      held.keptNs = nowNs;
+      held.recalledNs = nowNs;
+      held.repeat = held.notices.isEmpty() ? null : held.repeat;
+    }
+    return finish();
   }
 
   private boolean isUntoldBy(long session) {
@@ -264,6 +395,9 @@ public final class NameLeases {
     Map<Long, Held> holders = directories.get(directory);
     Held held = holders == null ? null : holders.get(session);
     if (held != null && held.lease <= lease) {
+      if (!held.notices.isEmpty()) {
+        cool(directory, held.recalledNs);
+      }
       end(session, directory);
       Set<Long> all = directoriesOf.get(session);
       all.remove(directory);
@@ -315,6 +449,7 @@ public final class NameLeases {
       Map.Entry<Long, Change> each = i.next();
       if (nowNs - each.getValue().deadlineNs >= 0) {
         i.remove();
+        giveUp(each.getValue(), nowNs);
         answer(each.getKey(), each.getValue(), ErrorCode.LEASE_TIMEOUT);
       }
     }
@@ -405,7 +540,7 @@ public final class NameLeases {
   private List<LeaseEffect> finish() {
     for (Iterator<Map.Entry<Long, Change>> i = changes.entrySet().iterator(); i.hasNext(); ) {
       Map.Entry<Long, Change> each = i.next();
-      if (!isBlocked(each.getValue())) {
+      if (!isBlocked(each.getValue(), held -> waitsFor(each.getValue(), held))) {
         i.remove();
         answer(each.getKey(), each.getValue(), ErrorCode.OK);
       }

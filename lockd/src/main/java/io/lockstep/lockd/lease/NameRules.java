@@ -17,4 +17,9 @@ class NameRules {
   boolean waitsForFormerTerm() {
     return true;
   }
+
+  /** Whether a change also waits for the notices of earlier changes, on which it may build. */
+  boolean waitsForEarlierNotices() {
+    return true;
+  }
 }

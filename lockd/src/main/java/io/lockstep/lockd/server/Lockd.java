@@ -2,12 +2,14 @@ package io.lockstep.lockd.server;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Token;
+import io.lockstep.wire.message.ChangedEntries;
 import io.lockstep.wire.message.LeaseGrant;
 import io.lockstep.wire.message.LeaseMode;
 import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * lockd, as the master of the same process uses it.
@@ -74,6 +76,25 @@ public interface Lockd {
    */
   void recallNames(
       long session, Collection<Long> directories, long timeoutNs, Consumer<ErrorCode> then);
+
+  /**
+   * Like {@link #recallNames}, but a session may keep its lease if it forgets these entries.
+   *
+   * @param entries null = anything may have changed
+   */
+  default void recallEntries(
+      long session,
+      Collection<Long> directories,
+      @Nullable ChangedEntries entries,
+      long timeoutNs,
+      Consumer<ErrorCode> then) {
+    recallNames(session, directories, timeoutNs, then);
+  }
+
+  /** Whether another session reads the directory while it changes. Only a hint. */
+  default boolean isReadElsewhere(long session, long directory) {
+    return false;
+  }
 
   // ---- leases on files
 

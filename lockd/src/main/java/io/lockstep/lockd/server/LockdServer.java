@@ -16,6 +16,7 @@ import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.Responder;
+import io.lockstep.wire.message.ChangedEntries;
 import io.lockstep.wire.message.LeaseGrant;
 import io.lockstep.wire.message.LeaseMode;
 import io.lockstep.wire.message.Request;
@@ -28,6 +29,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -196,7 +198,22 @@ public final class LockdServer implements Lockd, RequestHandler, AutoCloseable {
   @Override
   public void recallNames(
       long session, Collection<Long> changed, long timeoutNs, Consumer<ErrorCode> then) {
-    directories.recall(session, changed, timeoutNs, then);
+    recallEntries(session, changed, null, timeoutNs, then);
+  }
+
+  @Override
+  public void recallEntries(
+      long session,
+      Collection<Long> changed,
+      @Nullable ChangedEntries entries,
+      long timeoutNs,
+      Consumer<ErrorCode> then) {
+    directories.recall(session, changed, entries, timeoutNs, then);
+  }
+
+  @Override
+  public boolean isReadElsewhere(long session, long directory) {
+    return directories.isReadElsewhere(session, directory);
   }
 
   @Override

@@ -6,6 +6,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.lockd.lease.LeaseEffect;
 import io.lockstep.lockd.lease.NameLeases;
 import io.lockstep.wire.Responder;
+import io.lockstep.wire.message.ChangedEntries;
 import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.RecallNames;
 import io.lockstep.wire.message.ReleaseNames;
@@ -17,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Serves directory leases on the thread of the caller, without a detour over the lockd agent. The
@@ -92,6 +94,16 @@ final class NameServer {
     for (ReleaseNames.Item it : request.getReleaseNames().getLeasesList()) {
       step(state -> state.onRelease(request.getSession(), it.getDirectory(), it.getLease()));
     }
+    for (RecallNames it : request.getReleaseNames().getKeptList()) {
+      step(
+          state ->
+              state.onKept(
+                  request.getSession(),
+                  it.getDirectory(),
+                  it.getLease(),
+                  it.getNotice(),
+                  clock.nowNs()));
+    }
     responder.ok();
   }
 
@@ -105,9 +117,23 @@ final class NameServer {
     }
   }
 
-  /** See {@link Lockd#recallNames}. */
+  /** See {@link Lockd#isReadElsewhere}. */
+  boolean isReadElsewhere(long session, long directory) {
+    lock.lock();
+    try {
+      return leases.isReadElsewhere(session, directory, clock.nowNs());
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** See {@link Lockd#recallEntries}. */
   void recall(
-      long session, Collection<Long> directories, long timeoutNs, Consumer<ErrorCode> then) {
+      long session,
+      Collection<Long> directories,
+      @Nullable ChangedEntries entries,
+      long timeoutNs,
+      Consumer<ErrorCode> then) {
     if (directories.isEmpty()) {
       then.accept(ErrorCode.OK);
       return;
@@ -119,7 +145,8 @@ final class NameServer {
       waiting.put(lastRequest, then);
       long nowNs = clock.nowNs();
       long deadlineNs = nowNs + timeoutNs;
-      collect(leases.onChange(lastRequest, session, directories, deadlineNs, nowNs), actions);
+      collect(
+          leases.onChange(lastRequest, session, directories, entries, deadlineNs, nowNs), actions);
     } finally {
       lock.unlock();
     }
@@ -169,15 +196,24 @@ final class NameServer {
       return () -> then.accept(it.code());
     }
     if (effect instanceof LeaseEffect.RecallNames it) {
-      Push push =
-          Push.newBuilder()
-              .setRecallNames(
-                  RecallNames.newBuilder().setDirectory(it.directory()).setLease(it.lease()))
-              .build();
-      // If the message gets lost, the recall is repeated.
-      return () -> pushers.push(it.session(), push);
+      return push(
+          it.session(), RecallNames.newBuilder().setDirectory(it.directory()).setLease(it.lease()));
+    }
+    if (effect instanceof LeaseEffect.NoticeNames it) {
+      return push(
+          it.session(),
+          RecallNames.newBuilder()
+              .setDirectory(it.directory())
+              .setLease(it.lease())
+              .setNotice(it.notice())
+              .setChanged(it.changed()));
     }
     LeaseEffect.AskEndSession it = (LeaseEffect.AskEndSession) effect;
     return () -> onStubborn.accept(it);
+  }
+
+  /** If the message gets lost, the recall is repeated. */
+  private Runnable push(long session, RecallNames.Builder recall) {
+    return () -> pushers.push(session, Push.newBuilder().setRecallNames(recall).build());
   }
 }

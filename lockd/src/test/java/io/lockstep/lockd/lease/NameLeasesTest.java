@@ -3,6 +3,7 @@ package io.lockstep.lockd.lease;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.wire.message.ChangedEntries;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -258,5 +259,62 @@ class NameLeasesTest {
     leases.tryGrant(B, D, 7, nowNs);
     leases.onStarted(Set.of(A, B), nowNs);
     return change(A, D).contains(answered(lastRequest));
+  }
+
+  private List<LeaseEffect> changeEntries() {
+    return leases.onChange(
+        ++lastRequest, A, List.of(D), ChangedEntries.getDefaultInstance(), nowNs + 500 * MS, nowNs);
+  }
+
+  @Test
+  void holderKeepsItsLeaseThroughANoticeWhichIsRepeated() {
+    leases.tryGrant(B, D, 7, nowNs);
+    LeaseEffect notice =
+        new LeaseEffect.NoticeNames(B, D, 7, 1, ChangedEntries.getDefaultInstance());
+    assertThat(changeEntries()).containsExactly(notice);
+    assertThat(leases.onTick(100 * MS)).containsExactly(notice);
+    assertThat(leases.onKept(B, D, 6, 1, 100 * MS)).as("another lease").isEmpty();
+    assertThat(leases.onKept(B, D, 7, 1, 100 * MS)).containsExactly(answered(1));
+    assertThat(leases.isReadElsewhere(A, D, 200 * MS)).isTrue();
+    assertThat(leases.isReadElsewhere(A, D, 900 * MS)).isFalse();
+    assertThat(change(A, D)).containsExactly(new LeaseEffect.RecallNames(B, D, 7));
+  }
+
+  @Test
+  void noticeThatIsNeverAnsweredCostsTheWholeLease() {
+    leases.tryGrant(B, D, 7, nowNs);
+    changeEntries();
+    nowNs += 500 * MS;
+    assertThat(leases.onTick(nowNs))
+        .contains(new LeaseEffect.AnswerChange(1, ErrorCode.LEASE_TIMEOUT));
+    assertThat(changeEntries()).containsExactly(new LeaseEffect.RecallNames(B, D, 7));
+    assertThat(leases.onKept(B, D, 7, 2, nowNs)).isEmpty();
+    assertThat(leases.onRelease(B, D, 7)).containsExactly(answered(2));
+  }
+
+  @Test
+  void changeWaitsForEarlierNotices() {
+    assertThat(answerOnlyTheSecondNotice()).isEmpty();
+    assertThat(leases.onKept(B, D, 7, 1, nowNs)).containsExactly(answered(1), answered(2));
+  }
+
+  @Test
+  void mutantThatWaitsOnlyForItsOwnNoticeIsCaught() {
+    leases =
+        started(
+            new NameRules() {
+              @Override
+              boolean waitsForEarlierNotices() {
+                return false;
+              }
+            });
+    assertThat(answerOnlyTheSecondNotice()).containsExactly(answered(2));
+  }
+
+  private List<LeaseEffect> answerOnlyTheSecondNotice() {
+    leases.tryGrant(B, D, 7, nowNs);
+    changeEntries();
+    changeEntries();
+    return leases.onKept(B, D, 7, 2, nowNs);
   }
 }

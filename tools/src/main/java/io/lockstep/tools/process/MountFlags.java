@@ -63,7 +63,7 @@ public record MountFlags(
   private static final Pattern NEEDLESS =
       Pattern.compile(
           "|defaults|nofail|_netdev|async|silent|loud|symfollow|sloppy|no(users?|owner|group)"
-              + "|no(rel|strict)atime|(no)?(auto|diratime|lazytime|iversion|mand)"
+              + "|default_permissions|no(rel|strict)atime|(no)?(auto|diratime|lazytime|iversion|mand)"
               + "|(?i:x-|comment=|user=|u?helper=).*");
 
   /** mount(8) decides who may mount; these are the kernel options that follow from each choice. */

@@ -48,7 +48,7 @@ public class NameServerOperations {
   @Operation
   public String change(@Param(name = "session") int session) {
     AtomicReference<String> answer = new AtomicReference<>("none");
-    server.recall(session, DIRECTORY, 1, code -> answer.set(code.name()));
+    server.recall(session, DIRECTORY, null, 1, code -> answer.set(code.name()));
     return answer.get();
   }
 

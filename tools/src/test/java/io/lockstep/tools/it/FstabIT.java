@@ -70,7 +70,7 @@ class FstabIT extends ClusterCase {
     Path fstab = cluster.top().resolve("fstab");
     Files.writeString(
         fstab,
-        "%s %s lockstep defaults,_netdev,noatime,lazytime,nosymfollow,wait=20s,secret-file=%s 0 0%n"
+        "%s %s lockstep default_permissions,_netdev,noatime,lazytime,nosymfollow,wait=20s,secret-file=%s 0 0%n"
             .formatted(source, point, directory.secretFile()));
     Path helper = TestCluster.launcher().resolveSibling("tools/package/mount.lockstep");
     Path helpers = Files.createDirectory(cluster.top().resolve("sbin"));

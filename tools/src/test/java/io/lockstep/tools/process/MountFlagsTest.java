@@ -49,7 +49,7 @@ class MountFlagsTest {
   @Test
   void optionsOfFstabAreTaken() throws UserError {
     String fstab =
-        "defaults,rw,auto,noauto,nofail,_netdev,async,x-systemd.automount,comment=a"
+        "defaults,default_permissions,rw,auto,noauto,nofail,_netdev,async,x-systemd.automount,comment=a"
             + ",,nodiratime,lazytime,norelatime,iversion,nomand,nousers,user=ann";
     assertThat(parse(fstab.split(",")).mount().kernelOptions()).isEmpty();
     assertThat(parse("user", "exec", "noatime").mount().kernelOptions())

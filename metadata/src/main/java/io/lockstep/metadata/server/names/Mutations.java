@@ -110,7 +110,8 @@ public final class Mutations {
         id.session,
         request.getDelegate(),
         admitted -> {
-          if (admitted != null) {
+          // A delegation would take the whole directory from a mount that is reading it.
+          if (admitted != null && !lockd.isReadElsewhere(id.session, admitted.getDirectory())) {
             submit(id, request.toBuilder().setDelegate(admitted).build());
           } else {
             answer(id, Replies.failure(ErrorCode.RESOURCE_BUSY, "it is not delegated now"));
@@ -365,9 +366,10 @@ public final class Mutations {
         made,
         lease -> {
           Reply last = lease.hasAttributes() ? full.toBuilder().setFileLease(lease).build() : full;
-          lockd.recallNames(
+          lockd.recallEntries(
               id.session,
               directories,
+              EntryChanges.of(request, reply),
               NAMES_NS,
               code -> {
                 // BUSY has recalled nothing. After other failures the session or the term ends.

@@ -244,9 +244,10 @@ public final class Queries {
             then.accept(new Master.Inode(ErrorCode.STALE_HANDLE, null));
             return;
           }
-          lockd.recallNames(
+          lockd.recallEntries(
               session,
               covering,
+              EntryChanges.ofAttributes(attributes),
               RECALL_NS,
               code -> then.accept(new Master.Inode(code, attributes)));
         },
