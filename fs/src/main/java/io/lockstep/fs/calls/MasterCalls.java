@@ -150,6 +150,11 @@ public final class MasterCalls {
     return code == ErrorCode.CONFLICT || code == ErrorCode.SET_CLOSED;
   }
 
+  /** As {@link MasterPort#level}. */
+  public int level() {
+    return master.level();
+  }
+
   /** Fails with NOT_SUPPORTED until the cluster is at this feature level (P19). */
   public void requireLevel(int level) throws Outcome {
     if (master.level() < level) {

@@ -1,9 +1,10 @@
 package io.lockstep.fs.fuse;
 
-import io.lockstep.core.Outcome;
-import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.Owner;
+import io.lockstep.wire.posix.Inodes;
+import io.lockstep.wire.posix.Rights;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -11,9 +12,10 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * The supplementary groups and the capabilities of a calling thread. They come from /proc, because
- * no FUSE request has them. If the thread has ended or is in a namespace that the mount cannot see,
- * root has all capabilities and other users have none. Immutable.
+ * The ids, groups and capabilities of a calling thread, from /proc. The kernel may have used
+ * others: overlayfs acts with the credentials of its mounter, and a mount may map the ids. So these
+ * count only where the kernel's decision is not known. If /proc does not show the thread, the
+ * request's user counts: root has all capabilities, and others have none. Immutable.
  *
  * @param caller with its groups
  */
@@ -26,11 +28,17 @@ record CallerRights(int thread, Caller caller, long capabilities) {
   private static final long CAP_DAC_OVERRIDE = 1 << 1;
   private static final long CAP_FOWNER = 1 << 3;
 
+  private static final long CAP_SETFCAP = 1L << 31;
+
+  /** In the lines of ids, after the name and the real, effective and saved id. */
+  private static final int FILESYSTEM_ID = 4;
+
   private static final List<String> OWN_USERS = lines("self/uid_map");
 
   /** The kinds of changes that need different capabilities. */
   enum Change {
     OWNER(CAP_CHOWN),
+    CAPABILITY(CAP_SETFCAP),
     /** Both times become now. */
     TOUCH(CAP_FOWNER | CAP_DAC_OVERRIDE),
     OTHER(CAP_FOWNER);
@@ -45,8 +53,15 @@ record CallerRights(int thread, Caller caller, long capabilities) {
   static CallerRights of(int thread, Caller plain) {
     Caller.Builder caller = plain.toBuilder();
     long capabilities = plain.getUid() == 0 ? -1 : 0;
-    for (String line : lines(thread + "/status")) {
-      if (line.startsWith("Groups:")) {
+    List<String> status = lines(thread + "/status");
+    // A thread of the kernel, such as nfsd, has no memory of its own, and acts for others.
+    boolean program = status.stream().anyMatch(line -> line.startsWith("VmSize:"));
+    for (String line : program ? status : List.<String>of()) {
+      if (line.startsWith("Uid:")) {
+        caller.setUid(Integer.parseUnsignedInt(words(line).get(FILESYSTEM_ID)));
+      } else if (line.startsWith("Gid:")) {
+        caller.setGid(Integer.parseUnsignedInt(words(line).get(FILESYSTEM_ID)));
+      } else if (line.startsWith("Groups:")) {
         words(line).stream().skip(1).map(Integer::parseUnsignedInt).forEach(caller::addGroups);
       } else if (line.startsWith("CapEff:")) {
         capabilities = Long.parseUnsignedLong(words(line).get(1), 16);
@@ -64,26 +79,43 @@ record CallerRights(int thread, Caller caller, long capabilities) {
     return users.equals(OWN_USERS) || (users.isEmpty() && caller.getUid() == 0);
   }
 
-  /**
-   * The user in whose name the master shall change an inode. The master knows no capabilities, so
-   * this is a user who has the same rights without them. The kernel has checked the change already,
-   * but against an owner that another mount may have changed since.
-   */
-  Caller toChange(Vfs vfs, long inode, Change change) throws Outcome {
-    long needed = change.anyOf | CAP_FSETID;
-    if (!has(needed)) {
-      return caller;
-    }
-    Attributes file = vfs.attributes(inode);
-    if (!hasEverywhere(needed)
-        && !(maps("uid_map", file.getUid()) && maps("gid_map", file.getGid()))) {
-      return caller;
-    }
-    Caller.Builder acting = caller.toBuilder();
-    if (has(change.anyOf)) {
-      acting.setUid(change == Change.OWNER ? 0 : file.getUid());
-    }
-    return (has(CAP_FSETID) ? acting.addGroups(file.getGid()) : acting).build();
+  /** False if neither the request nor /proc names the user. */
+  boolean isKnown() {
+    return caller.getUid() != Rights.NOBODY.getUid();
+  }
+
+  /** Whether a capability lets the thread make this change to a file of any owner. */
+  boolean mayChangeAll(Change change) {
+    return hasEverywhere(change.anyOf);
+  }
+
+  /** Whether a capability lets it make this change to a file of this owner. */
+  boolean mayChange(Owner owner, Change change) {
+    return hasOver(owner, change.anyOf);
+  }
+
+  /** Whether it is this owner, or has a capability to act as such. */
+  boolean countsAs(Owner owner) {
+    return caller.getUid() == owner.getUid() || mayChange(owner, Change.OTHER);
+  }
+
+  boolean mayOverrideMode(Owner owner) {
+    return hasOver(owner, CAP_DAC_OVERRIDE);
+  }
+
+  boolean keepsSetgid(Owner owner) {
+    return Rights.isInGroup(caller, owner.getGid()) || hasOver(owner, CAP_FSETID);
+  }
+
+  /** The bits that a file loses by this thread's chown, or by its write without CAP_FSETID. */
+  int lostBits(Attributes file) {
+    return Inodes.privileges(file.getMode())
+        | (keepsSetgid(Rights.ownerOf(file)) ? 0 : file.getMode() & Inodes.SETGID);
+  }
+
+  private boolean hasOver(Owner owner, long anyOf) {
+    return hasEverywhere(anyOf)
+        || (has(anyOf) && maps("uid_map", owner.getUid()) && maps("gid_map", owner.getGid()));
   }
 
   private boolean has(long anyOf) {

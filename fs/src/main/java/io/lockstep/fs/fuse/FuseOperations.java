@@ -10,7 +10,6 @@ import io.lockstep.fs.kernel.KernelCaches.Name;
 import io.lockstep.fs.kernel.KernelCaches.NewFile;
 import io.lockstep.fs.kernel.Write;
 import io.lockstep.fs.kernel.Write.Route;
-import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.OperationLog.Kind;
@@ -18,6 +17,7 @@ import io.lockstep.fs.vfs.RenameMode;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.posix.Rights;
 import java.nio.ByteBuffer;
 
 /**
@@ -37,6 +37,7 @@ final class FuseOperations {
   private final KernelCaches caches;
   private final LockOperations locks;
   private final XattrOperations xattrs;
+  private final AttributeOperations changes;
   private final RequestFrame frame;
   private final Journal journal;
 
@@ -47,6 +48,7 @@ final class FuseOperations {
     this.journal = journal;
     this.frame = new RequestFrame(fuse, vfs, caches);
     this.locks = new LockOperations(fuse, frame, vfs.locks(), journal);
+    this.changes = new AttributeOperations(fuse, frame, vfs, caches, journal);
     this.xattrs = new XattrOperations(fuse, frame, vfs, caches);
   }
 
@@ -56,6 +58,10 @@ final class FuseOperations {
 
   LockOperations locks() {
     return locks;
+  }
+
+  AttributeOperations changes() {
+    return changes;
   }
 
   XattrOperations xattrs() {
@@ -79,23 +85,6 @@ final class FuseOperations {
     boolean readsOn = fileInfo != 0;
     serve(
         Kind.GETATTR, request, node, t -> attributes(t, caches.attributes(t.pid(), node, readsOn)));
-  }
-
-  void setattr(long request, long node, long stat, int set, long fileInfo) {
-    serve(
-        Kind.SETATTR,
-        request,
-        node,
-        t -> {
-          AttributeChange change = StatLayout.change(stat, set);
-          boolean dropPrivileges = t.memory().setattrKillsPrivileges();
-          // Only ftruncate has a handle.
-          long handle = fileInfo == 0 ? Files.NO_HANDLE : FuseRequest.handle(fileInfo);
-          Caller caller = t.memory().callerToChange(vfs, inode(node), LinuxFlags.change(set));
-          var changed = caches.setAttributes(t.pid(), caller, node, handle, change, dropPrivileges);
-          journal.onChanged(inode(node));
-          attributes(t, changed);
-        });
   }
 
   void readlink(long request, long node) {
@@ -236,7 +225,12 @@ final class FuseOperations {
           ByteString given = t.name(name);
           NewFile created =
               caches.create(
-                  caller, parent, given.equals(NO_NAME) ? null : given, mode & 07777, how);
+                  caller,
+                  parent,
+                  given.equals(NO_NAME) ? null : given,
+                  mode & 07777,
+                  how,
+                  t.memory()::needsKernelToOpen);
           journal.onOpened(created.handle());
           FuseRequest.opened(fileInfo, created.handle(), LinuxFlags.bypassesPages(flags));
           long entry = t.memory().entry(created.answer());
@@ -255,9 +249,12 @@ final class FuseOperations {
         t -> {
           int flags = FuseRequest.flags(fileInfo);
           maybeMarkRead(node, fileInfo);
-          long handle =
-              caches.open(
-                  t.caller(), node, LinuxFlags.mode(flags), t.memory().openKillsPrivileges());
+          OpenMode how = LinuxFlags.mode(flags);
+          boolean kills = how.truncate() && t.memory().openKillsPrivileges();
+          if (kills) {
+            vfs.dropPrivileges(inode(node), t.memory()::lostBits);
+          }
+          long handle = caches.open(kills ? Rights.NOBODY : CallerRights.ROOT, node, how, false);
           journal.onOpened(handle);
           int keep = caches.tryKeepPages(handle) ? LinuxFlags.FOPEN_KEEP_CACHE : 0;
           if (replyOpened(t, handle, keep | LinuxFlags.openReply(flags)) == -ENOENT) {
@@ -308,7 +305,7 @@ final class FuseOperations {
       t.keepWholeTime();
     }
     if (t.memory().writeKillsPrivileges()) {
-      vfs.dropPrivileges(vfs.files().get(write.handle()));
+      vfs.dropPrivileges(vfs.files().get(write.handle()), t.memory()::lostBits);
     }
     long offset = write.bytes().offset();
     if (!write.append()) {
@@ -382,9 +379,7 @@ final class FuseOperations {
             throw new Outcome(ErrorCode.NOT_SUPPORTED, "fallocate mode " + mode);
           }
           long handle = FuseRequest.handle(fileInfo);
-          if (!t.memory().rights().hasEverywhere(CallerRights.CAP_FSETID)) {
-            vfs.dropPrivileges(vfs.files().get(handle));
-          }
+          vfs.dropPrivileges(vfs.files().get(handle), t.memory()::lostBitsUnlessCapable);
           boolean keep = (mode & LinuxFlags.FALLOC_KEEP_SIZE) != 0;
           boolean punch = (mode & LinuxFlags.FALLOC_PUNCH_HOLE) != 0;
           boolean zero = (mode & LinuxFlags.FALLOC_ZERO_RANGE) != 0;

@@ -4,14 +4,15 @@ import com.google.protobuf.ByteString;
 import com.kenai.jffi.MemoryIO;
 import com.kenai.jffi.PageManager;
 import io.lockstep.core.Check;
-import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.fs.kernel.KernelCaches.Answer;
 import io.lockstep.fs.kernel.Write;
 import io.lockstep.fs.kernel.Write.Route;
-import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.posix.Inodes;
+import io.lockstep.wire.posix.Rights;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
@@ -70,6 +71,7 @@ final class FuseRequest implements AutoCloseable {
   private static final int REPLY_BYTES = 16;
   private static final int PARTS = REPLY + REPLY_BYTES;
   static final int REPLY_PARTS = 2;
+  private static final int NOTICE = 384;
   private static final int STRUCT_BYTES = 512;
 
   // struct fuse_file_info
@@ -89,6 +91,10 @@ final class FuseRequest implements AutoCloseable {
   private static final int DATA_BYTES = 128 << 10;
 
   private final long structs = MEMORY.allocateMemory(STRUCT_BYTES, true);
+  private final ByteBuffer notice =
+      MEMORY
+          .newDirectByteBuffer(structs + NOTICE, STRUCT_BYTES - NOTICE)
+          .order(ByteOrder.nativeOrder());
   private final long request;
   private final int requestBytes;
   private final ByteBuffer requestBuffer;
@@ -185,7 +191,11 @@ final class FuseRequest implements AutoCloseable {
 
   /** FUSE_OPEN that truncates: whether the file has to lose setuid and setgid. */
   boolean openKillsPrivileges() {
-    return (MEMORY.getInt(request + OPEN_FLAGS) & OPEN_KILLS) != 0;
+    // Before Linux 5.11, there is no such flag.
+    return (MEMORY.getInt(request + OPEN_FLAGS) & OPEN_KILLS) != 0
+        || (!isRoot()
+            && !caller().equals(Rights.NOBODY)
+            && !rights().hasEverywhere(CallerRights.CAP_FSETID));
   }
 
   /** FUSE_WRITE: whether the file has to lose setuid and setgid. */
@@ -229,7 +239,10 @@ final class FuseRequest implements AutoCloseable {
     return MEMORY.getInt(request + UID) == 0;
   }
 
-  /** The calling user, without supplementary groups. */
+  /**
+   * The calling user, without supplementary groups. If the kernel can map owners, it names the user
+   * only in requests that make an inode, and else {@link Rights#NOBODY}.
+   */
   Caller caller() {
     int uid = MEMORY.getInt(request + UID);
     int gid = MEMORY.getInt(request + GID);
@@ -241,12 +254,30 @@ final class FuseRequest implements AutoCloseable {
 
   /** The calling user with supplementary groups. Reads them from /proc unless the user is root. */
   Caller callerWithGroups() {
-    return isRoot() ? caller() : rights().caller();
+    return isRoot()
+        ? caller()
+        : caller().toBuilder().addAllGroups(rights().caller().getGroupsList()).build();
   }
 
-  /** See {@link CallerRights#toChange}. */
-  Caller callerToChange(Vfs vfs, long inode, CallerRights.Change change) throws Outcome {
-    return isRoot() ? caller() : rights().toChange(vfs, inode, change);
+  /** FUSE_CREATE: whether the user's ids do not tell if this existing file may be opened. */
+  boolean needsKernelToOpen(Attributes file) {
+    CallerRights rights = rights();
+    boolean mapped = rights.caller().getUid() != caller().getUid();
+    return file.getUid() != caller().getUid()
+        && (mapped || rights.mayOverrideMode(Rights.ownerOf(file)) != isRoot());
+  }
+
+  /** See {@link CallerRights#lostBits}. Reads /proc only if the file has such bits. */
+  int lostBits(Attributes file) {
+    return Inodes.hasSetId(file.getMode()) && file.getType() != FileType.DIRECTORY
+        ? rights().lostBits(file)
+        : 0;
+  }
+
+  /** The same for a write of which the kernel does not say whether the writer has CAP_FSETID. */
+  int lostBitsUnlessCapable(Attributes file) {
+    int lost = lostBits(file);
+    return lost == 0 || rights().hasEverywhere(CallerRights.CAP_FSETID) ? 0 : lost;
   }
 
   CallerRights rights() {
@@ -285,6 +316,17 @@ final class FuseRequest implements AutoCloseable {
       growData(Math.max(sizeBytes, DATA_BYTES_MAX));
     }
     return dataBuffer.clear().limit(sizeBytes);
+  }
+
+  /**
+   * Room for a short notice at {@link #noticeAddress}, which leaves a reply in the making alone.
+   */
+  ByteBuffer notice() {
+    return notice.clear();
+  }
+
+  long noticeAddress() {
+    return structs + NOTICE;
   }
 
   long dataAddress() {

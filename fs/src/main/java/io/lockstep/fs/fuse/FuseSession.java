@@ -228,7 +228,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
 
   private void serveInit(FuseRequest request) {
     writesBackBeforeBypass = InitReply.offersDirectMappings(request);
-    InitReply.serve(fuse, session, channel, request, vfs.options());
+    InitReply.serve(fuse, session, channel, request, vfs);
   }
 
   private void serve(FuseRequest request) {
@@ -278,8 +278,8 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
    */
   private boolean isKnown(long node) {
     FuseRequest memory = FuseThread.current().memory();
-    StoreNotice.putEmpty(memory.data(StoreNotice.BYTES), node);
-    long written = libC.write(device(), memory.dataAddress(), StoreNotice.BYTES);
+    StoreNotice.putEmpty(memory.notice(), node);
+    long written = libC.write(device(), memory.noticeAddress(), StoreNotice.BYTES);
     return written >= 0 || LastError.getLastError(Runtime.getSystemRuntime()) == EINVAL;
   }
 

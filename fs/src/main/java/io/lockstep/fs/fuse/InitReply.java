@@ -2,6 +2,8 @@ package io.lockstep.fs.fuse;
 
 import com.kenai.jffi.MemoryIO;
 import io.lockstep.core.Check;
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.fs.vfs.VfsOptions;
 import jnr.ffi.Pointer;
 import jnr.ffi.Runtime;
@@ -59,6 +61,12 @@ final class InitReply {
   /** In that word, from Linux 6.6 on: a descriptor that bypasses the pages can be mapped shared. */
   private static final int DIRECT_IO_ALLOW_MMAP = 1 << 4;
 
+  /** In that word, from Linux 6.12 on: mounts may map owners. Most requests then name no user. */
+  private static final int ALLOW_IDMAP = 1 << 8;
+
+  /** SETXATTR says whether an access control list removes setgid. */
+  private static final int SETXATTR_EXT = 1 << 29;
+
   private static final int WANTED =
       INIT_EXT | EXPORT_SUPPORT | ASYNC_DIO | PARALLEL_DIROPS | MAX_PAGES | HANDLE_KILLPRIV_V2;
 
@@ -85,11 +93,14 @@ final class InitReply {
   private final Pointer vector = memory(VECTOR_BYTES);
 
   /** Answers this request on {@code channel}. */
-  private InitReply(FuseLibrary fuse, Pointer channel, FuseRequest request, VfsOptions options) {
+  private InitReply(FuseLibrary fuse, Pointer channel, FuseRequest request, Vfs vfs) {
     this.fuse = fuse;
     this.channel = channel;
-    this.flags = request.offeredFlags() & wanted(options);
-    this.flags2 = (flags & INIT_EXT) == 0 ? 0 : request.offeredFlags2() & DIRECT_IO_ALLOW_MMAP;
+    // Below that level, a successor may be of a release that knows neither of these (P17).
+    boolean mapsOwners = vfs.options().process() == 0 || vfs.level() >= FeatureLevel.THIRD;
+    this.flags = request.offeredFlags() & (wanted(vfs.options()) | (mapsOwners ? SETXATTR_EXT : 0));
+    int wanted2 = DIRECT_IO_ALLOW_MMAP | (mapsOwners ? ALLOW_IDMAP : 0);
+    this.flags2 = (flags & INIT_EXT) == 0 ? 0 : request.offeredFlags2() & wanted2;
     this.minor = Math.min(request.offeredMinor(), MINOR);
   }
 
@@ -109,8 +120,8 @@ final class InitReply {
 
   /** Serves the kernel's first request. */
   static void serve(
-      FuseLibrary fuse, Pointer session, Pointer channel, FuseRequest request, VfsOptions options) {
-    new InitReply(fuse, channel, request, options).serve(session, request);
+      FuseLibrary fuse, Pointer session, Pointer channel, FuseRequest request, Vfs vfs) {
+    new InitReply(fuse, channel, request, vfs).serve(session, request);
   }
 
   private void serve(Pointer session, FuseRequest request) {

@@ -40,7 +40,7 @@ final class OperationTable {
     slot(2, With3.class, to::lookup);
     slot(3, With3.class, to::forget);
     slot(4, With3.class, to::getattr);
-    slot(5, With5IntFourth.class, to::setattr);
+    slot(5, With5IntFourth.class, to.changes()::setattr);
     slot(6, With2.class, to::readlink);
     slot(7, With5IntFourth.class, to::mknod);
     slot(8, With4Int.class, to::mkdir);

@@ -4,10 +4,12 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.kernel.KernelCaches;
+import io.lockstep.fs.kernel.KernelCaches.Answer;
 import io.lockstep.fs.kernel.KernelCaches.Name;
 import io.lockstep.fs.vfs.Directories;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.RenameMode;
+import java.nio.ByteBuffer;
 import jnr.ffi.Pointer;
 
 /**
@@ -26,6 +28,7 @@ final class RawRequests {
   private static final int READDIRPLUS = 44;
   private static final int RENAME2 = 45;
   private static final int LSEEK = 46;
+  private static final int STATX = 52;
 
   private final FuseLibrary fuse;
   private final Pointer channel;
@@ -52,6 +55,7 @@ final class RawRequests {
       case READDIRPLUS -> readdirplus(request);
       case RENAME2 -> rename2(request);
       case LSEEK -> lseek(request);
+      case STATX -> statx(request);
       default -> {
         return false;
       }
@@ -105,6 +109,24 @@ final class RawRequests {
           long found = caches.seek(request.node(), request.longAt(0), request.longAt(8), hole);
           request.data(Long.BYTES).putLong(found);
           reply(t, Long.BYTES);
+        });
+  }
+
+  /**
+   * A stat that asks for the time of birth. {@code fuse_statx_out: seconds 8 | nanoseconds 4 |
+   * unused 20 | fuse_statx}.
+   */
+  private void statx(FuseRequest request) {
+    serve(
+        Kind.GETATTR,
+        request,
+        t -> {
+          Answer answer = caches.attributes(t.pid(), request.node(), false);
+          double seconds = answer.attributeSeconds();
+          ByteBuffer out = request.data(32 + StatLayout.STATX_BYTES);
+          out.putLong((long) seconds).putInt((int) (seconds % 1 * 1e9)).put(new byte[20]);
+          StatLayout.putStatx(out, answer.attributes());
+          reply(t, out.position());
         });
   }
 

@@ -46,6 +46,9 @@ final class StatLayout {
 
   static final int STAT_BYTES = Struct.size(FileStat.of(blank(512)));
   static final int STATVFS_BYTES = 256;
+  static final int STATX_BYTES = 256;
+  private static final int STATX_BASIC = 0x7ff;
+  private static final int STATX_BIRTH = 0x800;
 
   private static final long INO = offset(stat -> stat.st_ino.set(MARK));
   private static final long MODE = offset(stat -> stat.st_mode.set(MARK));
@@ -126,6 +129,21 @@ final class StatLayout {
         .putInt((int) device(from.getRdev()))
         .putInt(BLOCK_BYTES)
         .putInt(0);
+  }
+
+  /** Writes the kernel's {@code struct fuse_statx}. */
+  static void putStatx(ByteBuffer to, Attributes from) {
+    int end = to.position() + STATX_BYTES;
+    to.putInt(STATX_BASIC | (from.hasBirth() ? STATX_BIRTH : 0)).putInt(BLOCK_BYTES).putLong(0);
+    to.putInt(from.getNlink()).putInt(from.getUid()).putInt(from.getGid());
+    to.putShort((short) (typeBits(from.getType()) | (from.getMode() & 07777))).putShort((short) 0);
+    to.putLong(from.getInode()).putLong(from.getSize()).putLong(sectors(from)).putLong(0);
+    for (Timestamp time :
+        List.of(from.getAtime(), from.getBirth(), from.getCtime(), from.getMtime())) {
+      to.putLong(time.getSeconds()).putInt(time.getNanos()).putInt(0);
+    }
+    to.putInt((int) (from.getRdev() >>> 32)).putInt((int) from.getRdev());
+    to.put(new byte[end - to.position()]);
   }
 
   private static void putTime(long address, Timestamp time) {

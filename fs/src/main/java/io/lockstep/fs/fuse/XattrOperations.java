@@ -3,27 +3,38 @@ package io.lockstep.fs.fuse;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.fuse.AllowedChanges.Action;
+import io.lockstep.fs.fuse.CallerRights.Change;
 import io.lockstep.fs.kernel.KernelCaches;
 import io.lockstep.fs.vfs.InlineXattr;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.Vfs;
-import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.Owner;
+import java.util.function.Predicate;
 
 /** Serves the kernel's requests for extended attributes. Immutable. */
 final class XattrOperations {
   private static final int ERANGE = 34;
   private static final ByteString TRUSTED = ByteString.copyFromUtf8("trusted.");
+  private static final ByteString USER = ByteString.copyFromUtf8("user.");
+
+  // The long form of fuse_setxattr_in: size 4 | flags 4 | more flags 4 | pad 4
+  private static final int MORE_FLAGS = 8;
+  private static final int LONG_FORM_BYTES = 16;
+  private static final int KILLS_SETGID = 1;
 
   private final FuseLibrary fuse;
   private final RequestFrame frame;
   private final Vfs vfs;
   private final KernelCaches caches;
+  private final AllowedChanges allowed;
 
   XattrOperations(FuseLibrary fuse, RequestFrame frame, Vfs vfs, KernelCaches caches) {
     this.fuse = fuse;
     this.frame = frame;
     this.vfs = vfs;
     this.caches = caches;
+    this.allowed = new AllowedChanges(vfs, caches);
   }
 
   void setxattr(long request, long node, long name, long value, long size, int flags) {
@@ -32,14 +43,22 @@ final class XattrOperations {
         request,
         node,
         t -> {
-          vfs.setXattr(
-              changer(t, node, name),
-              frame.inode(node),
-              t.name(name),
-              t.memory().bytes(value, (int) size),
-              (flags & LinuxFlags.XATTR_CREATE) != 0,
-              (flags & LinuxFlags.XATTR_REPLACE) != 0);
-          caches.onXattrChanged(node, t.name(name));
+          FuseRequest in = t.memory();
+          // libfuse 2 knows only the short form. The value is at the end of both.
+          long valueAt = in.address() + in.length() - size;
+          boolean longForm = valueAt != value;
+          ByteString key = t.name(longForm ? in.bodyAddress() + LONG_FORM_BYTES : name);
+          ByteString bytes = in.bytes(valueAt, (int) size);
+          boolean create = (flags & LinuxFlags.XATTR_CREATE) != 0;
+          boolean replace = (flags & LinuxFlags.XATTR_REPLACE) != 0;
+          change(
+              in,
+              key,
+              owner ->
+                  InlineXattr.named(key) != InlineXattr.ACCESS_ACL
+                      || aclKeepsSetgid(in, longForm, owner),
+              caller -> vfs.setXattr(caller, frame.inode(node), key, bytes, create, replace));
+          caches.onXattrChanged(node, key);
           t.replied(fuse.fuse_reply_err(request, 0));
         });
   }
@@ -73,8 +92,7 @@ final class XattrOperations {
         t -> {
           ByteString.Output names = ByteString.newOutput();
           for (ByteString name : vfs.listXattr(CallerRights.ROOT, frame.inode(node))) {
-            if (!name.startsWith(TRUSTED)
-                || t.memory().rights().hasEverywhere(CallerRights.CAP_SYS_ADMIN)) {
+            if (!name.startsWith(TRUSTED) || listsTrusted(t.memory().rights())) {
               names.write(name.toByteArray(), 0, name.size());
               names.write(0);
             }
@@ -89,21 +107,53 @@ final class XattrOperations {
         request,
         node,
         t -> {
-          vfs.removeXattr(changer(t, node, name), frame.inode(node), t.name(name));
+          ByteString key = t.name(name);
+          Action removal = caller -> vfs.removeXattr(caller, frame.inode(node), key);
+          if (InlineXattr.named(key) == InlineXattr.CAPABILITY) {
+            // The kernel also sends this before a write by any user.
+            removal.run(CallerRights.ROOT);
+          } else {
+            change(t.memory(), key, owner -> true, removal);
+          }
           caches.onXattrChanged(node, t.name(name));
           t.replied(fuse.fuse_reply_err(request, 0));
         });
   }
 
   /**
-   * The kernel passes on a change in {@code trusted.} only from a caller with CAP_SYS_ADMIN, and
-   * one of capabilities only with CAP_SETFCAP or before a write.
+   * Below an overlay, the kernel's flag speaks of the mounter. So the thread's own groups count,
+   * too, unless its ids are mapped: they then do not explain why the kernel has let it set a list.
    */
-  private Caller changer(FuseThread t, long node, long name) throws Outcome {
-    return t.name(name).startsWith(TRUSTED)
-            || InlineXattr.named(t.name(name)) == InlineXattr.CAPABILITY
-        ? CallerRights.ROOT
-        : t.memory().callerToChange(vfs, frame.inode(node), CallerRights.Change.OTHER);
+  private static boolean aclKeepsSetgid(FuseRequest request, boolean longForm, Owner owner) {
+    if (longForm && (request.intAt(MORE_FLAGS) & KILLS_SETGID) != 0) {
+      return false;
+    }
+    CallerRights rights = request.rights();
+    return rights.keepsSetgid(owner) || (longForm && !rights.countsAs(owner));
+  }
+
+  /** An unknown caller may be a backup. The kernel guards the values in any case. */
+  private static boolean listsTrusted(CallerRights rights) {
+    return !rights.isKnown() || rights.hasEverywhere(CallerRights.CAP_SYS_ADMIN);
+  }
+
+  private void change(
+      FuseRequest request, ByteString name, Predicate<Owner> keepsSetgid, Action action)
+      throws Outcome {
+    InlineXattr inline = InlineXattr.named(name);
+    if (inline != null) {
+      allowed.run(
+          request,
+          inline == InlineXattr.CAPABILITY ? Change.CAPABILITY : Change.OTHER,
+          keepsSetgid,
+          action);
+    } else if (!name.startsWith(USER)) {
+      // The kernel has asked for CAP_SYS_ADMIN, whoever the owner is.
+      action.run(CallerRights.ROOT);
+    } else if (!AllowedChanges.tryAs(request.caller(), action)) {
+      // The owner counts only in a sticky directory.
+      allowed.run(request, Change.OTHER, keepsSetgid, action);
+    }
   }
 
   private void acl(FuseThread t, ByteString acl, long room) {

@@ -4,6 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.OpenFile;
 import io.lockstep.wire.master.MasterClient;
+import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.Request;
 import java.nio.ByteBuffer;
 
@@ -43,11 +44,14 @@ final class Once {
    * answer (P11).
    */
   Request number(MasterClient master, Request change) throws Outcome {
-    // Each process proposes other leases.
+    // Each process proposes other leases, and may derive the caller's rights in another way.
+    Request.Builder same = change.toBuilder();
+    if (same.hasSetAttributes()) {
+      same.getSetAttributesBuilder().setCaller(Caller.getDefaultInstance());
+    }
     int checksum =
         EntryLog.checksum(
-            change.toBuilder()
-                .clearFoundNamesLease()
+            same.clearFoundNamesLease()
                 .clearFileLease()
                 .clearFileLeaseMode()
                 .build()

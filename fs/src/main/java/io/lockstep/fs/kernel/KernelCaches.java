@@ -24,6 +24,7 @@ import java.nio.ByteBuffer;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongPredicate;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -59,6 +60,7 @@ public final class KernelCaches {
   private final SizeNotices sizes;
   private final MovedDirectories moved;
   private final KernelAcls acls;
+  private final KernelOwners owners;
   private final Timeouts timeouts;
   private final FailedWrites failed = new FailedWrites(Sender::of);
 
@@ -91,12 +93,17 @@ public final class KernelCaches {
     this.bypassed = new BypassedPages(vfs, kernel, nodes);
     this.sizes = new SizeNotices(vfs, kernel, nodes, bypassed);
     this.moved = new MovedDirectories(PLACES_MAX, mountsBelow);
-    this.acls = new KernelAcls(kernel::dropAttributes);
+    this.owners = KernelOwners.of(vfs, kernel, nodes, known);
+    this.acls = new KernelAcls(owners::dropAttributes);
     this.timeouts = new Timeouts(vfs, nodes, moved, acls, known, looseSeconds, rules);
     // Reads of a descriptor that lost a lock must fail, so the kernel may not answer them from its
     // pages.
     vfs.locks().onLost(inode -> kernel.drop(node(inode)));
-    vfs.loans().onOutdated(inode -> kernel.dropAttributes(node(inode)));
+    vfs.loans().onOutdated(inode -> owners.dropAttributes(node(inode)));
+  }
+
+  public KernelOwners owners() {
+    return owners;
   }
 
   public long node(long inode) {
@@ -124,6 +131,11 @@ public final class KernelCaches {
     sizes.onChangeAnnounced(node);
   }
 
+  /** Whether /proc shows that this thread waits in a form of chown(2). */
+  public boolean isInChown(int thread) {
+    return Sender.isInChown(thread);
+  }
+
   // ---- names and attributes
 
   public Answer lookup(int thread, long parent, ByteString name) throws Outcome {
@@ -141,11 +153,13 @@ public final class KernelCaches {
       vfs.loans().onFound(inode(parent), name, found.getInode());
     }
     if (moved.isWatched(parent)) {
-      kernel.dropAttributes(parent);
+      owners.dropAttributes(parent);
     }
     Attributes shown = sizes.beforeShowing(node, found);
     Timeouts.Entry keep = timeouts.ofLookup(thread, parent, name, node, shown);
-    return answer(node, shown, keep.nameSeconds(), keep.attributeSeconds());
+    // Without attributes, an open asks a second time, which a later fchmod needs.
+    double seconds = owners.onAsked(thread, node, shown) ? keep.attributeSeconds() : 0;
+    return answer(node, shown, keep.nameSeconds(), seconds);
   }
 
   /**
@@ -158,6 +172,7 @@ public final class KernelCaches {
         readsOn
             ? sizes.beforeReadingOn(node, inode(node))
             : sizes.beforeShowing(node, vfs.attributes(inode(node)));
+    owners.onAsked(thread, node, shown);
     return answer(node, shown, 0, timeouts.ofStat(node, shown));
   }
 
@@ -181,6 +196,7 @@ public final class KernelCaches {
             ? vfs.setAttributes(caller, inode(node), handle, change)
             : vfs.attributes(inode(node));
     sizes.onSet(node, after.getSize());
+    owners.onSet(node, after);
     acls.onChanged(node);
     return answer(node, after, 0, looseSeconds);
   }
@@ -211,7 +227,7 @@ public final class KernelCaches {
     }
     sizes.onTold(node, size);
     // After its next stat, the kernel announces truncations again.
-    kernel.dropAttributes(node);
+    owners.dropAttributes(node);
     // The kernel ignores this error. A program that was mistaken for the kernel gets it.
     throw new Outcome(ErrorCode.IO_ERROR, "a failed write is not rolled back");
   }
@@ -221,7 +237,7 @@ public final class KernelCaches {
     Attributes found = vfs.attributes(inode(node));
     acls.onGiven(node, found.getAccessAcl());
     if (vfs.loans().hasOtherAcl(found)) {
-      kernel.dropAttributes(node);
+      owners.dropAttributes(node);
     }
     return found.getAccessAcl();
   }
@@ -302,6 +318,7 @@ public final class KernelCaches {
 
   private Answer answer(long node, Attributes shown, double nameSeconds, double attributeSeconds) {
     sizes.onTold(node, shown.getSize());
+    owners.onTold(node, shown);
     long number = shown(shown.getInode());
     Attributes numbered =
         number == shown.getInode() ? shown : shown.toBuilder().setInode(number).build();
@@ -321,10 +338,22 @@ public final class KernelCaches {
   public NewFile create(
       Caller caller, long parent, @Nullable ByteString name, int permissions, OpenMode mode)
       throws Outcome {
+    return create(caller, parent, name, permissions, mode, existing -> false);
+  }
+
+  /** The same; see {@link Files#create(Caller, long, ByteString, int, OpenMode, Predicate)}. */
+  public NewFile create(
+      Caller caller,
+      long parent,
+      @Nullable ByteString name,
+      int permissions,
+      OpenMode mode,
+      Predicate<Attributes> needsKernel)
+      throws Outcome {
     Files.Created file =
         name == null
             ? vfs.files().createTemporary(caller, inode(parent), permissions, mode)
-            : vfs.files().create(caller, inode(parent), name, permissions, mode);
+            : vfs.files().create(caller, inode(parent), name, permissions, mode, needsKernel);
     return new NewFile(created(file.attributes()), file.handle());
   }
 
@@ -339,7 +368,7 @@ public final class KernelCaches {
     }
     if (looseSeconds > 0 && !vfs.options().isSnapshot()) {
       // The size that the kernel keeps may be older than a close on another mount.
-      kernel.dropAttributes(node);
+      owners.dropAttributes(node);
     }
     return handle;
   }

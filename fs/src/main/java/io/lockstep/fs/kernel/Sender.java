@@ -29,6 +29,9 @@ enum Sender {
           ? Set.of("64", "66", "68", "70", "287", "2")
           : Set.of("1", "18", "20", "296", "328", "209");
 
+  private static final Set<String> CHOWNS =
+      ARM ? Set.of("54", "55") : Set.of("92", "93", "94", "260");
+
   /**
    * Asks /proc where a thread waits. Root may read its stack, and a user who could debug it may
    * read its system call.
@@ -41,11 +44,19 @@ enum Sender {
     if (stack.contains("notify_change")) {
       return PROGRAM;
     }
-    String call = read(thread, "syscall", text -> !text.startsWith("running")).split(" ", -1)[0];
+    String call = systemCall(thread);
     if (WRITES.contains(call)) {
       return KERNEL;
     }
     return call.equals(FTRUNCATE) ? PROGRAM : UNKNOWN;
+  }
+
+  static boolean isInChown(int thread) {
+    return CHOWNS.contains(systemCall(thread));
+  }
+
+  private static String systemCall(int thread) {
+    return read(thread, "syscall", text -> !text.startsWith("running")).split(" ", -1)[0];
   }
 
   /** Empty if the file cannot be read, or the thread does not fall asleep. */

@@ -26,7 +26,7 @@ public final class CachedEntries {
   /** Heap for a name, without its text. */
   private static final int NAME_BYTES = 108;
 
-  private static final int ATTRIBUTES_BYTES = 200;
+  private static final int ATTRIBUTES_BYTES = 216;
 
   /** Heap for a slot in the hash tables, which never shrink. */
   private static final int SLOT_BYTES = 12;

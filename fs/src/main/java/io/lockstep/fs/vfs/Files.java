@@ -21,6 +21,7 @@ import java.nio.ByteBuffer;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -97,13 +98,29 @@ public final class Files {
    */
   public Created create(Caller caller, long parent, ByteString name, int permissions, OpenMode mode)
       throws Outcome {
+    return create(caller, parent, name, permissions, mode, existing -> false);
+  }
+
+  /**
+   * The same, but fails with STALE_HANDLE on an existing file that only the kernel can check. The
+   * kernel then looks the name up again.
+   */
+  public Created create(
+      Caller caller,
+      long parent,
+      ByteString name,
+      int permissions,
+      OpenMode mode,
+      Predicate<Attributes> needsKernel)
+      throws Outcome {
     return create(
         CreateInode.newBuilder()
             .setParent(parent)
             .setName(name)
             .setMode(permissions)
             .setCaller(caller),
-        mode);
+        mode,
+        needsKernel);
   }
 
   /** O_TMPFILE: creates a file without a name. {@link Vfs#link} can give it one. */
@@ -116,15 +133,17 @@ public final class Files {
             .setTemporary(true)
             .setMode(permissions)
             .setCaller(caller),
-        mode);
+        mode,
+        existing -> false);
   }
 
-  private Created create(CreateInode.Builder asked, OpenMode mode) throws Outcome {
+  private Created create(
+      CreateInode.Builder asked, OpenMode mode, Predicate<Attributes> needsKernel) throws Outcome {
     checkWritable();
     CreateInode create = asked.setType(FileType.REGULAR).setOpen(true).build();
     handles.reserve();
     try {
-      Opener.Opened opened = opener.create(create, mode);
+      Opener.Opened opened = opener.create(create, mode, needsKernel);
       return new Created(opened.attributes(), handles.add(opened.file()));
     } catch (Throwable e) {
       handles.cancel();

@@ -37,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Guarded by the lock of its {@link NameCache}, and volatile fields.
  */
 public final class Names implements SessionEvents {
-  /** With the default heap, a directory of 220,000 entries fits with its attributes. */
+  /** With the default heap, a directory of 210,000 entries fits with its attributes. */
   private static final long CACHE_BYTES = Runtime.getRuntime().maxMemory() / 5;
 
   /** How long the kernel keeps attributes: a mount that is stopped cannot take them back. */

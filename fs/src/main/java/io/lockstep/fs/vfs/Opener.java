@@ -18,6 +18,7 @@ import io.lockstep.wire.message.OpenInode;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -91,16 +92,17 @@ final class Opener {
   }
 
   /** See {@link Files#create}. */
-  Opened create(CreateInode create, OpenMode mode) throws Outcome {
+  Opened create(CreateInode create, OpenMode mode, Predicate<Attributes> needsKernel)
+      throws Outcome {
     Lookups.checkName(create.getName());
     lookups.snapshots().checkName(create.getParent(), create.getName());
     behind.checkNotLost(create.getParent());
     Opened answered = tryCreateBehind(create, mode);
-    Opened opened = answered == null ? tryCreate(create, mode) : answered;
+    Opened opened = answered == null ? tryCreate(create, mode, needsKernel) : answered;
     for (long pauseNs = TAKEN_PAUSE_MIN_NS; opened == null; pauseNs *= 2) {
       checkTaker(create.getParent(), create.getName(), pauseNs);
       master.threads().pause(pauseNs);
-      opened = tryCreate(create, mode);
+      opened = tryCreate(create, mode, needsKernel);
     }
     return opened;
   }
@@ -146,7 +148,8 @@ final class Opener {
   /**
    * Null if the name belongs to something that is no regular file, and the mode is not exclusive.
    */
-  private @Nullable Opened tryCreate(CreateInode create, OpenMode mode) throws Outcome {
+  private @Nullable Opened tryCreate(
+      CreateInode create, OpenMode mode, Predicate<Attributes> needsKernel) throws Outcome {
     LeaseProposal proposal = contents.propose(0, LeaseMode.EXCLUSIVE);
     long reports = openInodes.reports();
     Reply reply = createInode(create, mode, proposal);
@@ -164,6 +167,9 @@ final class Opener {
     }
     withdraw(proposal);
     try {
+      if (needsKernel.test(attributes)) {
+        throw new Outcome(ErrorCode.STALE_HANDLE, "the name was taken meanwhile");
+      }
       OpenFile file = enterExisting(create.getCaller(), attributes, mode);
       return new Opened(contents.overlay(attributes), file);
     } catch (Outcome e) {

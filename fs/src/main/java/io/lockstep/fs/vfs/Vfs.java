@@ -26,6 +26,7 @@ import io.lockstep.wire.message.SetXattr;
 import io.lockstep.wire.message.StatFilesystem;
 import io.lockstep.wire.message.StatFilesystemReply;
 import io.lockstep.wire.message.Walk;
+import io.lockstep.wire.posix.AttributeUpdate;
 import io.lockstep.wire.posix.Inodes;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -33,6 +34,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,6 +60,7 @@ public final class Vfs implements AutoCloseable {
   private final NameChanges changes;
   private final WriteBehind behind;
   private final XattrCalls xattrs;
+  private final PrivilegeRemoval privileges;
   private final AccessTimes accessTimes;
   private final Locks locks;
   private final KernelLoans loans;
@@ -96,6 +99,7 @@ public final class Vfs implements AutoCloseable {
     this.xattrs =
         new XattrCalls(
             this.master, lookups, changes, contents, this::setAttributes, options.acls());
+    this.privileges = new PrivilegeRemoval(lookups, names, changes);
     this.locks = new Locks(fileLocks, files, this.master);
     this.loans = new KernelLoans(names, lookups, contents, threads, options.process() == 0);
     this.accessTimes = new AccessTimes(this.master, lookups, changes, options);
@@ -130,6 +134,11 @@ public final class Vfs implements AutoCloseable {
   /** How many changes this mount has answered itself, and what it holds for that (P18), by name. */
   public Map<String, Long> counters() {
     return names.queue() == null ? Map.of() : names.queue().counters();
+  }
+
+  /** The feature level of the cluster, as far as it is known (P19). */
+  public int level() {
+    return master.level();
   }
 
   public Clock clock() {
@@ -425,6 +434,11 @@ public final class Vfs implements AutoCloseable {
   }
 
   private Attributes changeContent(Attributes now, SetAttributes set, long handle) throws Outcome {
+    // The master does not see the times that the holder keeps.
+    ErrorCode rights = new AttributeUpdate(now.toBuilder(), set).checkRights();
+    if (!rights.isOk()) {
+      throw new Outcome(rights, "the file belongs to user " + now.getUid());
+    }
     NameChanges.Execution byContent =
         pending -> {
           Attributes after = files.setAttributes(now, set, handle);
@@ -436,21 +450,15 @@ public final class Vfs implements AutoCloseable {
 
   /**
    * Removes setuid and setgid from a file, because a user who may not keep them writes to it.
-   * Setgid stays if it is only a mark for locking.
+   * Setgid stays if the group may not execute the file.
    */
   public void dropPrivileges(long inode) throws Outcome {
-    dropSetuid(attributes(inode));
+    dropPrivileges(inode, file -> Inodes.privileges(file.getMode()));
   }
 
-  private void dropSetuid(Attributes now) throws Outcome {
-    long inode = now.getInode();
-    int dropped = now.getMode() & ~Inodes.privileges(now.getMode());
-    if (dropped != now.getMode()) {
-      SnapshotTree.checkChange(inode);
-      AttributeChange change = new AttributeChange().mode(dropped);
-      SetAttributes.Builder set = change.message(inode).setCaller(Caller.getDefaultInstance());
-      changeAtMaster(set);
-    }
+  /** The same for the bits that {@code lost} gives. */
+  public void dropPrivileges(long inode, ToIntFunction<Attributes> lost) throws Outcome {
+    privileges.dropSetId(attributes(inode), lost);
   }
 
   /**
@@ -458,25 +466,22 @@ public final class Vfs implements AutoCloseable {
    * none.
    */
   public void dropPrivileges(OpenFile file) throws Outcome {
+    dropPrivileges(file, now -> Inodes.privileges(now.getMode()));
+  }
+
+  /** The same for the bits that {@code lost} gives. */
+  public void dropPrivileges(OpenFile file, ToIntFunction<Attributes> lost) throws Outcome {
     if (file.content().mayHaveSetuid()) {
       Attributes now = attributes(file.inode());
-      dropCapability(now);
-      dropSetuid(now);
+      privileges.dropCapability(now);
+      privileges.dropSetId(now, lost);
     }
   }
 
   /** Removes the capabilities of a file that was just written. Not even root's writes keep them. */
   public void dropCapability(OpenFile file) throws Outcome {
     if (file.content().hadCapability()) {
-      dropCapability(attributes(file.inode()));
-    }
-  }
-
-  private void dropCapability(Attributes file) throws Outcome {
-    if (!file.getCapability().isEmpty()) {
-      SnapshotTree.checkChange(file.getInode());
-      changeAtMaster(
-          SetAttributes.newBuilder().setInode(file.getInode()).setCapability(ByteString.EMPTY));
+      privileges.dropCapability(attributes(file.inode()));
     }
   }
 

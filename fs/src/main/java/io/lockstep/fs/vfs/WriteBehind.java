@@ -150,6 +150,7 @@ final class WriteBehind {
     Attributes.Builder made =
         Inodes.empty(queued.inode(), parent.getVolume(), asked.getType(), timeOf(change));
     Inodes.fill(made, asked, parent, queued.set());
+    Inodes.maybeSetBirth(made, master.level());
     if (proposal != null) {
       contents.onCreated(newFile(made.build(), proposal, queued));
     }

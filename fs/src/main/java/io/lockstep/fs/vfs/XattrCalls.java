@@ -21,13 +21,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads and changes extended attributes: those in {@code user.} and {@code trusted.} at the master,
- * and each {@link InlineXattr} like any attribute. Other names fail with NOT_SUPPORTED, without a
- * message. Immutable.
+ * Reads and changes extended attributes: those in {@code user.}, {@code trusted.} and {@code
+ * security.} at the master, and each {@link InlineXattr} like any attribute. Other names fail with
+ * NOT_SUPPORTED, without a message. Immutable.
  */
 final class XattrCalls {
   private static final ByteString USER = ByteString.copyFromUtf8("user.");
   private static final ByteString TRUSTED = ByteString.copyFromUtf8("trusted.");
+  private static final ByteString SECURITY = ByteString.copyFromUtf8("security.");
+  private static final ByteString SELINUX = ByteString.copyFromUtf8("security.selinux");
 
   /** As {@code Vfs.setAttributes}. */
   interface Setter {
@@ -60,6 +62,11 @@ final class XattrCalls {
     InlineXattr inline = checkName(name);
     if (inline != null) {
       return present(value(inode, inline));
+    }
+    if (name.startsWith(SECURITY) && !lookups.attributes(inode).getSecurityXattrs()) {
+      // ls -l asks for the label of each file, and stops that only after NOT_SUPPORTED.
+      ErrorCode code = name.equals(SELINUX) ? ErrorCode.NOT_SUPPORTED : ErrorCode.NO_ATTRIBUTE;
+      throw new Outcome(code, "no such extended attribute");
     }
     GetXattr get = GetXattr.newBuilder().setInode(SnapshotTree.plain(inode)).setName(name).build();
     return master.ask(SnapshotTree.query(inode).setGetXattr(get).build()).getGetXattr().getValue();
@@ -139,10 +146,12 @@ final class XattrCalls {
     if (inline != null && acls) {
       return inline;
     }
-    if (!name.startsWith(USER) && !name.startsWith(TRUSTED)) {
+    if (name.startsWith(SECURITY)) {
+      master.requireLevel(FeatureLevel.THIRD);
+    } else if (!name.startsWith(USER) && !name.startsWith(TRUSTED)) {
       throw new Outcome(ErrorCode.NOT_SUPPORTED, "no such extended attributes are kept");
     }
-    if (name.equals(USER) || name.equals(TRUSTED)) {
+    if (name.equals(USER) || name.equals(TRUSTED) || name.equals(SECURITY)) {
       throw new Outcome(ErrorCode.INVALID_ARGUMENT, "extended attribute without a name");
     }
     if (name.size() > Limits.XATTR_NAME_BYTES_MAX) {

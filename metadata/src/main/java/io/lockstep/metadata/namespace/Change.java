@@ -50,6 +50,11 @@ final class Change {
     return transaction;
   }
 
+  /** The feature level of the cluster (P19). */
+  int level() {
+    return StoredLevel.of(transaction);
+  }
+
   Rows rows() {
     return rows;
   }

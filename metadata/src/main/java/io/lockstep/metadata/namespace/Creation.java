@@ -171,6 +171,7 @@ final class Creation {
             ? change.create(parent.volume(), type)
             : change.create(number, parent.volume(), type);
     Inodes.fill(made.change(), asked, parent.attributes(), set);
+    Inodes.maybeSetBirth(made.change(), change.level());
     if (type == FileType.SYMLINK) {
       made.setSymlinkTarget(asked.getSymlinkTarget());
     } else if (type == FileType.REGULAR) {

@@ -168,6 +168,7 @@ public final class Namespace {
     Change change = new Change(transaction, Timestamps.ofWall(stamp.wallTimeNs()));
     Inode root = change.create(volume, FileType.DIRECTORY);
     root.change().setUid(uid).setGid(gid).setMode(mode & Inodes.MODE_MASK);
+    Inodes.maybeSetBirth(root.change(), change.level());
     root.becomeVolumeRoot();
     change.save();
     return root.id();

@@ -2,6 +2,7 @@ package io.lockstep.metadata.namespace;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.wire.message.Caller;
@@ -91,6 +92,9 @@ final class Xattrs {
     byte[] key = KeyLayout.xattr(inode.id(), name);
     change.transaction().put(key, asked.getValue().toByteArray());
     inode.addXattrBytes(moreNameBytes, moreBytes);
+    if (name.startsWith(SECURITY) && change.level() >= FeatureLevel.THIRD) {
+      inode.change().setSecurityXattrs(true);
+    }
     inode.changedAt(change.now());
     return CommonReplies.attributes(inode);
   }

@@ -125,7 +125,7 @@ public final class FileWrites implements LeaseUser {
 
   /** By any thread. Opens the buffer of a file that the master does not know yet. */
   public void onCreated(NewFile created) {
-    setuid = Inodes.privileges(created.attributes().getMode()) != 0;
+    setuid = Inodes.hasSetId(created.attributes().getMode());
     unleased = created;
     buffer.granted(created.attributes(), Token.NONE, true);
     buffer.open();
@@ -202,7 +202,7 @@ public final class FileWrites implements LeaseUser {
 
   @Override
   public void onGranted(Attributes attributes, Token token, boolean exclusive) {
-    setuid = Inodes.privileges(attributes.getMode()) != 0;
+    setuid = Inodes.hasSetId(attributes.getMode());
     capability = !attributes.getCapability().isEmpty();
     cycles.durable().onGranted();
     if (unleased == null || buffer.isSizeLeftToMembers()) {

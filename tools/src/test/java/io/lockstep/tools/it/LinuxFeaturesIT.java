@@ -5,12 +5,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests ACLs, capabilities, temporary files and mappings on two mounts. In the scripts, {@code a}
- * and {@code b} are one directory on both, and the working directory is local.
+ * Tests rights, ACLs, capabilities, times of birth, temporary files and mappings on two mounts. In
+ * the scripts, {@code a} and {@code b} are one directory on both, and the working directory is
+ * local.
  */
 @SharedCluster
 class LinuxFeaturesIT extends ClusterCase {
@@ -29,6 +32,11 @@ class LinuxFeaturesIT extends ClusterCase {
     Files.createSymbolicLink(
         local.resolve("a"), Files.createDirectory(mounted(TestCluster.MOUNT).resolve("linux")));
     Files.createSymbolicLink(local.resolve("b"), mounted("mount-b").resolve("linux"));
+    for (String program : List.of("random-acls.py", "privileges.py")) {
+      try (InputStream source = LinuxFeaturesIT.class.getResourceAsStream("/programs/" + program)) {
+        Files.copy(source, local.resolve(program));
+      }
+    }
   }
 
   private static String run(String text) throws Exception {
@@ -37,9 +45,6 @@ class LinuxFeaturesIT extends ClusterCase {
 
   @Test
   void randomCallsOfSeveralUsersEndAsOnALocalDisk() throws Exception {
-    try (InputStream source = getClass().getResourceAsStream("/programs/random-acls.py")) {
-      Files.copy(source, local.resolve("random-acls.py"));
-    }
     long seed = Long.getLong("seed", 1);
     String seen =
         run(
@@ -47,6 +52,54 @@ class LinuxFeaturesIT extends ClusterCase {
                 .formatted(seed, Integer.getInteger("acl.steps", 600)));
     System.out.println("random-acls with seed " + seed + ": " + seen);
     assertThat(seen).contains("EACCES", "EPERM", "EINVAL", "2 lists");
+  }
+
+  @Test
+  void callsInContainersLeaveTheSameBitsAsOnALocalDisk() throws Exception {
+    run("python3 privileges.py table \"$PWD\"/{.,a}/some 25");
+  }
+
+  @Test
+  @Tag("soak")
+  void allCallsOfAllCallersLeaveTheSameBitsAsOnALocalDisk() throws Exception {
+    run("python3 privileges.py table \"$PWD\"/{.,a}/all 1");
+  }
+
+  @Test
+  void rightsFollowAChownOnAnotherMountAtOnce() throws Exception {
+    run("python3 privileges.py owners \"$PWD\"/{a,b}/owners");
+  }
+
+  @Test
+  void securityAttributesAreSetByRootAndReadByAll() throws Exception {
+    run(
+        """
+        touch a/labelled; chown 60001 a/labelled; ln -s labelled a/pointer
+        getfattr -n security.NTACL b/labelled 2>&1 | grep 'No such attribute'
+        not as 60001 a setfattr -n security.NTACL -v mine labelled
+        for file in labelled pointer; do
+          setfattr -h -n security.NTACL -v list a/$file
+          [[ $(as 60002 b getfattr -h -m NTACL --only-values $file) == list ]]
+        done
+        not as 60001 a setfattr -x security.NTACL labelled
+        setfattr -x security.NTACL b/labelled; not getfattr -n security.NTACL a/labelled
+        """);
+  }
+
+  @Test
+  void timeOfBirthIsTheSameOnAllMountsAndNeverMoves() throws Exception {
+    run(
+        """
+        start=$(date +%s); mkdir a/born; touch a/born/{1..20}; mknod a/born/device b 259 70000
+        born=$(stat -c %.9W a/born{,/*})
+        if printf '%s\\n' 6.6 "$(uname -r)" | sort -CV; then
+          for time in $born; do ((${time%.*} >= start && ${time%.*} <= $(date +%s))); done
+        fi
+        echo more >>a/born/20; touch -m -d 2001-01-01 a/born/20; mv a/born a/grown
+        [[ $(stat -c %.9W b/grown{,/*}) == "$born" ]]
+        show() { stat --cached=never -c "$1|%i %f %h %u %g %s %b %o %t %T %x %y %z" b/grown/{19,device}; }
+        diff <(show %W | cut -d'|' -f2) <(show '' | cut -d'|' -f2)
+        """);
   }
 
   @Test

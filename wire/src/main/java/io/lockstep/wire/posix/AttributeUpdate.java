@@ -134,7 +134,11 @@ public final class AttributeUpdate {
     return asked.getSize() > Limits.FILE_BYTES_MAX ? ErrorCode.FILE_TOO_BIG : ErrorCode.OK;
   }
 
-  private ErrorCode checkRights() {
+  /** The part of {@link #check} that depends on the caller. */
+  public ErrorCode checkRights() {
+    if (caller.hasAllowedFor()) {
+      return Rights.isOwner(caller, inode) ? ErrorCode.OK : ErrorCode.NOT_PERMITTED;
+    }
     if (Rights.isRoot(caller)) {
       return ErrorCode.OK;
     }

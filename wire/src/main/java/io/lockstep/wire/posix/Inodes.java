@@ -1,6 +1,7 @@
 package io.lockstep.wire.posix;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
@@ -59,6 +60,13 @@ public final class Inodes {
       case SYMLINK -> made.setSize(asked.getSymlinkTarget().size());
       case CHARACTER_DEVICE, BLOCK_DEVICE -> made.setRdev(asked.getRdev());
       default -> {}
+    }
+  }
+
+  /** Gives an {@link #empty} inode its time of birth, if the cluster stores those (P19). */
+  public static void maybeSetBirth(Attributes.Builder made, int level) {
+    if (level >= FeatureLevel.THIRD) {
+      made.setBirth(made.getCtime());
     }
   }
 
@@ -130,16 +138,20 @@ public final class Inodes {
   }
 
   /**
-   * The bits of a mode that a write removes. Setgid without group execute is a mark for locking.
+   * The bits of a mode that a write by any user removes. Setgid without group execute stays if the
+   * writer is in the group.
    */
   public static int privileges(int mode) {
     return mode & ((mode & GROUP_EXECUTE) != 0 ? SETUID | SETGID : SETUID);
   }
 
+  /** Whether a write by some user removes a bit of this mode. */
+  public static boolean hasSetId(int mode) {
+    return (mode & (SETUID | SETGID)) != 0;
+  }
+
   /** Whether a change may give a file what a write removes. A list may let the group execute. */
   public static boolean maySetPrivileges(SetAttributesOrBuilder change) {
-    return privileges(change.getMode()) != 0
-        || !change.getCapability().isEmpty()
-        || change.hasAccessAcl();
+    return hasSetId(change.getMode()) || !change.getCapability().isEmpty() || change.hasAccessAcl();
   }
 }

@@ -2,13 +2,17 @@ package io.lockstep.wire.posix;
 
 import io.lockstep.wire.message.AttributesOrBuilder;
 import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.Owner;
 
 /**
  * Checks what a caller may do. uid 0 stands for the capabilities CAP_CHOWN, CAP_FOWNER, CAP_FSETID,
- * CAP_MKNOD and CAP_SYS_ADMIN. For other users with capabilities, a mount names a caller with the
- * same rights. Immutable.
+ * CAP_MKNOD and CAP_SYS_ADMIN. Usually the kernel has decided already, and the caller names the
+ * owner for which that decision holds. Immutable.
  */
 public final class Rights {
+  /** A caller who owns nothing and is in no group. */
+  public static final Caller NOBODY = Caller.newBuilder().setUid(-1).setGid(-1).build();
+
   private static final int WRITE = 2;
 
   private Rights() {}
@@ -18,10 +22,23 @@ public final class Rights {
   }
 
   public static boolean isOwner(Caller caller, AttributesOrBuilder inode) {
+    if (caller.hasAllowedFor()) {
+      return matches(caller.getAllowedFor(), inode);
+    }
     return isRoot(caller) || caller.getUid() == inode.getUid();
   }
 
-  static boolean isInGroup(Caller caller, int gid) {
+  public static Owner ownerOf(AttributesOrBuilder inode) {
+    return Owner.newBuilder().setUid(inode.getUid()).setGid(inode.getGid()).build();
+  }
+
+  public static boolean matches(Owner owner, AttributesOrBuilder inode) {
+    return owner.getUid() == inode.getUid()
+        && owner.getGid() == inode.getGid()
+        && (!owner.hasMode() || owner.getMode() == inode.getMode());
+  }
+
+  public static boolean isInGroup(Caller caller, int gid) {
     return caller.getGid() == gid || caller.getGroupsList().contains(gid);
   }
 

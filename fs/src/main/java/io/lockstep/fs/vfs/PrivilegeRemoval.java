@@ -1,0 +1,67 @@
+package io.lockstep.fs.vfs;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.fs.snapshots.SnapshotTree;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetAttributes;
+import io.lockstep.wire.posix.Rights;
+import java.util.function.ToIntFunction;
+
+/** Removes setuid, setgid and capabilities from files that are written. Immutable. */
+final class PrivilegeRemoval {
+  private static final int TRIES_MAX = 8;
+
+  private final Lookups lookups;
+  private final Names names;
+  private final NameChanges changes;
+
+  PrivilegeRemoval(Lookups lookups, Names names, NameChanges changes) {
+    this.lookups = lookups;
+    this.names = names;
+    this.changes = changes;
+  }
+
+  /**
+   * Clears bits in the name of a user who may do nothing else. So the master refuses a mode that
+   * would undo another mount's chmod.
+   *
+   * @param lost gives the bits that a file loses
+   */
+  void dropSetId(Attributes known, ToIntFunction<Attributes> lost) throws Outcome {
+    Attributes file = known;
+    for (int tries = 1; ; tries++) {
+      int mode = file.getMode() & ~lost.applyAsInt(file);
+      if (mode == file.getMode()) {
+        return;
+      }
+      try {
+        send(
+            file,
+            SetAttributes.newBuilder()
+                .setMode(mode)
+                .setCaller(Rights.NOBODY.toBuilder().setGid(file.getGid())));
+        return;
+      } catch (Outcome e) {
+        if (e.code() != ErrorCode.NOT_PERMITTED || tries == TRIES_MAX) {
+          throw e;
+        }
+      }
+      names.touched(file.getInode());
+      file = lookups.attributes(file.getInode());
+    }
+  }
+
+  void dropCapability(Attributes file) throws Outcome {
+    if (!file.getCapability().isEmpty()) {
+      send(file, SetAttributes.newBuilder().setCapability(ByteString.EMPTY));
+    }
+  }
+
+  private void send(Attributes file, SetAttributes.Builder change) throws Outcome {
+    SnapshotTree.checkChange(file.getInode());
+    changes.send(Request.newBuilder().setSetAttributes(change.setInode(file.getInode())));
+  }
+}
