@@ -53,7 +53,7 @@ public record Exploration(
         verdict(result));
   }
 
-  private static String verdict(Explorer.Result result) {
+  static String verdict(Explorer.Result result) {
     if (!result.found().isEmpty()) {
       return "VIOLATED: "
           + String.join(", ", result.found().stream().map(Explorer.Found::kind).toList());

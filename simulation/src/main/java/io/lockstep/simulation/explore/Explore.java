@@ -111,7 +111,9 @@ public final class Explore implements Callable<Integer> {
   /** The launcher passes the whole command line. */
   public static void main(String[] args) {
     CommandSpec explore =
-        CommandSpec.create().addSubcommand("eager-lock", new CommandLine(new Explore()));
+        CommandSpec.create()
+            .addSubcommand("eager-lock", new CommandLine(new Explore()))
+            .addSubcommand("sizes", new CommandLine(new ExploreSizes()));
     CommandSpec lockstep =
         CommandSpec.create().name("lockstep").addSubcommand("explore", new CommandLine(explore));
     System.exit(new CommandLine(lockstep).execute(args));
@@ -160,7 +162,7 @@ public final class Explore implements Callable<Integer> {
   }
 
   /** Only the launcher can find out whether somebody watches. */
-  private static void tellProgress(long states) {
+  static void tellProgress(long states) {
     if ("1".equals(System.getenv("LOCKSTEP_TERMINAL"))) {
       System.err.print("\r" + states + " states ");
     }

@@ -6,6 +6,7 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 
 /**
@@ -58,9 +59,20 @@ public final class Explorer<W extends World<W>> {
   }
 
   public Result explore() {
+    return exploreWhile(() -> true);
+  }
+
+  /** Also stops at the first violation of this kind. */
+  Result exploreUntil(String kind) {
+    return exploreWhile(() -> !found.containsKey(kind));
+  }
+
+  private Result exploreWhile(BooleanSupplier wanted) {
     reach(first, -1, 0, 0);
     int depth = 0;
-    while (!frontier.isEmpty() && seen.count() <= (found.isEmpty() ? statesMax : enough)) {
+    while (wanted.getAsBoolean()
+        && !frontier.isEmpty()
+        && seen.count() <= (found.isEmpty() ? statesMax : enough)) {
       Reached<W> from = frontier.poll();
       depth = from.depth;
       for (int event : from.world.events()) {

@@ -32,9 +32,9 @@ abstract class SourceTreeCommand implements Callable<Integer> {
   @Command(
       name = "explore",
       description = {
-        "Tries every order of events of a state machine: eager-lock.",
+        "Tries every order of events of a state machine: eager-lock or sizes.",
         "Shows the shortest way to a violation. In the source tree only. Its options: "
-            + "lockstep explore eager-lock --help"
+            + "lockstep explore NAME --help"
       },
       footer = {"", "Example: lockstep explore eager-lock --variant afr-before"})
   static final class Explore extends SourceTreeCommand {}

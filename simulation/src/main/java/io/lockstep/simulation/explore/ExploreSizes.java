@@ -1,0 +1,130 @@
+package io.lockstep.simulation.explore;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.lockstep.simulation.explore.SizeBounds.Fault;
+import java.io.PrintWriter;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/** The command {@code lockstep explore sizes}. Confined to the main thread. */
+@Command(
+    description = {
+      "Tries every order of events for the size and the settling of one file, with two mounts and "
+          + "three members, and shows a shortest way to wrong content.",
+      "Without --changes and --faults, it runs several searches: few changes with many faults, "
+          + "and the reverse.",
+      "Exit code 0: nothing violated in any state; 1: violated, or too many states; 2: misuse. "
+          + "The last line is the verdict."
+    },
+    mixinStandardHelpOptions = true,
+    footer = {"", "Example: lockstep explore sizes --variant two-senders"})
+final class ExploreSizes implements Callable<Integer> {
+  /** The bounds of a single search. */
+  static final class Bounds {
+    @Option(
+        names = "--changes",
+        paramLabel = "N",
+        required = true,
+        description = "appends and truncations: 1 to " + SizeBounds.MAX)
+    private int changes;
+
+    @Option(
+        names = "--faults",
+        paramLabel = "N",
+        required = true,
+        description = "0 to " + SizeBounds.MAX)
+    private int faults;
+
+    @Option(
+        names = "--kinds",
+        paramLabel = "KIND",
+        split = ",",
+        description = "of faults: ${COMPLETION-CANDIDATES} (default: all)")
+    private List<Fault> kinds;
+  }
+
+  @Spec private CommandSpec spec;
+
+  @Option(
+      names = "--variant",
+      paramLabel = "NAME",
+      defaultValue = "lockstep",
+      description =
+          "${COMPLETION-CANDIDATES}. The first is production and the default; each other one "
+              + "lacks one rule")
+  private SizeVariant variant;
+
+  @ArgGroup(exclusive = false)
+  private Bounds bounds;
+
+  @Option(
+      names = "--output",
+      paramLabel = "FORMAT",
+      defaultValue = "table",
+      description = "table or json (default: ${DEFAULT-VALUE})")
+  private Explore.Format format;
+
+  @Override
+  public Integer call() throws JsonProcessingException {
+    List<SizeExploration> all = SizeExploration.of(variant, searches(), Explore::tellProgress);
+    PrintWriter out = spec.commandLine().getOut();
+    if (format == Explore.Format.json) {
+      out.println(new ObjectMapper().writerWithDefaultPrettyPrinter().writeValueAsString(all));
+    } else {
+      all.forEach(exploration -> print(exploration, out));
+    }
+    out.flush();
+    return all.stream().allMatch(SizeExploration::isGood) ? 0 : 1;
+  }
+
+  private List<SizeBounds> searches() {
+    return bounds == null
+        ? SizeBounds.DEFAULT
+        : List.of(
+            new SizeBounds(
+                within("--changes", bounds.changes, 1),
+                within("--faults", bounds.faults, 0),
+                bounds.kinds == null ? List.of(Fault.values()) : bounds.kinds));
+  }
+
+  private int within(String option, int value, int min) {
+    if (value < min || value > SizeBounds.MAX) {
+      throw new ParameterException(
+          spec.commandLine(),
+          option + " is " + value + ", expected " + min + " to " + SizeBounds.MAX);
+    }
+    return value;
+  }
+
+  private static void print(SizeExploration exploration, PrintWriter out) {
+    if (!exploration.found().isEmpty()) {
+      out.printf(
+          "The file begins as '%s', synced. A dot is a zero byte, and * is a dirty mark.%n%n",
+          SizeWorld.FIRST_CONTENT);
+    }
+    for (Explorer.Found found : exploration.found()) {
+      out.printf("%s, after %d steps:%n", found.kind(), found.trace().size());
+      int number = 0;
+      for (World.Step step : found.trace()) {
+        String words = step.event() + (step.effects().isEmpty() ? "" : "; " + step.effects());
+        out.printf("%3d  %-80s %s%n", ++number, words, step.state());
+      }
+      out.printf("%s%n%n", found.message());
+    }
+    out.printf(
+        "%s, %s: %d states, %d transitions, %d steps deep%n%s%n",
+        exploration.variant(),
+        exploration.bounds(),
+        exploration.states(),
+        exploration.transitions(),
+        exploration.depth(),
+        exploration.verdict());
+  }
+}

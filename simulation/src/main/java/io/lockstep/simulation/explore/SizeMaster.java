@@ -1,0 +1,232 @@
+package io.lockstep.simulation.explore;
+
+import io.lockstep.core.Token;
+import java.util.Comparator;
+import java.util.function.Consumer;
+
+/**
+ * The leading master with its lockd, as far as one file goes. Models {@code InodeLeases}, {@code
+ * MasterSettler} and {@code ObjectSettling}. Changes only while its {@link SizeWorld} is made.
+ */
+final class SizeMaster {
+  /** The next step of settling. */
+  private enum Settling {
+    /** None is due. */
+    NONE,
+    /** Seals the members, and makes their copies equal and durable. */
+    SEAL,
+    /** Logs the length as the size. */
+    LOG,
+    /** Clears the dirty marks. */
+    CLEAR
+  }
+
+  private final SizeWorld world;
+
+  // The log.
+  private int size;
+  private Token sizeToken = Token.NONE;
+  private int term = 1;
+  private int reopenedEpoch;
+  private boolean setOpen = true;
+
+  // The memory of the leader.
+  private Token lease = Token.NONE;
+  private boolean tainted;
+  private Settling settling = Settling.NONE;
+  private boolean sweepWanted;
+
+  /** Neither a sweep nor a settling of this term has covered the file. */
+  private boolean unswept;
+
+  SizeMaster(SizeWorld world, int size) {
+    this.world = world;
+    this.size = size;
+  }
+
+  SizeMaster(SizeWorld world, SizeMaster from) {
+    this(world, from.size);
+    sizeToken = from.sizeToken;
+    term = from.term;
+    reopenedEpoch = from.reopenedEpoch;
+    setOpen = from.setOpen;
+    lease = from.lease;
+    tainted = from.tainted;
+    settling = from.settling;
+    sweepWanted = from.sweepWanted;
+    unswept = from.unswept;
+  }
+
+  int size() {
+    return size;
+  }
+
+  int term() {
+    return term;
+  }
+
+  int reopenedEpoch() {
+    return reopenedEpoch;
+  }
+
+  boolean isSetOpen() {
+    return setOpen;
+  }
+
+  boolean mayGrant() {
+    return isFree() && !unswept;
+  }
+
+  private boolean isFree() {
+    return lease.equals(Token.NONE) && settling == Settling.NONE;
+  }
+
+  /** Names each step that the master can take next. */
+  void offer(Consumer<Consumer<SizeMaster>> steps) {
+    if (world.isInGrace()) {
+      return;
+    }
+    if (!setOpen) {
+      steps.accept(SizeMaster::reopen);
+      return;
+    }
+    if (sweepWanted) {
+      steps.accept(SizeMaster::sweep);
+    }
+    if (settling == Settling.SEAL || (unswept && isFree())) {
+      // Full disks and broken-off repairs can make any copy the source.
+      world.copies().forEach(source -> steps.accept(master -> master.seal(source)));
+    } else if (settling != Settling.NONE) {
+      steps.accept(settling == Settling.LOG ? SizeMaster::logLength : SizeMaster::clear);
+    }
+  }
+
+  // ---- requests of mounts
+
+  Token grant() {
+    lease = nextToken();
+    return lease;
+  }
+
+  void onReclaim(Token token, int grantedEpoch) {
+    lease = token;
+    if (world.rules.taintsReported(grantedEpoch, reopenedEpoch)) {
+      holdBack();
+    }
+  }
+
+  void onLeaseEnded(Token token, boolean clean) {
+    if (!lease.equals(Token.NONE) && lease.equals(token)) {
+      lease = Token.NONE;
+      if (!clean || tainted) {
+        holdBack();
+      }
+      tainted = false;
+    }
+  }
+
+  void onSize(Token token, int reported) {
+    if (token.isOlderThan(sizeToken)) {
+      world.note("its token is too old");
+    } else {
+      sizeToken = token;
+      size = reported;
+    }
+  }
+
+  // ---- faults
+
+  void onSessionEnded(Token token) {
+    onLeaseEnded(token, false);
+    sweepWanted = true;
+  }
+
+  void onNewLeader() {
+    term++;
+    lease = Token.NONE;
+    tainted = false;
+    settling = Settling.NONE;
+    sweepWanted = true;
+    unswept = true;
+  }
+
+  void onAllRestarted() {
+    setOpen = false;
+    settling = settling == Settling.NONE ? settling : Settling.SEAL;
+  }
+
+  // ---- recovery
+
+  private void reopen() {
+    world.tell("lockd gets the dirty files, and the set opens");
+    if (world.isDirty()) {
+      holdBack();
+    }
+    setOpen = true;
+    reopenedEpoch++;
+  }
+
+  private void sweep() {
+    world.tell("lockd has the members list their dirty files");
+    world.members.replaceAll(member -> member.swept(term));
+    world.dropFencedChanges();
+    sweepWanted = false;
+    unswept = false;
+    if (world.isDirty() && isFree()) {
+      holdBack();
+    }
+  }
+
+  private void holdBack() {
+    if (isFree()) {
+      settling = Settling.SEAL;
+      world.note("the file is to be settled");
+    } else if (settling == Settling.NONE) {
+      tainted = world.rules.taintsHolders();
+      world.note(tainted ? "the lease will end unclean" : "lockd trusts the holder");
+    }
+  }
+
+  private void seal(String source) {
+    world.tell("the master seals the members, and they settle on '%s'", source);
+    Token seal = nextToken();
+    boolean copies = world.isDirty();
+    world.members.replaceAll(member -> (copies ? member.holding(source) : member).sealed(seal));
+    world.dropFencedChanges();
+    settling = Settling.LOG;
+  }
+
+  private void logLength() {
+    SizeMember source = world.members.get(0);
+    int length = source.bytes().length();
+    if (world.rules.logsSettledSize(world.isDirty(), size, length)) {
+      Token writer =
+          world.members.stream()
+              .map(SizeMember::dirtyToken)
+              .max(Comparator.naturalOrder())
+              .orElseThrow();
+      Token token = world.rules.settlingToken(source.marks().newest(), writer);
+      world.tell("settling logs size %s under token %s", length, token);
+      onSize(token, length);
+    } else {
+      world.tell("settling finds the size right, and logs nothing");
+    }
+    settling = Settling.CLEAR;
+  }
+
+  private void clear() {
+    world.tell("settling clears the dirty marks");
+    world.members.replaceAll(SizeMember::clearedByMaster);
+    settling = Settling.NONE;
+    unswept = false;
+  }
+
+  private Token nextToken() {
+    return new Token(term, world.nextSerial());
+  }
+
+  void addTo(SizeKey key) {
+    key.part('l').add(size).addFence(sizeToken).add(setOpen);
+    key.add(lease).add(tainted).add(settling).add(sweepWanted).add(unswept);
+  }
+}

@@ -1,0 +1,351 @@
+package io.lockstep.simulation.explore;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Token;
+import io.lockstep.simulation.explore.SizeBounds.Fault;
+import io.lockstep.storage.marks.DirtyMark;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One mount with a program that makes one change at a time. Models {@code FileLease}, {@code
+ * FileWrites} and {@code WriteCycles}. It may take and release the lease at any time, which covers
+ * all recalls and timers. Changes only while its {@link SizeWorld} is made.
+ */
+final class SizeMount {
+  private enum State {
+    /** Without a lease. */
+    IDLE,
+    /** Holds the exclusive lease. */
+    HOLDING,
+    /** Has lost the lease, or a change has failed. The unclean release is due. */
+    FAILED,
+    /** Dead. Its session is still open, so its messages count. */
+    DEAD,
+    /** Dead, and its session has ended. */
+    GONE
+  }
+
+  private final SizeWorld world;
+  private final String name;
+  private final SizeReports reports;
+  private State state = State.IDLE;
+
+  /** The last reopening of the set that this mount has heard of. */
+  private int knownEpoch;
+
+  private boolean unsynced;
+
+  // The lease.
+  private Token token = Token.NONE;
+  private int grantedEpoch;
+  private int reportedTerm;
+  private int receivedSize;
+
+  /** Null if nothing was written in the present cycle. */
+  private @Nullable DirtyMark cycle;
+
+  private @Nullable SizeChange change;
+
+  SizeMount(SizeWorld world, String name) {
+    this.world = world;
+    this.name = name;
+    this.reports = new SizeReports(world, this);
+  }
+
+  SizeMount(SizeWorld world, SizeMount from) {
+    this.world = world;
+    name = from.name;
+    reports = new SizeReports(world, this, from.reports);
+    state = from.state;
+    knownEpoch = from.knownEpoch;
+    unsynced = from.unsynced;
+    token = from.token;
+    grantedEpoch = from.grantedEpoch;
+    reportedTerm = from.reportedTerm;
+    receivedSize = from.receivedSize;
+    cycle = from.cycle;
+    change = from.change;
+  }
+
+  Token token() {
+    return token;
+  }
+
+  int receivedSize() {
+    return receivedSize;
+  }
+
+  /** With the bytes that the members have yet to confirm. */
+  int size() {
+    return change == null || change.isTruncation() ? receivedSize : change.sizeAfter();
+  }
+
+  boolean hasUnreportedLease() {
+    return state == State.HOLDING && reportedTerm < world.master.term();
+  }
+
+  boolean reachesMembers() {
+    return world.master.isSetOpen() && knownEpoch == world.master.reopenedEpoch();
+  }
+
+  boolean awaits(SizeChange sent) {
+    return change != null && change.mark().equals(sent.mark());
+  }
+
+  /** Names each step that this mount can take next. */
+  void offer(Consumer<Consumer<SizeMount>> steps) {
+    reports.offer(step -> steps.accept(mount -> step.accept(mount.reports)));
+    switch (state) {
+      case IDLE -> {
+        if (world.master.mayGrant() && world.mayChange()) {
+          steps.accept(SizeMount::acquire);
+        }
+      }
+      case HOLDING -> offerUnderLease(steps);
+      case FAILED -> {
+        if (reports.allowsRelease()) {
+          steps.accept(SizeMount::release);
+        }
+      }
+      case DEAD -> steps.accept(SizeMount::endSession);
+      case GONE -> {}
+    }
+    if (hasNews()) {
+      steps.accept(SizeMount::hearOfRestart);
+    }
+    if (isAtRisk() && change == null && reachesMembers()) {
+      steps.accept(SizeMount::fsync);
+    }
+    if (isConcerned() && world.mayHave(Fault.DEAD_MOUNT)) {
+      steps.accept(SizeMount::die);
+    }
+  }
+
+  private boolean hasNews() {
+    return isConcerned() && knownEpoch < world.master.reopenedEpoch();
+  }
+
+  /** Whether a power cut may have taken, or may still take, a change of this mount. */
+  private boolean isAtRisk() {
+    return unsynced && (world.mayHave(Fault.POWER_CUT) || !reachesMembers());
+  }
+
+  /** Whether its death, or news of a restart, would make a difference. */
+  private boolean isConcerned() {
+    return state == State.HOLDING || state == State.FAILED || isAtRisk() || reports.hasPostOp();
+  }
+
+  private void offerUnderLease(Consumer<Consumer<SizeMount>> steps) {
+    if (hasUnreportedLease()) {
+      steps.accept(SizeMount::reclaim);
+      steps.accept(SizeMount::missGrace);
+    } else if (world.mayHave(Fault.TIMEOUT)) {
+      steps.accept(SizeMount::timeOut);
+    }
+    if (change != null) {
+      if (reachesMembers() && !world.isOnItsWay(this::awaits)) {
+        steps.accept(SizeMount::onConfirmed);
+      }
+      return;
+    }
+    if (reports.isTruncating()) {
+      return;
+    }
+    if (world.mayChange()) {
+      steps.accept(SizeMount::append);
+      steps.accept(mount -> mount.truncate(0));
+      if (receivedSize > 1) {
+        steps.accept(mount -> mount.truncate(receivedSize - 1));
+      }
+    }
+    if (cycle != null && !reports.hasPostOp()) {
+      steps.accept(SizeMount::endCycle);
+    }
+    if (reports.allowsRelease()) {
+      steps.accept(SizeMount::release);
+    }
+  }
+
+  // ---- the lease
+
+  private void acquire() {
+    grantedEpoch = world.master.reopenedEpoch();
+    knownEpoch = isConcerned() ? knownEpoch : grantedEpoch;
+    state = State.HOLDING;
+    token = world.master.grant();
+    reportedTerm = world.master.term();
+    receivedSize = world.master.size();
+    reports.onGranted();
+    world.tell("%s gets the lease, with token %s and size %s", name, token, receivedSize);
+  }
+
+  private void release() {
+    boolean clean = !reports.isSizeLeftToMembers();
+    world.tell("%s releases the lease %s", name, clean ? "clean" : "unclean");
+    if (clean && cycle != null) {
+      reports.onCycleEnded(cycle);
+    }
+    world.master.onLeaseEnded(token, clean);
+    leave(State.IDLE);
+    token = Token.NONE;
+  }
+
+  private void reclaim() {
+    world.tell("%s reports its lease to the new lockd", name);
+    reportedTerm = world.master.term();
+    world.master.onReclaim(token, grantedEpoch);
+  }
+
+  private void leave(State next) {
+    state = next;
+    grantedEpoch = 0;
+    reportedTerm = 0;
+    receivedSize = 0;
+    cycle = null;
+  }
+
+  // ---- changes
+
+  private void append() {
+    String letter = world.countChange();
+    world.tell("%s appends '%s'", name, letter);
+    reports.onAppended();
+    begin(receivedSize + 1, letter);
+  }
+
+  private void truncate(int size) {
+    world.countChange();
+    world.tell("%s truncates to %s", name, size);
+    begin(size, "");
+  }
+
+  private void begin(int sizeAfter, String appended) {
+    if (cycle == null) {
+      cycle = new DirtyMark(token, world.nextSerial(), 0);
+    }
+    change = new SizeChange(cycle, receivedSize, sizeAfter, appended, 0, false);
+    maybeSend();
+  }
+
+  private void maybeSend() {
+    if (change != null && reachesMembers()) {
+      SizeChange sent = guarded();
+      world.members.replaceAll(member -> member.expecting(sent));
+    }
+  }
+
+  private SizeChange guarded() {
+    return change.sentIn(reportedTerm, grantedEpoch < knownEpoch);
+  }
+
+  void onRefused(int member, ErrorCode code) {
+    if (code.advice() == ErrorCode.Advice.RETRY) {
+      world.members.set(member, world.members.get(member).expecting(guarded()));
+    } else {
+      world.onChangeRefused(code);
+      fail();
+    }
+  }
+
+  private void onConfirmed() {
+    world.tell("%s hears that all members have %s", name, change);
+    world.promise = world.promise.onConfirmed(change);
+    receivedSize = change.sizeAfter();
+    unsynced = true;
+    if (change.isTruncation()) {
+      reports.onTruncated();
+    }
+    change = null;
+  }
+
+  private void fsync() {
+    world.tell("%s calls fsync, which succeeds", name);
+    sync();
+  }
+
+  void sync() {
+    world.members.replaceAll(SizeMember::synced);
+    world.promise = world.promise.onSynced();
+    unsynced = false;
+  }
+
+  private void endCycle() {
+    world.tell("%s ends its cycle of writes", name);
+    reports.onCycleEnded(cycle);
+    cycle = null;
+  }
+
+  // ---- faults
+
+  private void hearOfRestart() {
+    world.tell("%s hears that all members have restarted", name);
+    knownEpoch = world.master.reopenedEpoch();
+    if (unsynced) {
+      unsynced = false;
+      fail();
+      world.note("its unsynced changes get EIO");
+    } else if (change != null) {
+      maybeSend();
+      world.note("it sends its change again");
+    }
+  }
+
+  /** No further fault: the master may have been away for longer than a lease lives. */
+  private void missGrace() {
+    world.tell("the lease of %s runs out before the new lockd hears of it", name);
+    fail();
+  }
+
+  private void timeOut() {
+    world.countFault();
+    world.tell("%s is cut off, and gives up its lease", name);
+    fail();
+  }
+
+  private void die() {
+    world.countFault();
+    world.tell("%s dies", name);
+    fail();
+    state = State.DEAD;
+    unsynced = false;
+    reports.onDeath();
+  }
+
+  private void endSession() {
+    world.tell("the master ends the session of %s", name);
+    world.master.onSessionEnded(token);
+    reports.onSessionEnded();
+    state = State.GONE;
+    token = Token.NONE;
+  }
+
+  private void fail() {
+    if (change != null) {
+      world.promise = world.promise.onFailed(change);
+      world.note("its change fails");
+      change = null;
+    }
+    reports.leaveSizeToMembers();
+    leave(state == State.HOLDING ? State.FAILED : state);
+  }
+
+  void addTo(SizeKey key) {
+    key.part('m').add(state).add(hasNews()).add(isAtRisk());
+    if (state == State.HOLDING) {
+      key.add(grantedEpoch < knownEpoch).add(grantedEpoch < world.master.reopenedEpoch());
+      key.add(knownEpoch < grantedEpoch).add(hasUnreportedLease());
+    }
+    key.add(token).add(receivedSize).add(cycle);
+    key.add(isConcerned() && reports.isSizeLeftToMembers()).add(change != null);
+    if (change != null) {
+      change.addTo(key);
+    }
+    reports.addTo(key);
+  }
+
+  @Override
+  public String toString() {
+    return name;
+  }
+}
