@@ -78,12 +78,10 @@ public class SizeRules {
   }
 
   /**
-   * Whether it takes a later change under a lease from before a restart of all members, which may
-   * have undone what the former holder did.
-   *
-   * @param sizeAfter the size after all changes that are under way; they may have arrived in part
+   * Whether a member syncs the object before that change. A power cut must not undo the length that
+   * it has checked: the sender may repeat the change afterwards, and that is no first one.
    */
-  public boolean takesChangeAfterRestart(long length, long size, long sizeAfter) {
-    return Math.min(size, sizeAfter) <= length && length <= Math.max(size, sizeAfter);
+  public boolean syncsBeforeFirstChange(boolean resizedSinceSync) {
+    return resizedSinceSync;
   }
 }

@@ -42,7 +42,6 @@ public final class Allocate extends LockOp<Void> {
     file.cycles()
         .transact(
             start,
-            sizeAfter,
             context ->
                 Request.newBuilder()
                     .setAllocateObject(what.toBuilder().setContext(context))

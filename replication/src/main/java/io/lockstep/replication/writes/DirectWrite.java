@@ -61,7 +61,6 @@ public final class DirectWrite extends LockOp<Long> {
     file.cycles()
         .transact(
             start,
-            Math.max(file.buffer().size(), at + bytes.length),
             context ->
                 Request.newBuilder()
                     .setWriteObject(

@@ -43,7 +43,6 @@ public final class Resize extends LockOp<Attributes> {
     file.cycles()
         .transact(
             start,
-            request.getSize(),
             context ->
                 Request.newBuilder()
                     .setTruncateObject(

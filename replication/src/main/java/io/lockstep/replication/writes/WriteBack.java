@@ -372,7 +372,6 @@ public final class WriteBack {
       long doneBefore = cycles.durable().done();
       cycles.transact(
           start,
-          buffer.size(),
           context ->
               Request.newBuilder()
                   .setWriteObject(

@@ -15,8 +15,6 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.message.ObjectContext;
 import io.lockstep.wire.message.Request;
-import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -42,9 +40,6 @@ final class WriteCycles {
    * was done.
    */
   private final TreeMap<Long, Long> firstEpochs = new TreeMap<>();
-
-  /** For each transaction under way: the size of the file after it. */
-  private final List<Long> sizesAfter = new ArrayList<>();
 
   /** Whether a write has begun since the last post-op was requested. */
   private boolean open;
@@ -100,17 +95,15 @@ final class WriteCycles {
    * Runs a transaction on the file.
    *
    * @param start the operation that it belongs to
-   * @param sizeAfter of the file, once the members have made the change
    * @param request makes the request to a member
    * @param payload the caller keeps it until the transaction is done
    */
   void transact(
       LockEffect.Start start,
-      long sizeAfter,
       Function<ObjectContext, Request> request,
       Payload payload,
       Consumer<TransactionEffect.Done> onDone) {
-    sizesAfter.add(sizeAfter);
+
     transactions.run(
         file().set(),
         new TransactionRunner.Message() {
@@ -125,23 +118,15 @@ final class WriteCycles {
           }
         },
         payload,
-        done -> {
-          sizesAfter.remove(Long.valueOf(sizeAfter));
-          onDone.accept(done);
-        });
+        onDone);
   }
 
-  /** Adds what this mount relies on, so that the members can check it (I15). */
+  /** Adds what this mount relies on, so that the members can check it (I15, P5). */
   private ObjectContext guarded(ObjectContext context) {
-    ObjectContext.Builder guarded =
-        context.toBuilder()
-            .setTerm(Math.max(context.getToken().getTerm(), session.reportedTerm()))
-            .setSize(buffer.receivedSize());
-    if (lease.isBroken()) {
-      // Nothing new begins under such a lease, so no later change can exceed this.
-      guarded.setSizeAfter(buffer.isEmpty() ? Collections.max(sizesAfter) : buffer.size());
-    }
-    return guarded.build();
+    return context.toBuilder()
+        .setTerm(Math.max(context.getToken().getTerm(), session.reportedTerm()))
+        .setSize(buffer.receivedSize())
+        .build();
   }
 
   ObjectContext context(Token token, long cycle, long epoch, List<Integer> absent) {

@@ -32,15 +32,9 @@ record SizeBounds(int changes, int faults, List<Fault> kinds) {
 
   static final int MAX = 5;
 
-  /**
-   * The default searches, the small ones first. Three changes with a power cut end in a known
-   * violation (docs/testing.md).
-   */
+  /** The default searches, the small ones first. */
   static final List<SizeBounds> DEFAULT =
-      List.of(
-          new SizeBounds(2, 1),
-          new SizeBounds(1, 4),
-          new SizeBounds(3, 1, List.of(Fault.TIMEOUT, Fault.DEAD_MOUNT, Fault.LOST_MASTER)));
+      List.of(new SizeBounds(2, 1), new SizeBounds(1, 4), new SizeBounds(3, 1));
 
   SizeBounds(int changes, int faults) {
     this(changes, faults, List.of(Fault.values()));

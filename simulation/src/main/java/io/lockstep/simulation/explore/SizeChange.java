@@ -9,10 +9,8 @@ import io.lockstep.storage.marks.DirtyMark;
  * @param size of the file before it, as the mount knows it
  * @param appended empty for a truncation
  * @param term of the newest lockd that knows the lease
- * @param afterRestart whether the mount knows that all members have restarted under the lease
  */
-record SizeChange(
-    DirtyMark mark, int size, int sizeAfter, String appended, int term, boolean afterRestart) {
+record SizeChange(DirtyMark mark, int size, int sizeAfter, String appended, int term) {
 
   /** Cuts the bytes, or fills them up with zeros, which are shown as dots. */
   static String resized(String bytes, int size) {
@@ -37,12 +35,12 @@ record SizeChange(
         : resized(bytes, size) + appended + bytes.substring(Math.min(sizeAfter, bytes.length()));
   }
 
-  SizeChange sentIn(int newTerm, boolean restarted) {
-    return new SizeChange(mark, size, sizeAfter, appended, newTerm, restarted);
+  SizeChange sentIn(int newTerm) {
+    return new SizeChange(mark, size, sizeAfter, appended, newTerm);
   }
 
   void addTo(SizeKey key) {
-    key.add(mark).add(size).add(sizeAfter).add(appended).add(afterRestart);
+    key.add(mark).add(size).add(sizeAfter).add(appended);
   }
 
   @Override

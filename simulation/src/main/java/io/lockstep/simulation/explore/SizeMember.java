@@ -60,18 +60,15 @@ record SizeMember(
     if (decide(change) instanceof Decision.Refuse refuse) {
       return refuse.code();
     }
-    int length = bytes().length();
-    boolean taken =
-        marks.newest().isOlderThan(change.mark().token())
-            ? rules.takesFirstChange(length, change.size())
-            : !change.afterRestart()
-                || rules.takesChangeAfterRestart(length, change.size(), change.sizeAfter());
+    boolean taken = !isFirst(change) || rules.takesFirstChange(bytes().length(), change.size());
     return taken ? ErrorCode.OK : ErrorCode.WRONG_SIZE;
   }
 
   /** Makes a change whose {@link #answer} is OK. */
-  SizeMember changed(SizeChange change) {
-    List<String> next = plus(versions, change.appliedTo(bytes()));
+  SizeMember changed(SizeChange change, SizeRules rules) {
+    // Every change of the model resizes the file.
+    boolean syncs = isFirst(change) && rules.syncsBeforeFirstChange(versions.size() > 1);
+    List<String> next = plus(syncs ? List.of(bytes()) : versions, change.appliedTo(bytes()));
     return new SizeMember(next, admitted(decide(change)), residue, sweptTerm, incoming);
   }
 
@@ -109,6 +106,10 @@ record SizeMember(
   private SizeMember cleared(DirtyMark mark) {
     ObjectMarks next = admitted(MARKS.onClearDirty(marks, mark.token(), mark.cycle(), List.of()));
     return new SizeMember(versions, next, residue && next.dirty() != null, sweptTerm, incoming);
+  }
+
+  private boolean isFirst(SizeChange change) {
+    return marks.newest().isOlderThan(change.mark().token());
   }
 
   private Decision decide(SizeChange change) {

@@ -224,7 +224,7 @@ final class SizeMount {
     if (cycle == null) {
       cycle = new DirtyMark(token, world.nextSerial(), 0);
     }
-    change = new SizeChange(cycle, receivedSize, sizeAfter, appended, 0, false);
+    change = new SizeChange(cycle, receivedSize, sizeAfter, appended, 0);
     maybeSend();
   }
 
@@ -236,7 +236,7 @@ final class SizeMount {
   }
 
   private SizeChange guarded() {
-    return change.sentIn(reportedTerm, grantedEpoch < knownEpoch);
+    return change.sentIn(reportedTerm);
   }
 
   void onRefused(int member, ErrorCode code) {

@@ -90,12 +90,12 @@ public enum SizeVariant {
         }
       }),
 
-  /** Members take a change that is repeated after a restart of all at any length. */
-  UNCHECKED_REPEAT(
+  /** A power cut may undo the length that a member has checked. */
+  UNSYNCED_LENGTH(
       new SizeRules() {
         @Override
-        public boolean takesChangeAfterRestart(long length, long size, long sizeAfter) {
-          return true;
+        public boolean syncsBeforeFirstChange(boolean resizedSinceSync) {
+          return false;
         }
       });
 

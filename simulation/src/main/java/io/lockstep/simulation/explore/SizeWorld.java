@@ -128,7 +128,7 @@ final class SizeWorld implements World<SizeWorld> {
     tell("%s reaches member %s", change, index + 1);
     SizeMember member = members.get(index).without(change::equals);
     ErrorCode code = member.answer(change, rules);
-    members.set(index, code.isOk() ? member.changed(change) : member);
+    members.set(index, code.isOk() ? member.changed(change, rules) : member);
     if (!code.isOk()) {
       for (SizeMount mount : mounts) {
         if (mount.awaits(change)) {

@@ -169,11 +169,11 @@ class SizeRacesTest {
   }
 
   @Test
-  void appendThatIsRepeatedAfterAnUndoneTruncationFails() {
+  void powerCutUndoesNoTruncationThatAnAppendHasFound() {
     check(
-        "WRONG_SIZE: 15",
-        SizeVariant.UNCHECKED_REPEAT,
-        "OK: 15",
+        "OK: new",
+        SizeVariant.UNSYNCED_LENGTH,
+        "OK: new old content",
         1,
         it -> {
           truncateWithoutSync(it);
@@ -181,7 +181,7 @@ class SizeRacesTest {
           it.second.run(file -> file.append("new"));
           restartUnder(it);
           it.second.start(file -> file.fsync());
-          return it.second.await() + ": " + it.second.content().length();
+          return it.second.await() + ": " + it.second.content();
         });
   }
 

@@ -37,7 +37,7 @@ class SizesExplorerTest {
     String bounds =
         switch (variant) {
           case TRUSTS_REPORTED -> " --changes 1 --faults 2";
-          case UNCHECKED_FIRST, UNCHECKED_REPEAT -> " --changes 2 --faults 1 --kinds power-cut";
+          case UNCHECKED_FIRST, UNSYNCED_LENGTH -> " --changes 2 --faults 1 --kinds power-cut";
           default -> "";
         };
     assertThat(run(1, "--variant " + variant + bounds)).endsWith("wrong content\n");
@@ -68,12 +68,12 @@ class SizesExplorerTest {
   }
 
   @Test
-  void refusingAChangeThatHasArrivedBeforeTheRestartIsFound() {
+  void refusalWithoutACauseIsFound() {
     SizeRules mutant =
         new SizeRules() {
           @Override
-          public boolean takesChangeAfterRestart(long length, long size, long sizeAfter) {
-            return length == size;
+          public boolean takesFirstChange(long length, long size) {
+            return false;
           }
         };
     assertThat(kinds(mutant)).containsExactly("false error");

@@ -66,6 +66,9 @@ final class ObjectBacking {
   /** The change that created the file. A sync that began earlier was one of its predecessor. */
   private long created;
 
+  /** The last change of the size. */
+  private long resized;
+
   /** The size when the last sync began. */
   private long syncedSize;
 
@@ -97,6 +100,7 @@ final class ObjectBacking {
   }
 
   void setSize(long now) {
+    resized = now == size ? resized : changes;
     size = now;
     syncedSize = Math.min(syncedSize, now);
   }
@@ -179,11 +183,16 @@ final class ObjectBacking {
   /** Assumes that an earlier run has left changes that are not durable. */
   void assumeUnsynced() {
     changes = 1;
+    resized = 1;
     entryUnsynced = true;
   }
 
   boolean isUnsynced() {
     return durableChanges < changes;
+  }
+
+  boolean isSizeUnsynced() {
+    return durableChanges < resized;
   }
 
   long grownBytes() {
@@ -347,7 +356,7 @@ final class ObjectBacking {
     }
     exists = false;
     size = 0;
-    changes++;
+    resized = ++changes;
   }
 
   /** Puts a whole file in the place of head and layers. {@link #refresh} must follow. */

@@ -165,6 +165,11 @@ public final class StoredObject {
     return backing.isUnsynced();
   }
 
+  /** Whether a power cut may give the object another length. */
+  public boolean isSizeUnsynced() {
+    return backing.isSizeUnsynced();
+  }
+
   /** How much longer the object has become since its last sync began. */
   public long grownBytes() {
     return backing.grownBytes();

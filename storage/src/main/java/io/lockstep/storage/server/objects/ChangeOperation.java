@@ -75,7 +75,8 @@ abstract class ChangeOperation extends RequestOperation {
     if (token.equals(Token.NONE)) {
       throw new Outcome(ErrorCode.BAD_REQUEST, "a change needs the token of its lease");
     }
-    if (agent.markRules().sizes().isFenced(context.getTerm(), replica().sweptTerm.get())) {
+    SizeRules sizes = agent.markRules().sizes();
+    if (sizes.isFenced(context.getTerm(), replica().sweptTerm.get())) {
       throw new Outcome(ErrorCode.BUSY, "the lockd of term " + context.getTerm() + " has ended");
     }
     object = object(agent, context.getInode());
@@ -87,7 +88,8 @@ abstract class ChangeOperation extends RequestOperation {
     if (ObjectReset.holds(agent, replica(), object, this)) {
       return false;
     }
-    if (!synced && wantsSyncFirst(object)) {
+    boolean fixesSize = isFirstOfToken() && sizes.syncsBeforeFirstChange(object.isSizeUnsynced());
+    if (!synced && (fixesSize || wantsSyncFirst(object))) {
       synced = true;
       agent.sync(object, (code, message) -> agent.resume(this));
       return false;
@@ -165,17 +167,10 @@ abstract class ChangeOperation extends RequestOperation {
    * An append at a wrong size would overwrite bytes, or leave a gap. A WO copy may have any length.
    */
   private void checkSize(SizeRules rules) throws Outcome {
-    if (!context.hasSize() || view.mode() != MemberMode.RW) {
-      return;
-    }
     long length = object.sizeBytes();
-    boolean first = object.marks().newest().isOlderThan(Convert.token(context.getToken()));
-    boolean taken =
-        first
-            ? rules.takesFirstChange(length, context.getSize())
-            : !context.hasSizeAfter()
-                || rules.takesChangeAfterRestart(length, context.getSize(), context.getSizeAfter());
-    if (!taken) {
+    if (isFirstOfToken()
+        && view.mode() == MemberMode.RW
+        && !rules.takesFirstChange(length, context.getSize())) {
       throw new Outcome(
           ErrorCode.WRONG_SIZE,
           "object "
@@ -185,6 +180,12 @@ abstract class ChangeOperation extends RequestOperation {
               + " bytes, this change expects "
               + context.getSize());
     }
+  }
+
+  /** Only for a sender that tells its size. */
+  private boolean isFirstOfToken() {
+    return context.hasSize()
+        && object.marks().newest().isOlderThan(Convert.token(context.getToken()));
   }
 
   private void checkInode(DiskAgent agent) throws Outcome {
