@@ -226,8 +226,9 @@ final class AimedFaults implements SimNetwork.Stalls {
           time.note("world", "all storage daemons " + (power ? "lose power" : "are killed"));
           cluster.storages().forEach(node -> node.kill(power));
         });
+    double spreadSeconds = pick(List.of(0.0001, 0.0001, 0.5));
     for (StorageNode node : cluster.storages()) {
-      faults.later(backNs + betweenNs(0, 0.1), () -> faults.startStorage(node));
+      faults.later(backNs + betweenNs(0, spreadSeconds), () -> faults.startStorage(node));
     }
     return backNs;
   }

@@ -124,8 +124,8 @@ final class Burst {
     boolean wasCalm = !fault.isDone();
     app.progress.onBegin();
     try {
-      if (app.chance.nextInt(3) == 0) {
-        startOnlooker();
+      if (app.chance.nextInt(5) == 0) {
+        board.otherMount(app).ifPresent(this::startOnlooker);
       }
       changeOnce();
       endsInFault = wasCalm && fault.isDone() && app.chance.nextInt(3) > 0;
@@ -138,7 +138,7 @@ final class Burst {
       if (app.chance.nextInt(10) == 0) {
         read();
       }
-      return !fault.isDone() || (app.time.nowNs() - startNs < SLOW_NS && app.chance.nextBoolean());
+      return app.time.nowNs() - startNs < SLOW_NS && (!fault.isDone() || app.chance.nextBoolean());
     } catch (Outcome e) {
       model.onUncovered();
       app.fail("a call on " + model.name(), e);
@@ -149,11 +149,7 @@ final class Burst {
   }
 
   /** Another mount asks for the size, so this one reports it in the middle of its calls. */
-  private void startOnlooker() {
-    MountNode other = board.mounts().get(app.chance.nextInt(board.mounts().size()));
-    if (other == app.mount || !other.isMounted()) {
-      return;
-    }
+  private void startOnlooker(MountNode other) {
     Vfs vfs = other.vfs();
     other
         .fibers()

@@ -10,8 +10,9 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import org.jspecify.annotations.Nullable;
+import java.util.function.Consumer;
 
 /**
  * Gives each file a {@link Burst} of changes, or a few from mounts in turn, and then leaves it
@@ -24,7 +25,6 @@ final class BurstWork implements Application.Work {
 
   private static final int CHANGES_MAX = 14;
   private static final int READS_MAX = 2;
-  private static final long IDLE_NS_MAX = 1_000_000_000L;
 
   /** A read recalls the lease. So it waits until the writer's own timers have run. */
   private static final long QUIET_NS = 3_000_000_000L;
@@ -32,8 +32,10 @@ final class BurstWork implements Application.Work {
   /** A file that nobody uses. {@code readAt} is {@link Board#upsets} at its last read. */
   private record Quiet(FileModel file, long sinceNs, long readAt) {}
 
-  /** A file that waits for a burst from another mount. */
-  private record Offer(FileModel file, MountNode from) {}
+  /** Starts one more application. */
+  interface Starter {
+    void start(MountNode mount, Consumer<Application> task);
+  }
 
   /** What all applications share. Confined to the thread of the simulation. */
   static final class Board {
@@ -41,12 +43,11 @@ final class BurstWork implements Application.Work {
     private final boolean namesBehind;
     private final List<FileModel> all = new ArrayList<>();
     private final List<Quiet> quiet = new ArrayList<>();
-    private final List<Offer> offers = new ArrayList<>();
-    private CompletableFuture<Void> nextOffer = new CompletableFuture<>();
-
+    private final Starter starter;
     private CompletableFuture<Void> nextFault = new CompletableFuture<>();
 
-    Board(Cluster cluster, boolean namesBehind) {
+    Board(Cluster cluster, boolean namesBehind, Starter starter) {
+      this.starter = starter;
       this.cluster = cluster;
       this.namesBehind = namesBehind;
     }
@@ -65,8 +66,13 @@ final class BurstWork implements Application.Work {
       return namesBehind;
     }
 
-    List<MountNode> mounts() {
-      return cluster.mounts();
+    /** One of the other mounts, unless all are down. */
+    Optional<MountNode> otherMount(Application app) {
+      List<MountNode> others =
+          cluster.mounts().stream().filter(each -> each != app.mount && each.isMounted()).toList();
+      return others.isEmpty()
+          ? Optional.empty()
+          : Optional.of(others.get(app.chance.nextInt(others.size())));
     }
 
     /** Changes with each new leader, epoch and session. */
@@ -87,13 +93,8 @@ final class BurstWork implements Application.Work {
 
   @Override
   public void step() {
-    FileModel file = takeOffer();
-    if (file == null) {
-      readQuietFiles();
-      app.mount.fibers().await(board.nextOffer, app.chance.nextLong(IDLE_NS_MAX));
-      file = takeOffer();
-    }
-    change(file == null ? newFile() : file);
+    change(newFile());
+    readQuietFiles();
   }
 
   @Override
@@ -111,15 +112,6 @@ final class BurstWork implements Application.Work {
     }
   }
 
-  private @Nullable FileModel takeOffer() {
-    for (int i = board.offers.size() - 1; i >= 0; i--) {
-      if (board.offers.get(i).from() != app.mount) {
-        return board.offers.remove(i).file();
-      }
-    }
-    return null;
-  }
-
   private FileModel newFile() {
     FileModel file = app.history.newFile(String.format(Locale.ROOT, "burst%03d", board.all.size()));
     board.all.add(file);
@@ -131,6 +123,9 @@ final class BurstWork implements Application.Work {
   }
 
   private void change(FileModel file) {
+    if (app.progress.isDone()) {
+      return;
+    }
     Burst burst = burst(file);
     try {
       burst.change();
@@ -138,10 +133,11 @@ final class BurstWork implements Application.Work {
       app.fail("work on " + file.name(), e);
     } finally {
       // Also if the mount dies.
-      if (file.changes() < CHANGES_MAX && app.chance.nextInt(4) < (burst.endsInFault() ? 3 : 1)) {
-        board.offers.add(new Offer(file, app.mount));
-        board.nextOffer.complete(null);
-        board.nextOffer = new CompletableFuture<>();
+      boolean goesOn =
+          file.changes() < CHANGES_MAX && app.chance.nextInt(4) < (burst.endsInFault() ? 3 : 1);
+      Optional<MountNode> other = board.otherMount(app);
+      if (goesOn && other.isPresent()) {
+        board.starter.start(other.get(), next -> new BurstWork(next, board).change(file));
       } else {
         board.quiet.add(new Quiet(file, app.time.nowNs(), 0));
       }

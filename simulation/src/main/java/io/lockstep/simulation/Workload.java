@@ -54,7 +54,7 @@ final class Workload {
   }
 
   void writeBursts(Cluster cluster, boolean namesBehind) {
-    bursts = new BurstWork.Board(cluster, namesBehind);
+    bursts = new BurstWork.Board(cluster, namesBehind, (mount, task) -> start(mount, task::accept));
   }
 
   void onAimedFault() {

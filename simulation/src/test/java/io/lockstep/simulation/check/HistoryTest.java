@@ -42,6 +42,30 @@ class HistoryTest {
   }
 
   @Test
+  void failedTruncationExcusesNoLossOfALaterWrite() {
+    write("a");
+    history.failed(history.beginCut("a", "file", 1, 10, tick()), tick());
+    read("b", 1, 0);
+    assertThat(history.violations()).isEmpty();
+    write("b");
+    read("b", 1, 0);
+    assertThat(history.violations()).hasSize(1);
+  }
+
+  @Test
+  void failedTruncationCannotHappenAfterANewerToken() {
+    int value = write("a").value();
+    history.failed(history.beginCut("a", "file", 0, 10, tick()), tick());
+    read("b", 0, value);
+    history.end(history.begin("b", "file", 5, 1, tick()), Promise.DURABLE, tick());
+    read("b", 0, 0);
+    assertThat(history.violations()).isEmpty();
+    read("b", 1, value);
+    read("b", 1, 0);
+    assertThat(history.violations()).hasSize(1);
+  }
+
+  @Test
   void whatWasOnlyAcceptedMayGoWithItsClient() {
     int value = write("a").value();
     read("a", 0, value);

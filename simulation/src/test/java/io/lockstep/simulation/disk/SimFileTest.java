@@ -1,0 +1,36 @@
+package io.lockstep.simulation.disk;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.simulation.world.SimHost;
+import io.lockstep.simulation.world.VirtualTime;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.HashSet;
+import java.util.Random;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+/** Tests what a power cut leaves of a simulated file. */
+class SimFileTest {
+  @Test
+  void writeBehindATruncationSurvivesOnlyWithIt() throws IOException {
+    Random random = new Random(1);
+    VirtualTime time = new VirtualTime();
+    SimDisk disk = new SimDisk(time, new SimHost(time, "host", random), random);
+    Set<String> found = new HashSet<>();
+    for (int i = 0; i < 100; i++) {
+      SimFile file = new SimFile(disk);
+      file.write(UTF_8.encode("abcd"), 0);
+      file.sync();
+      file.truncate(1);
+      file.write(UTF_8.encode("x"), 2);
+      file.onPowerLost(random);
+      ByteBuffer bytes = ByteBuffer.allocate(file.size());
+      file.read(bytes, 0);
+      found.add(UTF_8.decode(bytes.flip()).toString());
+    }
+    assertThat(found).containsExactlyInAnyOrder("abcd", "a", "a\0x");
+  }
+}
