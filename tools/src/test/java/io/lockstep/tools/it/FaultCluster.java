@@ -215,7 +215,13 @@ final class FaultCluster implements AutoCloseable {
   }
 
   void cutLink(int mount, int number) throws Exception {
-    network.cutLink(mountRole(mount), port(number));
+    network.cutLink(mountRole(mount), port(number), PrivateNetwork.Fate.LOST);
+  }
+
+  void cutFromMasters(int mount, PrivateNetwork.Fate fate) throws Exception {
+    for (int i = 1; i <= MASTERS; i++) {
+      network.cutLink(mountRole(mount), port(master(i)), fate);
+    }
   }
 
   void slowDown(int number) throws Exception {

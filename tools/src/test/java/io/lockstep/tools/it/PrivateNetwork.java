@@ -121,10 +121,11 @@ final class PrivateNetwork implements Closeable {
   }
 
   /** Cuts the link between one role and one daemon, for instance a mount and a storage daemon. */
-  void cutLink(String role, int port) throws IOException {
-    for (String side : List.of("--dport ", "--sport ")) {
+  void cutLink(String role, int port, Fate fate) throws IOException {
+    // A reset must get back to the sender.
+    for (String side : fate == Fate.RESET ? List.of("--dport ") : List.of("--dport ", "--sport ")) {
       String link = side + port + " -m connmark --mark " + marks.get(role);
-      TestCluster.shell("iptables -A FAULT -p tcp " + link + " -j DROP");
+      TestCluster.shell("iptables -A FAULT -p tcp " + link + " -j " + fate.target);
     }
   }
 
