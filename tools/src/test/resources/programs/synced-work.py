@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """synced-work.py MOUNT MOUNT SEED: checks that what fsync and COMMIT have confirmed stays.
 
 Two SQLite databases and a log grow and shrink, on both mounts in turn. Other files get a burst of changes and are

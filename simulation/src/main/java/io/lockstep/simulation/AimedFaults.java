@@ -26,11 +26,13 @@ final class AimedFaults implements SimNetwork.Stalls {
   private static final long FAN_OUT_NS = 1_000_000;
 
   /** What happens when the request is sent. */
-  private enum Plot {
+  enum Plot {
     /** The masters are away for less than a session, so requests to them are repeated. */
     REPEATED,
     /** A request to the master is late until the members have restarted. Then its sender dies. */
     LATE_AT_MASTER,
+    /** The masters are away for longer than a lease. The repeated request is late at the next. */
+    LATE_AT_NEXT_MASTER,
     /** A request to the members is late until a new lockd has begun without its lease. */
     LATE_AT_MEMBERS,
     /** The request arrives. Writes and syncs then stall, until the members lose power. */
@@ -63,6 +65,18 @@ final class AimedFaults implements SimNetwork.Stalls {
           BodyCase.RECLAIM_LEASES,
           BodyCase.ADOPT_CONFIG);
 
+  /** The single faults of which plots are made. */
+  interface Outages {
+    /** Runs the task after the delay, unless the faults have ended. */
+    void later(long delayNs, Runnable task);
+
+    void killMount(MountNode mount);
+
+    void killMaster(MasterNode master, long downNs);
+
+    void startStorage(StorageNode node);
+  }
+
   private record Aim(Plot plot, BodyCase kind) {}
 
   /** Requests of these kinds that are sent before {@code closesNs}, or their answers, are late. */
@@ -71,14 +85,15 @@ final class AimedFaults implements SimNetwork.Stalls {
   private final Cluster cluster;
   private final VirtualTime time;
   private final Random random;
-  private final Faults faults;
+  private final Outages faults;
   private final Runnable onHit;
+  private List<Plot> plots = List.of();
   private @Nullable Aim aim;
   private Hold hold = new Hold(Set.of(), 0, 0, false);
   private long stalledUntilNs;
   private int hits;
 
-  AimedFaults(Cluster cluster, Random random, Faults faults, Runnable onHit) {
+  AimedFaults(Cluster cluster, Random random, Outages faults, Runnable onHit) {
     this.cluster = cluster;
     this.time = cluster.time();
     this.random = random;
@@ -90,7 +105,8 @@ final class AimedFaults implements SimNetwork.Stalls {
     return hits;
   }
 
-  void start() {
+  void start(List<Plot> possible) {
+    plots = possible;
     cluster.network().stalls(this);
     aimAfter(0);
   }
@@ -105,7 +121,7 @@ final class AimedFaults implements SimNetwork.Stalls {
 
   /** Aims at the recovery that begins after the delay, or at the work that follows it. */
   private void aimAfter(long delayNs) {
-    if (random.nextInt(6) == 0) {
+    if (plots.contains(Plot.ANY) && random.nextInt(6) == 0) {
       faults.later(delayNs, () -> aim(new Aim(Plot.ANY, pick(OF_RECOVERY))));
     } else {
       faults.later(delayNs + betweenNs(2, 4), this::aimAtWork);
@@ -113,10 +129,10 @@ final class AimedFaults implements SimNetwork.Stalls {
   }
 
   private void aimAtWork() {
-    Plot plot = pick(List.of(Plot.values()));
+    Plot plot = pick(plots);
     BodyCase kind =
         switch (plot) {
-          case REPEATED, LATE_AT_MASTER -> BodyCase.REFRESH_INODES;
+          case REPEATED, LATE_AT_MASTER, LATE_AT_NEXT_MASTER -> BodyCase.REFRESH_INODES;
           case LATE_AT_MEMBERS -> pick(CHANGES);
           case NEVER_DURABLE -> BodyCase.TRUNCATE_OBJECT;
           case ANY -> pick(OF_WORK);
@@ -173,6 +189,11 @@ final class AimedFaults implements SimNetwork.Stalls {
       }
       case LATE_AT_MEMBERS ->
           planStall(hit.kind(), planMastersDown(soonNs(), betweenNs(10, 13)), false);
+      case LATE_AT_NEXT_MASTER -> {
+        long endNs = planMastersDown(0, betweenNs(10, 13)) + betweenNs(0.5, 3);
+        hold = new Hold(Set.of(hit.kind()), time.nowNs() + endNs, time.nowNs() + endNs, false);
+        yield endNs;
+      }
       case NEVER_DURABLE -> {
         long delayNs = betweenNs(0, 1);
         hold = new Hold(MAY_SYNC, time.nowNs() + delayNs, time.nowNs() + delayNs, false);

@@ -11,6 +11,7 @@ import io.lockstep.simulation.check.FileModel.Kind;
 import io.lockstep.simulation.cluster.MountNode;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -35,6 +36,17 @@ final class Burst {
   /** A step that takes longer has waited for a recovery. */
   private static final long SLOW_NS = 300_000_000;
 
+  /** What a burst knows about the rest of the cluster. */
+  interface Surroundings {
+    /** Is completed when the next aimed fault begins. */
+    CompletableFuture<Void> nextFault();
+
+    boolean hasNamesBehind();
+
+    /** One of the other mounts, unless all are down. */
+    Optional<MountNode> otherMount(Application app);
+  }
+
   private interface Calls {
     void run() throws Outcome;
   }
@@ -42,8 +54,9 @@ final class Burst {
   private final Application app;
   private final Files files;
   private final FileModel model;
-  private final BurstWork.Board board;
+  private final Surroundings around;
   private final CompletableFuture<Void> fault;
+  private final int changesBefore;
   private long inode;
   private long handle;
   private boolean endsInFault;
@@ -51,12 +64,13 @@ final class Burst {
   /** Only a guess, to choose offsets. */
   private int size;
 
-  Burst(Application app, FileModel model, BurstWork.Board board) {
+  Burst(Application app, FileModel model, Surroundings around) {
     this.app = app;
     this.files = app.vfs().files();
     this.model = model;
-    this.board = board;
-    this.fault = board.nextFault();
+    this.changesBefore = model.changes();
+    this.around = around;
+    this.fault = around.nextFault();
   }
 
   /** Changes and syncs the file a few times, with pauses. Sometimes goes on after an error. */
@@ -64,7 +78,7 @@ final class Burst {
     whileOpen(
         () -> {
           // The close of a new file may return before the members have its bytes (P18).
-          boolean mayCloseEarly = board.hasNamesBehind() && size == 0;
+          boolean mayCloseEarly = around.hasNamesBehind() && size == 0;
           int left = 1 + app.chance.nextInt(CHANGES_MAX);
           while (step() && --left > 0) {
             if (app.chance.nextBoolean()) {
@@ -125,7 +139,7 @@ final class Burst {
     app.progress.onBegin();
     try {
       if (app.chance.nextInt(5) == 0) {
-        board.otherMount(app).ifPresent(this::startOnlooker);
+        around.otherMount(app).ifPresent(this::startOnlooker);
       }
       changeOnce();
       endsInFault = wasCalm && fault.isDone() && app.chance.nextInt(3) > 0;
@@ -169,8 +183,8 @@ final class Burst {
     int offset = app.chance.nextInt(size + SHORT_BYTES_MAX);
     int length =
         1 + app.chance.nextInt(app.chance.nextInt(4) == 0 ? LONG_BYTES_MAX : SHORT_BYTES_MAX);
-    // An empty file mostly gets bytes first.
-    switch (app.chance.nextInt(size == 0 ? 60 : 18)) {
+    // A burst mostly begins with an append, which relies on the size that the mount was given.
+    switch (app.chance.nextInt(size == 0 || model.changes() == changesBefore ? 60 : 18)) {
       case 0, 1, 2 -> write(Kind.WRITE, offset, length);
       case 3, 4, 5, 11 -> truncate(app.chance.nextInt(size + 1));
       case 6 -> truncate(0);

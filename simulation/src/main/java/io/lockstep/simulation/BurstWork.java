@@ -38,7 +38,7 @@ final class BurstWork implements Application.Work {
   }
 
   /** What all applications share. Confined to the thread of the simulation. */
-  static final class Board {
+  static final class Board implements Burst.Surroundings {
     private final Cluster cluster;
     private final boolean namesBehind;
     private final List<FileModel> all = new ArrayList<>();
@@ -57,17 +57,18 @@ final class BurstWork implements Application.Work {
       nextFault = new CompletableFuture<>();
     }
 
-    /** Is completed when the next aimed fault begins. */
-    CompletableFuture<Void> nextFault() {
+    @Override
+    public CompletableFuture<Void> nextFault() {
       return nextFault;
     }
 
-    boolean hasNamesBehind() {
+    @Override
+    public boolean hasNamesBehind() {
       return namesBehind;
     }
 
-    /** One of the other mounts, unless all are down. */
-    Optional<MountNode> otherMount(Application app) {
+    @Override
+    public Optional<MountNode> otherMount(Application app) {
       List<MountNode> others =
           cluster.mounts().stream().filter(each -> each != app.mount && each.isMounted()).toList();
       return others.isEmpty()

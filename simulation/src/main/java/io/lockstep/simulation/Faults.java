@@ -20,7 +20,7 @@ import java.util.stream.Collectors;
  * Injects random faults while the applications work, and ends all of them afterwards. Confined to
  * the thread of the simulation.
  */
-final class Faults {
+final class Faults implements AimedFaults.Outages {
   private static final long SECOND_NS = 1_000_000_000L;
   private static final long LOOK_NS = SECOND_NS / 20;
 
@@ -75,7 +75,7 @@ final class Faults {
     return happened + aimed.hits();
   }
 
-  void start() {
+  void start(List<AimedFaults.Plot> plots) {
     boolean slow = kinds.contains(Fault.DELAY);
     cluster
         .network()
@@ -93,7 +93,7 @@ final class Faults {
     lookAtTheSet();
     plan();
     if (kinds.contains(Fault.AIMED)) {
-      aimed.start();
+      aimed.start(plots);
     }
   }
 
@@ -196,8 +196,8 @@ final class Faults {
     return (long) (random.nextDouble() * seconds * SECOND_NS);
   }
 
-  /** Runs the task after the delay, unless the faults have ended. */
-  void later(long delayNs, Runnable task) {
+  @Override
+  public void later(long delayNs, Runnable task) {
     time.at(
         time.nowNs() + delayNs,
         "repair",
@@ -258,7 +258,8 @@ final class Faults {
         () -> startStorage(node));
   }
 
-  void startStorage(StorageNode node) {
+  @Override
+  public void startStorage(StorageNode node) {
     if (!node.host().isUp()) {
       time.note(node.host().name(), "starts again");
       node.start();
@@ -279,7 +280,8 @@ final class Faults {
     host.pause(durationNs);
   }
 
-  void killMount(MountNode mount) {
+  @Override
+  public void killMount(MountNode mount) {
     if (!mount.isMounted()) {
       return;
     }
@@ -319,7 +321,8 @@ final class Faults {
     }
   }
 
-  void killMaster(MasterNode master, long downNs) {
+  @Override
+  public void killMaster(MasterNode master, long downNs) {
     if (master.host().isUp()) {
       time.note(master.host().name(), "is killed");
       master.host().crash();

@@ -1,5 +1,6 @@
 package io.lockstep.simulation;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
@@ -48,6 +49,9 @@ import java.util.TreeSet;
  *       power at this instant.
  *   <li>P2: so is a pending mark for each member that the write names as absent, or that the log
  *       calls out of step at the epoch of the write.
+ *   <li>I15: a member finds another length than a change assumes only if all members have
+ *       restarted, and the object is not settled yet. Programs get EIO for that, which would excuse
+ *       a wrong size.
  * </ul>
  *
  * <p>{@link LeaseWatch} checks I1 at the mounts, after every event of a lease. {@link ReportWatch}
@@ -165,6 +169,8 @@ final class InvariantWatch {
         if (request.hasDaemonHeartbeat() && !reply.getDaemonHeartbeat().getRegister()) {
           reports.onHeard(request.getDaemonHeartbeat(), arrivedNs);
         }
+      } else if (Replies.code(reply) == ErrorCode.WRONG_SIZE) {
+        onWrongSize(host, request, reply);
       }
       responder.reply(reply, payload);
     }
@@ -227,6 +233,26 @@ final class InvariantWatch {
               + context.getEpoch()
               + ", at which it is "
               + (member == null ? "no member" : member.mode()));
+    }
+  }
+
+  /** I15. */
+  private void onWrongSize(String host, Request request, Reply reply) {
+    ObjectContext context =
+        switch (request.getBodyCase()) {
+          case WRITE_OBJECT -> request.getWriteObject().getContext();
+          case TRUNCATE_OBJECT -> request.getTruncateObject().getContext();
+          case ALLOCATE_OBJECT -> request.getAllocateObject().getContext();
+          default -> throw new AssertionError(request.getBodyCase() + " assumes no length");
+        };
+    SetConfig config = cluster.masters().config(context.getSet());
+    byte[] key = marksKey(context.getSet(), context.getInode());
+    boolean isDirty =
+        cluster.members(config).stream()
+            .map(node -> decode(node.disk().durableRow(key)))
+            .anyMatch(marks -> marks != null && marks.dirty() != null);
+    if (config.reopenedEpoch() == 0 || !isDirty) {
+      violated(object(context.getInode()), "I15 on " + host + ", " + reply.getMessage());
     }
   }
 

@@ -60,6 +60,7 @@ public final class Simulation {
   private boolean images;
   private boolean scans;
   private boolean bursts;
+  private List<AimedFaults.Plot> plots = List.of(AimedFaults.Plot.values());
   private int replicas = REPLICAS;
   private Workload workload;
   private Faults faults;
@@ -152,6 +153,12 @@ public final class Simulation {
     return this;
   }
 
+  /** All aimed faults follow this plot. */
+  Simulation withPlot(AimedFaults.Plot plot) {
+    plots = List.of(plot);
+    return this;
+  }
+
   /** How many changes the mounts have answered themselves. */
   public int changesBehind() {
     return delegations.changes();
@@ -238,7 +245,7 @@ public final class Simulation {
     }
     faults = new Faults(cluster, new Random(random.nextLong()), history, workload, kinds);
     cluster.mounts().forEach(workload::begin);
-    faults.start();
+    faults.start(plots);
     long endNs = cluster.time().nowNs() + SAFETY_NS;
     while (!workload.progress().isDone()
         && cluster.time().nowNs() < endNs

@@ -64,9 +64,14 @@ final class FaultCluster implements AutoCloseable {
 
   /** Starts the whole cluster with its mounts. */
   static FaultCluster start() throws Exception {
+    return start(MOUNTS + LOOSE_MOUNTS);
+  }
+
+  /** The same with only the first mounts. */
+  static FaultCluster start(int mountCount) throws Exception {
     FaultCluster made = new FaultCluster(TestCluster.runDirectory("faults"));
     try {
-      made.startAll();
+      made.startAll(mountCount);
       return made;
     } catch (Exception | Error e) {
       made.cluster.fail();
@@ -75,19 +80,19 @@ final class FaultCluster implements AutoCloseable {
     }
   }
 
-  private void startAll() throws Exception {
+  private void startAll(int mountCount) throws Exception {
     for (int i = 1; i <= MASTERS; i++) {
       introduce(master(i));
     }
     for (int i = 1; i <= STORAGES; i++) {
       introduce(storage(i));
     }
-    for (int i = 0; i < MOUNTS + LOOSE_MOUNTS; i++) {
+    for (int i = 0; i < mountCount; i++) {
       introduce(mountRole(i));
     }
     startDaemons();
     cluster.createVolume(VOLUME, STORAGES);
-    for (int i = 0; i < MOUNTS + LOOSE_MOUNTS; i++) {
+    for (int i = 0; i < mountCount; i++) {
       String cache = i < MOUNTS ? "cache=coherent" : "cache=loose";
       mounts.add(cluster.mount(mountRole(i), VOLUME, cache));
     }

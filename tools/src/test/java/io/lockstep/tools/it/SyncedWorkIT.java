@@ -44,7 +44,7 @@ class SyncedWorkIT {
   @Test
   void confirmedBytesAndSizesStayWhileMastersAreAway() throws Exception {
     System.out.println("synced work with seed " + seed);
-    try (FaultCluster started = FaultCluster.start()) {
+    try (FaultCluster started = FaultCluster.start(FaultCluster.MOUNTS)) {
       faults = started;
       cluster = started.cluster();
       startWork();
