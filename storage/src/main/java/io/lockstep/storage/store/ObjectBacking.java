@@ -87,6 +87,10 @@ final class ObjectBacking {
     this.syncedSize = size;
   }
 
+  ObjectKey key() {
+    return key;
+  }
+
   Path path() {
     return path;
   }

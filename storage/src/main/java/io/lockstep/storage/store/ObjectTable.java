@@ -17,6 +17,7 @@ import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.ObjLongConsumer;
@@ -195,6 +196,14 @@ public final class ObjectTable {
     open.closeAll();
   }
 
+  /** The objects to sync now, so that their files can be closed. */
+  public List<StoredObject> dueForSync() {
+    return open.dueForSync().stream()
+        .map(backing -> objects.get(backing.key()))
+        .filter(Objects::nonNull)
+        .toList();
+  }
+
   public OpenFiles openFiles() {
     return open;
   }
@@ -250,13 +259,13 @@ public final class ObjectTable {
     }
   }
 
-  void onOpened(StoredObject object) {
+  void onOpened(ObjectBacking backing) {
     counters.openFiles.increment();
-    open.onOpened(object);
+    open.onOpened(backing);
   }
 
-  void onClosed(StoredObject object) {
-    open.onClosed(object);
+  void onClosed(ObjectBacking backing) {
+    open.onClosed(backing);
     counters.openFiles.decrement();
   }
 

@@ -22,10 +22,10 @@ public final class OpenFiles {
   private static final Pattern PROCESS_LIMIT = Pattern.compile("Max open files +([0-9]{1,18})");
 
   private final int recentMax;
-  private final LinkedHashSet<StoredObject> recent = new LinkedHashSet<>();
+  private final LinkedHashSet<ObjectBacking> recent = new LinkedHashSet<>();
 
   /** Open only because they await a sync. */
-  private final LinkedHashSet<StoredObject> unsynced = new LinkedHashSet<>();
+  private final LinkedHashSet<ObjectBacking> unsynced = new LinkedHashSet<>();
 
   private int unsyncedMax = UNSYNCED_MAX;
 
@@ -57,42 +57,42 @@ public final class OpenFiles {
   }
 
   /** The objects to sync now, so that the limit is not reached. Post-ops usually come first. */
-  public List<StoredObject> dueForSync() {
+  List<ObjectBacking> dueForSync() {
     return unsynced.size() <= unsyncedMax / 2
         ? List.of()
         : unsynced.stream().limit(SYNCS_MAX).toList();
   }
 
-  void onOpened(StoredObject object) {
+  void onOpened(ObjectBacking object) {
     recent.add(object);
     while (recent.size() > recentMax) {
-      StoredObject oldest = recent.iterator().next();
+      ObjectBacking oldest = recent.iterator().next();
       recent.remove(oldest);
       unsynced.add(oldest);
       maybeClose(oldest);
     }
   }
 
-  void onUsed(StoredObject object) {
+  void onUsed(ObjectBacking object) {
     if (recent.remove(object)) {
       recent.add(object);
     }
   }
 
   /** Closes a file that has no reason left to be open. */
-  void maybeClose(StoredObject object) {
+  void maybeClose(ObjectBacking object) {
     if ((!object.isUnsynced() || object.failure() != null) && unsynced.contains(object)) {
-      object.backing().closeFile();
+      object.closeFile();
     }
   }
 
-  void onClosed(StoredObject object) {
+  void onClosed(ObjectBacking object) {
     recent.remove(object);
     unsynced.remove(object);
   }
 
   void closeAll() {
-    List.copyOf(recent).forEach(object -> object.backing().closeFile());
-    List.copyOf(unsynced).forEach(object -> object.backing().closeFile());
+    List.copyOf(recent).forEach(ObjectBacking::closeFile);
+    List.copyOf(unsynced).forEach(ObjectBacking::closeFile);
   }
 }

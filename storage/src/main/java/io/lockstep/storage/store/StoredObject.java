@@ -68,17 +68,17 @@ public final class StoredObject {
 
     @Override
     public void onOpened() {
-      table.onOpened(StoredObject.this);
+      table.onOpened(backing);
     }
 
     @Override
     public void onUsed() {
-      table.openFiles().onUsed(StoredObject.this);
+      table.openFiles().onUsed(backing);
     }
 
     @Override
     public void onClosed() {
-      table.onClosed(StoredObject.this);
+      table.onClosed(backing);
     }
 
     @Override
@@ -95,7 +95,7 @@ public final class StoredObject {
     public void onStopped() {
       repair.onStopped();
       table.onStopped();
-      table.openFiles().maybeClose(StoredObject.this);
+      table.openFiles().maybeClose(backing);
     }
   }
 
@@ -524,7 +524,7 @@ public final class StoredObject {
   /** Ends a sync. {@code problem} is its failure, or null. */
   public void onSynced(ObjectSync sync, @Nullable IOException problem) {
     backing.onSynced(sync, problem);
-    table.openFiles().maybeClose(this);
+    table.openFiles().maybeClose(backing);
   }
 
   /** Puts the checksums into the batch that clears the last mark. */

@@ -386,7 +386,7 @@ class StoredObjectTest {
     }
     assertThat(counters.openFiles.sum()).isEqualTo(50);
     assertThat(table.openFiles().isFull()).isTrue();
-    for (StoredObject due : table.openFiles().dueForSync()) {
+    for (StoredObject due : table.dueForSync()) {
       ObjectSync sync = due.beginSync(false);
       sync.run();
       due.onSynced(sync, null);

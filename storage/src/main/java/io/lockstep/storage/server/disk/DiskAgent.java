@@ -247,7 +247,7 @@ public final class DiskAgent {
   private void drain() {
     try {
       runBatch(take());
-      for (StoredObject due : table.openFiles().dueForSync()) {
+      for (StoredObject due : table.dueForSync()) {
         if (!isSyncing(due)) {
           startSync(due, false, List.of(), true);
         }
