@@ -122,7 +122,9 @@ public final class DelegationRecalls {
    * of its new files, so it has longer than the holder of a lease.
    */
   public List<Long> stubborn() {
-    long limitNs = 2 * ports.times().operationNs();
+    // With the rest of its life, such a session ends after the time of two operations.
+    long operationNs = ports.times().operationNs();
+    long limitNs = operationNs + Math.max(0, operationNs - ports.times().leaseLifeNs());
     return recalled.entrySet().stream()
         .filter(recall -> ports.nowNs() - recall.getValue() > limitNs)
         .map(recall -> recall.getKey().getSession())
