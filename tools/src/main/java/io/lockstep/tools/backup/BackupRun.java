@@ -18,6 +18,8 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SnapshotRow;
 import io.lockstep.wire.message.VolumeRow;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
@@ -26,7 +28,7 @@ import java.util.concurrent.TimeUnit;
 /**
  * Makes one backup: a snapshot, its mount, and a run of restic. restic also saves what it could
  * read only in part, so a backup counts only once it has the tag {@code complete} (P24). The
- * masters learn how the run has ended. Confined to the main thread.
+ * masters learn how the run has ended. Confined to the thread of its job.
  */
 public final class BackupRun {
   private static final String SNAPSHOT = "lockstep-backup-";
@@ -110,28 +112,24 @@ public final class BackupRun {
     Repository repository = new Repository(job.target(), messages);
     List<StoredBackup> before = open(repository);
     long snapshotMs = namedSnapshotMs();
-    JsonNode summary;
-    if (job.snapshot().isEmpty()) {
-      try {
-        messages.progress().accept("making a snapshot of " + job.volume());
-        cluster.createSnapshot(job.volume(), snapshot);
-        summary = store(repository, workspace, snapshot, snapshotMs, newest(before));
-      } finally {
-        cluster.deleteSnapshot(job.volume(), snapshot);
-      }
-    } else {
-      summary = store(repository, workspace, job.snapshot(), snapshotMs, newest(before));
-    }
-    repository.markComplete(summary.path("snapshot_id").asText());
+    // Stays if this run fails or is killed, and may thus leave data that no backup uses.
+    Path unfinished =
+        workspace.file(
+            "unfinished-" + UUID.nameUUIDFromBytes(job.target().location().getBytes(UTF_8)));
+    boolean leftovers = Files.exists(unfinished);
+    Files.write(unfinished, new byte[0]);
+    JsonNode summary = storeWithRoom(repository, workspace, snapshot, snapshotMs, before);
+    List<StoredBackup> after = repository.list();
     StoredBackup made =
-        newest(repository.list().stream().filter(each -> !before.contains(each)).toList())
+        newest(after.stream().filter(each -> !before.contains(each)).toList())
             .orElseThrow(
                 () ->
                     UserError.failed(
                         "the new backup has vanished from %s", job.target().location()));
     note(NoteBackup.newBuilder().setSucceeded(true).setSnapshotMs(snapshotMs));
     try {
-      maintain(repository, before);
+      maintain(repository, before.stream().filter(after::contains).toList(), leftovers);
+      Files.delete(unfinished);
       if (snapshotMs != 0 && !job.keep().isEmpty() && !repository.list().contains(made)) {
         throw UserError.failed("no rule keeps one of its date: repeat this without --keep options");
       }
@@ -146,6 +144,72 @@ public final class BackupRun {
         summary.path("files_changed").asLong(),
         summary.path("files_unmodified").asLong(),
         summary.path("data_added").asLong());
+  }
+
+  /** If the target is full, frees what the rules allow, and tries once more. */
+  private JsonNode storeWithRoom(
+      Repository repository,
+      Workspace workspace,
+      String snapshot,
+      long snapshotMs,
+      List<StoredBackup> before)
+      throws UserError, IOException, Outcome {
+    for (boolean last = false; ; last = true) {
+      try {
+        repository.reserve().ifPresent(SpaceReserve::tryFill);
+        JsonNode summary =
+            job.snapshot().isEmpty()
+                ? storeNewSnapshot(repository, workspace, snapshot, newest(before))
+                : store(repository, workspace, job.snapshot(), snapshotMs, newest(before));
+        repository.markComplete(summary.path("snapshot_id").asText());
+        return summary;
+      } catch (UserError e) {
+        if (!Symptom.FULL.isIn(e.getMessage())) {
+          throw e;
+        }
+        // Also after the last try, whose data would keep the target full for others.
+        makeRoom(repository);
+        if (last) {
+          throw UserError.failed(
+              "%s; give the target more space, or keep fewer backups", e.getMessage());
+        }
+        workspace.empty();
+      }
+    }
+  }
+
+  private JsonNode storeNewSnapshot(
+      Repository repository, Workspace workspace, String snapshot, Optional<StoredBackup> parent)
+      throws UserError, IOException, Outcome {
+    try {
+      messages.progress().accept("making a snapshot of " + job.volume());
+      cluster.createSnapshot(job.volume(), snapshot);
+      return store(repository, workspace, snapshot, 0, parent);
+    } finally {
+      cluster.deleteSnapshot(job.volume(), snapshot);
+    }
+  }
+
+  /** Applies the rules to the backups that there are. Each rule keeps the newest one. */
+  private void makeRoom(Repository repository) throws UserError, IOException, Outcome {
+    messages.notes().accept(job.target().location() + " is full: freeing what is not kept");
+    if (repository.reserve().isPresent()) {
+      repository.reserve().get().release();
+    }
+    try {
+      removeOld(repository, repository.list(), /* prune= */ false);
+      repository.prune(/* repack= */ false);
+      try {
+        repository.prune(/* repack= */ true);
+      } catch (UserError e) {
+        if (!Symptom.FULL.isIn(e.getMessage())) {
+          throw e;
+        }
+        repository.prune(/* repack= */ false);
+      }
+    } finally {
+      repository.reserve().ifPresent(SpaceReserve::tryFill);
+    }
   }
 
   /** When the snapshot that the job names was made; 0 if it names none. */
@@ -237,8 +301,24 @@ public final class BackupRun {
     }
   }
 
+  private void maintain(Repository repository, List<StoredBackup> before, boolean leftovers)
+      throws UserError, IOException, Outcome {
+    try {
+      removeOld(repository, before, /* prune= */ !leftovers);
+      if (leftovers) {
+        repository.prune(/* repack= */ true);
+      }
+      repository.reserve().ifPresent(SpaceReserve::tryFill);
+    } catch (UserError e) {
+      if (!Symptom.FULL.isIn(e.getMessage())) {
+        throw e;
+      }
+      makeRoom(repository);
+    }
+  }
+
   /** Old backups are removed only while the target is not known to be damaged. */
-  private void maintain(Repository repository, List<StoredBackup> before)
+  private void removeOld(Repository repository, List<StoredBackup> before, boolean prune)
       throws UserError, IOException, Outcome {
     repository.forget(
         before.stream().filter(each -> !each.complete() && each.origin().equals(origin)).toList());
@@ -249,18 +329,16 @@ public final class BackupRun {
     }
     if (!job.keep().isEmpty()) {
       messages.progress().accept("removing old backups");
-      repository.retain(origin, job.keep());
+      repository.retain(origin, job.keep(), prune);
     }
   }
 
   private void check(Repository repository, long part, int parts)
       throws UserError, IOException, Outcome {
-    boolean damaged = true;
-    try {
-      repository.check(part, parts);
-      damaged = false;
-    } finally {
-      note(NoteBackup.newBuilder().setDamaged(damaged));
+    Optional<UserError> damage = repository.findDamage(part, parts);
+    note(NoteBackup.newBuilder().setDamaged(damage.isPresent()));
+    if (damage.isPresent()) {
+      throw damage.get();
     }
   }
 

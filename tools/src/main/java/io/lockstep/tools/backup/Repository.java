@@ -15,13 +15,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
-/** The backups in one target. Each method is one command of restic. Confined to the main thread. */
+/** The backups in one target. Confined to the thread of its job. */
 public final class Repository {
-  /** A newer restic tries a server that is away for 15 minutes. */
-  private static final int LIST_S = 90;
 
   private static final String ABSENT =
       ".*(open config file.*(no such file|key does not exist)|bucket does not exist).*";
@@ -54,11 +51,9 @@ public final class Repository {
   Optional<List<StoredBackup>> tryList() throws UserError, IOException {
     List<StoredBackup> found = new ArrayList<>();
     Call call =
-        Call.of(
-            List.of("snapshots", "--no-lock", "--json", "--tag", StoredBackup.OURS),
+        Call.brief(
+            List.of("snapshots", "--json", "--tag", StoredBackup.OURS),
             line -> Restic.json(line).forEach(each -> StoredBackup.of(each).ifPresent(found::add)));
-    var unused =
-        call.abort().completeOnTimeout("no answer in " + LIST_S + " s", LIST_S, TimeUnit.SECONDS);
     Restic.Ended ended = restic.tryRun(call);
     if (ended.exitCode() != 0 && ended.errors().matches(ABSENT)) {
       return Optional.empty();
@@ -153,14 +148,17 @@ public final class Repository {
   }
 
   /**
-   * Removes the complete backups of one volume that the rules do not keep, and frees their space.
+   * Removes the complete backups of one volume that the rules do not keep.
+   *
+   * @param prune whether to free their space, too
    */
-  void retain(String origin, Map<String, Integer> keep) throws UserError, IOException {
+  void retain(String origin, Map<String, Integer> keep, boolean prune)
+      throws UserError, IOException {
     List<String> words =
         new ArrayList<>(
             List.of(
                 "forget",
-                "--prune",
+                "--prune=" + prune,
                 "--group-by=",
                 "--tag",
                 StoredBackup.ORIGIN + origin + "," + StoredBackup.COMPLETE));
@@ -168,10 +166,52 @@ public final class Repository {
     run(words);
   }
 
+  /**
+   * Frees the space that no backup uses.
+   *
+   * @param repack also within packs that are partly used, which first needs more space
+   */
+  void prune(boolean repack) throws UserError, IOException {
+    if (reserve().isPresent()) {
+      // In this order: a restic has its lock for as long as it writes a pack.
+      List<Path> unfinished = reserve().get().unfinishedPacks();
+      if (!unfinished.isEmpty() && restic.removeStaleLocks()) {
+        for (Path pack : unfinished) {
+          Files.deleteIfExists(pack);
+        }
+      }
+    }
+    run(repack ? List.of("prune") : List.of("prune", "--max-repack-size=0"));
+  }
+
+  Optional<SpaceReserve> reserve() {
+    return target.directory().map(SpaceReserve::new);
+  }
+
   /** Checks the structure, and reads one of so many parts of the data. Parts count from 1. */
   public void check(long part, int parts) throws UserError, IOException {
-    restic.run(
-        Call.of(List.of("check", "--read-data-subset=" + part + "/" + parts), messages.progress()));
+    Optional<UserError> damage = findDamage(part, parts);
+    if (damage.isPresent()) {
+      throw damage.get();
+    }
+  }
+
+  /** As {@link #check}, but throws only if the check could not be made. */
+  Optional<UserError> findDamage(long part, int parts) throws UserError, IOException {
+    Restic.Ended ended =
+        restic.runInTurn(
+            Call.of(
+                List.of("check", "--read-data-subset=" + part + "/" + parts), messages.progress()));
+    try {
+      restic.check("check", ended);
+      return Optional.empty();
+    } catch (UserError e) {
+      // The files of a disk that has gone look deleted.
+      if (ended.showsDamage() && tryList().isPresent()) {
+        return Optional.of(e);
+      }
+      throw UserError.failed("the check could not be finished: %s", e.getMessage());
+    }
   }
 
   /**

@@ -12,7 +12,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -25,10 +24,7 @@ public final class Target {
   private static final String KEYS_FILE = "AWS_SHARED_CREDENTIALS_FILE";
   private static final List<String> PASSWORDS =
       List.of("RESTIC_PASSWORD", PASSWORD_FILE, "RESTIC_PASSWORD_COMMAND");
-  private static final List<String> KEYS =
-      List.of("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN");
-  private static final Pattern KEY_LINE =
-      Pattern.compile("(?i)(?:" + String.join("|", KEYS) + ")\\h*[=:]\\h*[\"']?([^\\s\"']+)");
+  private static final List<String> KEYS = List.of(S3Keys.ID, S3Keys.SECRET, S3Keys.TOKEN);
 
   private final String location;
   private final Map<String, String> environment;
@@ -95,17 +91,14 @@ public final class Target {
     return environment;
   }
 
-  /** Without keys, restic would search the network for some, and fail late and obscurely. */
-  void checkKeys() throws UserError {
-    if (directory().isPresent() || environment.keySet().containsAll(KEYS.subList(0, 2))) {
-      return;
+  /** The environment for restic. For S3 it has the keys themselves, see {@link S3Keys}. */
+  Map<String, String> environmentWithKeys() throws UserError {
+    Map<String, String> variables = new HashMap<>(environment);
+    if (directory().isEmpty() && !variables.keySet().containsAll(KEYS.subList(0, 2))) {
+      KEYS.forEach(variables::remove);
+      variables.putAll(S3Keys.read(keysFile(), variables.getOrDefault("AWS_PROFILE", "default")));
     }
-    Path file = keysFile();
-    if (!Files.isReadable(file)) {
-      throw UserError.failed(
-          "S3 needs keys, and %s cannot be read: name a credentials-file, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
-          file);
-    }
+    return variables;
   }
 
   private Path keysFile() throws UserError {
@@ -119,7 +112,7 @@ public final class Target {
     }
     try {
       String text = new String(Files.readAllBytes(keysFile()), StandardCharsets.UTF_8);
-      return KEY_LINE.matcher(text).results().map(line -> line.group(1));
+      return S3Keys.LINE.matcher(text).results().map(line -> line.group(2));
     } catch (IOException | UserError e) {
       // Then restic cannot read them either.
       return Stream.empty();

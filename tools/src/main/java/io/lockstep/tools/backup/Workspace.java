@@ -16,7 +16,7 @@ import java.util.concurrent.TimeUnit;
 /**
  * A directory that one run has for itself. It is emptied first, of what a killed run has left. On
  * SIGTERM or SIGINT it ends the run's processes, and gives the run time to clean up. Confined to
- * the main thread.
+ * the thread of its job.
  */
 final class Workspace implements AutoCloseable {
   private static final long CLEAN_UP_S = 20;
@@ -47,9 +47,14 @@ final class Workspace implements AutoCloseable {
     }
     Workspace taken = new Workspace(top.toRealPath(), lock);
     Runtime.getRuntime().addShutdownHook(new Thread(taken::onSignal, "clean-up"));
-    taken.clear();
-    Files.createDirectory(taken.files());
+    taken.empty();
     return taken;
+  }
+
+  /** Removes all mounts and files below {@link #files}. */
+  void empty() throws UserError, IOException {
+    clear();
+    Files.createDirectory(files());
   }
 
   private void onSignal() {

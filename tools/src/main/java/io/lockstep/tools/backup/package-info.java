@@ -1,5 +1,6 @@
 /**
  * Backs up volumes with restic, and restores them (P24). restic reads a mounted snapshot, and owns
- * the format; Lockstep adds only tags. Everything here runs on the main thread of a command.
+ * the format; Lockstep adds only tags. Each job of {@code backup run} has a thread of its own;
+ * other commands use the main thread.
  */
 package io.lockstep.tools.backup;

@@ -9,6 +9,7 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.backup.BackupJob;
 import io.lockstep.tools.backup.BackupRun;
 import io.lockstep.tools.backup.ClusterAccess;
+import io.lockstep.tools.backup.JobTurns;
 import io.lockstep.tools.backup.Messages;
 import io.lockstep.tools.backup.PathRestore;
 import io.lockstep.tools.backup.Repository;
@@ -39,6 +40,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -332,6 +335,8 @@ final class BackupCommand extends CommandGroup {
         description = "a YAML file, or a directory of them (default: ${DEFAULT-VALUE})")
     private Path jobs;
 
+    private final AtomicInteger exitCode = new AtomicInteger();
+
     @Override
     public Integer call() throws UserError, Outcome, IOException {
       List<Path> files =
@@ -345,36 +350,46 @@ final class BackupCommand extends CommandGroup {
         throw UserError.misuse("%s has no job: expected files named *.yaml", jobs);
       }
       Messages messages = messages(output);
-      List<BackupRun.Result> made = new ArrayList<>();
-      int exitCode = 0;
       ClusterAddress address = cluster.find();
       try (AdminConnection connection = cluster.connect(address)) {
         connection.requireLevel(FeatureLevel.SECOND, "a schedule of backups");
-        for (Path file : files) {
-          try {
-            new BackupRun(
-                    new ClusterAccess(address, connection),
-                    BackupJob.read(file, System.getenv()),
-                    messages)
-                .run()
-                .ifPresent(made::add);
-          } catch (UserError | Outcome | IOException e) {
-            // One job must not stop the others.
-            String why =
-                e instanceof IOException failure ? IoReason.withFile(failure) : e.getMessage();
-            messages.notes().accept(why.startsWith(file.toString()) ? why : file + ": " + why);
-            exitCode =
-                Math.max(
-                    exitCode, e instanceof UserError error ? error.exitCode() : ExitCodes.FAILED);
-          }
+      }
+      List<Path> valid = new ArrayList<>();
+      List<BackupJob> all = new ArrayList<>();
+      for (Path file : files) {
+        try {
+          all.add(BackupJob.read(file, System.getenv()));
+          valid.add(file);
+        } catch (UserError e) {
+          onFailure(file, e, messages);
         }
       }
+      List<BackupRun.Result> made = new CopyOnWriteArrayList<>();
+      JobTurns.run(
+          all,
+          job -> {
+            try (AdminConnection connection = cluster.connect(address)) {
+              new BackupRun(new ClusterAccess(address, connection), all.get(job), messages)
+                  .run()
+                  .ifPresent(made::add);
+            } catch (UserError | Outcome | IOException e) {
+              onFailure(valid.get(job), e, messages);
+            }
+          });
       if (!made.isEmpty() || output.isJson()) {
         output.print(made, results(made));
-      } else if (exitCode == 0) {
+      } else if (exitCode.get() == 0) {
         messages.progress().accept("no backup is due");
       }
-      return exitCode;
+      return exitCode.get();
+    }
+
+    /** By any thread. One job must not stop the others. */
+    private void onFailure(Path file, Exception e, Messages messages) {
+      String why = e instanceof IOException failure ? IoReason.withFile(failure) : e.getMessage();
+      messages.notes().accept(why.startsWith(file.toString()) ? why : file + ": " + why);
+      exitCode.accumulateAndGet(
+          e instanceof UserError error ? error.exitCode() : ExitCodes.FAILED, Math::max);
     }
   }
 

@@ -59,6 +59,34 @@ class BackupInputTest {
   }
 
   @Test
+  void resticGetsTheKeysOfTheProfileOrDoesNotStart(@TempDir Path directory) throws Exception {
+    Path keys =
+        Files.writeString(
+            directory.resolve("keys"),
+            """
+        [default]
+        aws_access_key_id = half
+        # aws_secret_access_key = old
+        [work]
+        aws_access_key_id = id
+        aws_secret_access_key = "key"
+        """);
+    String location = "s3:http://127.0.0.1:1/bucket";
+    // No restic is on this path.
+    Target half =
+        Target.of(
+            location, null, keys, Map.of("RESTIC_PASSWORD", "x", "PATH", directory.toString()));
+    Target whole =
+        Target.of(location, null, keys, Map.of("RESTIC_PASSWORD", "x", "AWS_PROFILE", "work"));
+
+    assertThatThrownBy(() -> new Restic(half, note -> {}))
+        .hasMessageContaining("no profile [default]");
+    assertThat(whole.environmentWithKeys())
+        .containsEntry(S3Keys.ID, "id")
+        .containsEntry(S3Keys.SECRET, "key");
+  }
+
+  @Test
   void restoreTakesTheNewestCompleteBackupOfTheOnlyOrigin() throws UserError {
     StoredBackup whole = new StoredBackup("aa", "v", "1", 1, true);
     StoredBackup half = new StoredBackup("bb", "v", "1", 2, false);

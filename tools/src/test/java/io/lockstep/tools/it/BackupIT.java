@@ -145,4 +145,21 @@ class BackupIT extends ClusterCase {
   void noFaultLeavesAnythingThatLooksComplete() throws Exception {
     on(cluster, Shell.quote(Path.of("src/test/resources/backup-faults").toAbsolutePath()));
   }
+
+  @Test
+  @Tag("soak")
+  void lockOfAKilledResticIsRemovedFromS3() throws Exception {
+    try (S3Server server = new S3Server(Files.createDirectory(work.resolve("s3")))) {
+      String script = Shell.quote(Path.of("src/test/resources/backup-neighbours").toAbsolutePath());
+      on(
+          cluster,
+          server.keys() + " TARGET=" + server.target() + "/a+b " + script + " killed_restic");
+    }
+  }
+
+  @Test
+  @Tag("soak")
+  void backupHarmsNoOtherAndCopesWithBadTargets() throws Exception {
+    on(cluster, Shell.quote(Path.of("src/test/resources/backup-neighbours").toAbsolutePath()));
+  }
 }
