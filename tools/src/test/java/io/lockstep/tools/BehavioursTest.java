@@ -116,7 +116,7 @@ class BehavioursTest {
       }
     }
     List<String> expected = new ArrayList<>();
-    for (int i = 1; i <= 14; i++) {
+    for (int i = 1; i <= 15; i++) {
       expected.add("I" + i);
     }
     for (int i = 1; i <= 24; i++) {

@@ -29,10 +29,6 @@ import picocli.CommandLine.Spec;
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep explore eager-lock --variant afr-before --writers 2"})
 public final class Explore implements Callable<Integer> {
-  enum Format {
-    table,
-    json
-  }
 
   private final PrintStream out = System.out;
 
@@ -106,7 +102,7 @@ public final class Explore implements Callable<Integer> {
       paramLabel = "FORMAT",
       defaultValue = "table",
       description = "table or json (default: ${DEFAULT-VALUE})")
-  private Format format;
+  private Output.Format format;
 
   /** The launcher passes the whole command line. */
   public static void main(String[] args) {
@@ -138,8 +134,8 @@ public final class Explore implements Callable<Integer> {
       all.add(EagerLockBounds.MIXED);
     }
     List<Exploration> explorations =
-        all.stream().map(each -> Exploration.of(variant, each, Explore::tellProgress)).toList();
-    if (format == Format.json) {
+        all.stream().map(each -> Exploration.of(variant, each, Output::tellProgress)).toList();
+    if (format == Output.Format.json) {
       out.println(
           new ObjectMapper().writerWithDefaultPrettyPrinter().writeValueAsString(explorations));
     } else {
@@ -159,13 +155,6 @@ public final class Explore implements Callable<Integer> {
   private ParameterException misuse(String message, Object... arguments) {
     return new ParameterException(
         spec.commandLine(), String.format(Locale.ROOT, message, arguments));
-  }
-
-  /** Only the launcher can find out whether somebody watches. */
-  static void tellProgress(long states) {
-    if ("1".equals(System.getenv("LOCKSTEP_TERMINAL"))) {
-      System.err.print("\r" + states + " states ");
-    }
   }
 
   private void print(Exploration exploration) {

@@ -69,13 +69,13 @@ final class ExploreSizes implements Callable<Integer> {
       paramLabel = "FORMAT",
       defaultValue = "table",
       description = "table or json (default: ${DEFAULT-VALUE})")
-  private Explore.Format format;
+  private Output.Format format;
 
   @Override
   public Integer call() throws JsonProcessingException {
-    List<SizeExploration> all = SizeExploration.of(variant, searches(), Explore::tellProgress);
+    List<SizeExploration> all = SizeExploration.of(variant, searches(), Output::tellProgress);
     PrintWriter out = spec.commandLine().getOut();
-    if (format == Explore.Format.json) {
+    if (format == Output.Format.json) {
       out.println(new ObjectMapper().writerWithDefaultPrettyPrinter().writeValueAsString(all));
     } else {
       all.forEach(exploration -> print(exploration, out));

@@ -30,7 +30,7 @@ record SizeExploration(
       SizeWorld first = new SizeWorld(variant.rules(), bounds);
       Explorer.Result result =
           new Explorer<>(first, STATES_MAX, STATES_MAX, progress)
-              .exploreUntil(SizeWorld.WRONG_CONTENT);
+              .exploreUntil(SizeScene.WRONG_CONTENT);
       all.add(
           new SizeExploration(
               variant.toString(),

@@ -21,7 +21,8 @@ final class SizeMaster {
     CLEAR
   }
 
-  private final SizeWorld world;
+  private final SizeScene scene;
+  private final Runnable onFenced;
 
   // The log.
   private int size;
@@ -39,13 +40,14 @@ final class SizeMaster {
   /** Neither a sweep nor a settling of this term has covered the file. */
   private boolean unswept;
 
-  SizeMaster(SizeWorld world, int size) {
-    this.world = world;
+  SizeMaster(SizeScene scene, Runnable onFenced, int size) {
+    this.scene = scene;
+    this.onFenced = onFenced;
     this.size = size;
   }
 
-  SizeMaster(SizeWorld world, SizeMaster from) {
-    this(world, from.size);
+  SizeMaster(SizeScene scene, Runnable onFenced, SizeMaster from) {
+    this(scene, onFenced, from.size);
     sizeToken = from.sizeToken;
     term = from.term;
     reopenedEpoch = from.reopenedEpoch;
@@ -81,11 +83,9 @@ final class SizeMaster {
     return lease.equals(Token.NONE) && settling == Settling.NONE;
   }
 
-  /** Names each step that the master can take next. */
+  /** Names each step that the master can take next, after its grace period. */
   void offer(Consumer<Consumer<SizeMaster>> steps) {
-    if (world.isInGrace()) {
-      return;
-    }
+
     if (!setOpen) {
       steps.accept(SizeMaster::reopen);
       return;
@@ -95,7 +95,7 @@ final class SizeMaster {
     }
     if (settling == Settling.SEAL || (unswept && isFree())) {
       // Full disks and broken-off repairs can make any copy the source.
-      world.copies().forEach(source -> steps.accept(master -> master.seal(source)));
+      scene.copies().forEach(source -> steps.accept(master -> master.seal(source)));
     } else if (settling != Settling.NONE) {
       steps.accept(settling == Settling.LOG ? SizeMaster::logLength : SizeMaster::clear);
     }
@@ -110,7 +110,7 @@ final class SizeMaster {
 
   void onReclaim(Token token, int grantedEpoch) {
     lease = token;
-    if (world.rules.taintsReported(grantedEpoch, reopenedEpoch)) {
+    if (scene.rules.taintsReported(grantedEpoch, reopenedEpoch)) {
       holdBack();
     }
   }
@@ -127,7 +127,7 @@ final class SizeMaster {
 
   void onSize(Token token, int reported) {
     if (token.isOlderThan(sizeToken)) {
-      world.note("its token is too old");
+      scene.note("its token is too old");
     } else {
       sizeToken = token;
       size = reported;
@@ -158,8 +158,8 @@ final class SizeMaster {
   // ---- recovery
 
   private void reopen() {
-    world.tell("lockd gets the dirty files, and the set opens");
-    if (world.isDirty()) {
+    scene.tell("lockd gets the dirty files, and the set opens");
+    if (scene.isDirty()) {
       holdBack();
     }
     setOpen = true;
@@ -167,12 +167,12 @@ final class SizeMaster {
   }
 
   private void sweep() {
-    world.tell("lockd has the members list their dirty files");
-    world.members.replaceAll(member -> member.swept(term));
-    world.dropFencedChanges();
+    scene.tell("lockd has the members list their dirty files");
+    scene.members.replaceAll(member -> member.swept(term));
+    onFenced.run();
     sweepWanted = false;
     unswept = false;
-    if (world.isDirty() && isFree()) {
+    if (scene.isDirty() && isFree()) {
       holdBack();
     }
   }
@@ -180,49 +180,49 @@ final class SizeMaster {
   private void holdBack() {
     if (isFree()) {
       settling = Settling.SEAL;
-      world.note("the file is to be settled");
+      scene.note("the file is to be settled");
     } else if (settling == Settling.NONE) {
-      tainted = world.rules.taintsHolders();
-      world.note(tainted ? "the lease will end unclean" : "lockd trusts the holder");
+      tainted = scene.rules.taintsHolders();
+      scene.note(tainted ? "the lease will end unclean" : "lockd trusts the holder");
     }
   }
 
   private void seal(String source) {
-    world.tell("the master seals the members, and they settle on '%s'", source);
+    scene.tell("the master seals the members, and they settle on '%s'", source);
     Token seal = nextToken();
-    boolean copies = world.isDirty();
-    world.members.replaceAll(member -> (copies ? member.holding(source) : member).sealed(seal));
-    world.dropFencedChanges();
+    boolean copies = scene.isDirty();
+    scene.members.replaceAll(member -> (copies ? member.holding(source) : member).sealed(seal));
+    onFenced.run();
     settling = Settling.LOG;
   }
 
   private void logLength() {
-    SizeMember source = world.members.get(0);
+    SizeMember source = scene.members.get(0);
     int length = source.bytes().length();
-    if (world.rules.logsSettledSize(world.isDirty(), size, length)) {
+    if (scene.rules.logsSettledSize(scene.isDirty(), size, length)) {
       Token writer =
-          world.members.stream()
+          scene.members.stream()
               .map(SizeMember::dirtyToken)
               .max(Comparator.naturalOrder())
               .orElseThrow();
-      Token token = world.rules.settlingToken(source.marks().newest(), writer);
-      world.tell("settling logs size %s under token %s", length, token);
+      Token token = scene.rules.settlingToken(source.marks().newest(), writer);
+      scene.tell("settling logs size %s under token %s", length, token);
       onSize(token, length);
     } else {
-      world.tell("settling finds the size right, and logs nothing");
+      scene.tell("settling finds the size right, and logs nothing");
     }
     settling = Settling.CLEAR;
   }
 
   private void clear() {
-    world.tell("settling clears the dirty marks");
-    world.members.replaceAll(SizeMember::clearedByMaster);
+    scene.tell("settling clears the dirty marks");
+    scene.members.replaceAll(SizeMember::clearedByMaster);
     settling = Settling.NONE;
     unswept = false;
   }
 
   private Token nextToken() {
-    return new Token(term, world.nextSerial());
+    return new Token(term, scene.nextSerial());
   }
 
   void addTo(SizeKey key) {

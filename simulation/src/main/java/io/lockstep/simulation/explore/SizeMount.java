@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * FileWrites} and {@code WriteCycles}. It may take and release the lease at any time, which covers
  * all recalls and timers. Changes only while its {@link SizeWorld} is made.
  */
-final class SizeMount {
+final class SizeMount implements SizeReports.Writer {
   private enum State {
     /** Without a lease. */
     IDLE,
@@ -26,7 +26,8 @@ final class SizeMount {
     GONE
   }
 
-  private final SizeWorld world;
+  private final SizeScene scene;
+  private final SizeMaster master;
   private final String name;
   private final SizeReports reports;
   private State state = State.IDLE;
@@ -47,16 +48,18 @@ final class SizeMount {
 
   private @Nullable SizeChange change;
 
-  SizeMount(SizeWorld world, String name) {
-    this.world = world;
+  SizeMount(SizeScene scene, SizeMaster master, String name) {
+    this.scene = scene;
+    this.master = master;
     this.name = name;
-    this.reports = new SizeReports(world, this);
+    this.reports = new SizeReports(scene, master, this);
   }
 
-  SizeMount(SizeWorld world, SizeMount from) {
-    this.world = world;
+  SizeMount(SizeScene scene, SizeMaster master, SizeMount from) {
+    this.scene = scene;
+    this.master = master;
     name = from.name;
-    reports = new SizeReports(world, this, from.reports);
+    reports = new SizeReports(scene, master, this, from.reports);
     state = from.state;
     knownEpoch = from.knownEpoch;
     unsynced = from.unsynced;
@@ -68,25 +71,28 @@ final class SizeMount {
     change = from.change;
   }
 
-  Token token() {
+  @Override
+  public Token token() {
     return token;
   }
 
-  int receivedSize() {
+  @Override
+  public int receivedSize() {
     return receivedSize;
   }
 
-  /** With the bytes that the members have yet to confirm. */
-  int size() {
+  @Override
+  public int size() {
     return change == null || change.isTruncation() ? receivedSize : change.sizeAfter();
   }
 
   boolean hasUnreportedLease() {
-    return state == State.HOLDING && reportedTerm < world.master.term();
+    return state == State.HOLDING && reportedTerm < master.term();
   }
 
-  boolean reachesMembers() {
-    return world.master.isSetOpen() && knownEpoch == world.master.reopenedEpoch();
+  @Override
+  public boolean reachesMembers() {
+    return master.isSetOpen() && knownEpoch == master.reopenedEpoch();
   }
 
   boolean awaits(SizeChange sent) {
@@ -98,7 +104,7 @@ final class SizeMount {
     reports.offer(step -> steps.accept(mount -> step.accept(mount.reports)));
     switch (state) {
       case IDLE -> {
-        if (world.master.mayGrant() && world.mayChange()) {
+        if (master.mayGrant() && scene.mayChange()) {
           steps.accept(SizeMount::acquire);
         }
       }
@@ -117,18 +123,18 @@ final class SizeMount {
     if (isAtRisk() && change == null && reachesMembers()) {
       steps.accept(SizeMount::fsync);
     }
-    if (isConcerned() && world.mayHave(Fault.DEAD_MOUNT)) {
+    if (isConcerned() && scene.mayHave(Fault.DEAD_MOUNT)) {
       steps.accept(SizeMount::die);
     }
   }
 
   private boolean hasNews() {
-    return isConcerned() && knownEpoch < world.master.reopenedEpoch();
+    return isConcerned() && knownEpoch < master.reopenedEpoch();
   }
 
   /** Whether a power cut may have taken, or may still take, a change of this mount. */
   private boolean isAtRisk() {
-    return unsynced && (world.mayHave(Fault.POWER_CUT) || !reachesMembers());
+    return unsynced && (scene.mayHave(Fault.POWER_CUT) || !reachesMembers());
   }
 
   /** Whether its death, or news of a restart, would make a difference. */
@@ -140,11 +146,11 @@ final class SizeMount {
     if (hasUnreportedLease()) {
       steps.accept(SizeMount::reclaim);
       steps.accept(SizeMount::missGrace);
-    } else if (world.mayHave(Fault.TIMEOUT)) {
+    } else if (scene.mayHave(Fault.TIMEOUT)) {
       steps.accept(SizeMount::timeOut);
     }
     if (change != null) {
-      if (reachesMembers() && !world.isOnItsWay(this::awaits)) {
+      if (reachesMembers() && !scene.isOnItsWay(this::awaits)) {
         steps.accept(SizeMount::onConfirmed);
       }
       return;
@@ -152,7 +158,7 @@ final class SizeMount {
     if (reports.isTruncating()) {
       return;
     }
-    if (world.mayChange()) {
+    if (scene.mayChange()) {
       steps.accept(SizeMount::append);
       steps.accept(mount -> mount.truncate(0));
       if (receivedSize > 1) {
@@ -170,31 +176,31 @@ final class SizeMount {
   // ---- the lease
 
   private void acquire() {
-    grantedEpoch = world.master.reopenedEpoch();
+    grantedEpoch = master.reopenedEpoch();
     knownEpoch = isConcerned() ? knownEpoch : grantedEpoch;
     state = State.HOLDING;
-    token = world.master.grant();
-    reportedTerm = world.master.term();
-    receivedSize = world.master.size();
+    token = master.grant();
+    reportedTerm = master.term();
+    receivedSize = master.size();
     reports.onGranted();
-    world.tell("%s gets the lease, with token %s and size %s", name, token, receivedSize);
+    scene.tell("%s gets the lease, with token %s and size %s", name, token, receivedSize);
   }
 
   private void release() {
     boolean clean = !reports.isSizeLeftToMembers();
-    world.tell("%s releases the lease %s", name, clean ? "clean" : "unclean");
+    scene.tell("%s releases the lease %s", name, clean ? "clean" : "unclean");
     if (clean && cycle != null) {
       reports.onCycleEnded(cycle);
     }
-    world.master.onLeaseEnded(token, clean);
+    master.onLeaseEnded(token, clean);
     leave(State.IDLE);
     token = Token.NONE;
   }
 
   private void reclaim() {
-    world.tell("%s reports its lease to the new lockd", name);
-    reportedTerm = world.master.term();
-    world.master.onReclaim(token, grantedEpoch);
+    scene.tell("%s reports its lease to the new lockd", name);
+    reportedTerm = master.term();
+    master.onReclaim(token, grantedEpoch);
   }
 
   private void leave(State next) {
@@ -208,21 +214,21 @@ final class SizeMount {
   // ---- changes
 
   private void append() {
-    String letter = world.countChange();
-    world.tell("%s appends '%s'", name, letter);
+    String letter = scene.countChange();
+    scene.tell("%s appends '%s'", name, letter);
     reports.onAppended();
     begin(receivedSize + 1, letter);
   }
 
   private void truncate(int size) {
-    world.countChange();
-    world.tell("%s truncates to %s", name, size);
+    scene.countChange();
+    scene.tell("%s truncates to %s", name, size);
     begin(size, "");
   }
 
   private void begin(int sizeAfter, String appended) {
     if (cycle == null) {
-      cycle = new DirtyMark(token, world.nextSerial(), 0);
+      cycle = new DirtyMark(token, scene.nextSerial(), 0);
     }
     change = new SizeChange(cycle, receivedSize, sizeAfter, appended, 0);
     maybeSend();
@@ -231,7 +237,7 @@ final class SizeMount {
   private void maybeSend() {
     if (change != null && reachesMembers()) {
       SizeChange sent = guarded();
-      world.members.replaceAll(member -> member.expecting(sent));
+      scene.members.replaceAll(member -> member.expecting(sent));
     }
   }
 
@@ -241,16 +247,16 @@ final class SizeMount {
 
   void onRefused(int member, ErrorCode code) {
     if (code.advice() == ErrorCode.Advice.RETRY) {
-      world.members.set(member, world.members.get(member).expecting(guarded()));
+      scene.members.set(member, scene.members.get(member).expecting(guarded()));
     } else {
-      world.onChangeRefused(code);
+      scene.onChangeRefused(code);
       fail();
     }
   }
 
   private void onConfirmed() {
-    world.tell("%s hears that all members have %s", name, change);
-    world.promise = world.promise.onConfirmed(change);
+    scene.tell("%s hears that all members have %s", name, change);
+    scene.promise = scene.promise.onConfirmed(change);
     receivedSize = change.sizeAfter();
     unsynced = true;
     if (change.isTruncation()) {
@@ -260,18 +266,19 @@ final class SizeMount {
   }
 
   private void fsync() {
-    world.tell("%s calls fsync, which succeeds", name);
+    scene.tell("%s calls fsync, which succeeds", name);
     sync();
   }
 
-  void sync() {
-    world.members.replaceAll(SizeMember::synced);
-    world.promise = world.promise.onSynced();
+  @Override
+  public void sync() {
+    scene.members.replaceAll(SizeMember::synced);
+    scene.promise = scene.promise.onSynced();
     unsynced = false;
   }
 
   private void endCycle() {
-    world.tell("%s ends its cycle of writes", name);
+    scene.tell("%s ends its cycle of writes", name);
     reports.onCycleEnded(cycle);
     cycle = null;
   }
@@ -279,33 +286,33 @@ final class SizeMount {
   // ---- faults
 
   private void hearOfRestart() {
-    world.tell("%s hears that all members have restarted", name);
-    knownEpoch = world.master.reopenedEpoch();
+    scene.tell("%s hears that all members have restarted", name);
+    knownEpoch = master.reopenedEpoch();
     if (unsynced) {
       unsynced = false;
       fail();
-      world.note("its unsynced changes get EIO");
+      scene.note("its unsynced changes get EIO");
     } else if (change != null) {
       maybeSend();
-      world.note("it sends its change again");
+      scene.note("it sends its change again");
     }
   }
 
   /** No further fault: the master may have been away for longer than a lease lives. */
   private void missGrace() {
-    world.tell("the lease of %s runs out before the new lockd hears of it", name);
+    scene.tell("the lease of %s runs out before the new lockd hears of it", name);
     fail();
   }
 
   private void timeOut() {
-    world.countFault();
-    world.tell("%s is cut off, and gives up its lease", name);
+    scene.countFault();
+    scene.tell("%s is cut off, and gives up its lease", name);
     fail();
   }
 
   private void die() {
-    world.countFault();
-    world.tell("%s dies", name);
+    scene.countFault();
+    scene.tell("%s dies", name);
     fail();
     state = State.DEAD;
     unsynced = false;
@@ -313,8 +320,8 @@ final class SizeMount {
   }
 
   private void endSession() {
-    world.tell("the master ends the session of %s", name);
-    world.master.onSessionEnded(token);
+    scene.tell("the master ends the session of %s", name);
+    master.onSessionEnded(token);
     reports.onSessionEnded();
     state = State.GONE;
     token = Token.NONE;
@@ -322,8 +329,8 @@ final class SizeMount {
 
   private void fail() {
     if (change != null) {
-      world.promise = world.promise.onFailed(change);
-      world.note("its change fails");
+      scene.promise = scene.promise.onFailed(change);
+      scene.note("its change fails");
       change = null;
     }
     reports.leaveSizeToMembers();
@@ -333,7 +340,7 @@ final class SizeMount {
   void addTo(SizeKey key) {
     key.part('m').add(state).add(hasNews()).add(isAtRisk());
     if (state == State.HOLDING) {
-      key.add(grantedEpoch < knownEpoch).add(grantedEpoch < world.master.reopenedEpoch());
+      key.add(grantedEpoch < knownEpoch).add(grantedEpoch < master.reopenedEpoch());
       key.add(knownEpoch < grantedEpoch).add(hasUnreportedLease());
     }
     key.add(token).add(receivedSize).add(cycle);

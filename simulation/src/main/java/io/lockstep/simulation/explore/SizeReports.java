@@ -14,6 +14,20 @@ import org.jspecify.annotations.Nullable;
  * {@code stat}, and may reach a later leader. Changes only while its {@link SizeWorld} is made.
  */
 final class SizeReports {
+  /** The mount whose sizes these are. */
+  interface Writer {
+    Token token();
+
+    int receivedSize();
+
+    /** With the bytes that the members have yet to confirm. */
+    int size();
+
+    boolean reachesMembers();
+
+    void sync();
+  }
+
   private enum Kind {
     /** Has all changes so far. */
     CURRENT,
@@ -45,8 +59,9 @@ final class SizeReports {
     CLEAR
   }
 
-  private final SizeWorld world;
-  private final SizeMount mount;
+  private final SizeScene scene;
+  private final SizeMaster master;
+  private final Writer mount;
   private final List<Report> underWay = new ArrayList<>(0);
   private boolean untold;
   private boolean truncationDue;
@@ -54,13 +69,14 @@ final class SizeReports {
   private PostOp postOp = PostOp.NONE;
   private @Nullable DirtyMark endedCycle;
 
-  SizeReports(SizeWorld world, SizeMount mount) {
-    this.world = world;
+  SizeReports(SizeScene scene, SizeMaster master, Writer mount) {
+    this.scene = scene;
+    this.master = master;
     this.mount = mount;
   }
 
-  SizeReports(SizeWorld world, SizeMount mount, SizeReports from) {
-    this(world, mount);
+  SizeReports(SizeScene scene, SizeMaster master, Writer mount, SizeReports from) {
+    this(scene, master, mount);
     underWay.addAll(from.underWay);
     untold = from.untold;
     truncationDue = from.truncationDue;
@@ -86,7 +102,7 @@ final class SizeReports {
   }
 
   private boolean maySend() {
-    return world.rules.maySendSize(isReporting() || has(Kind.TRUNCATION));
+    return scene.rules.maySendSize(isReporting() || has(Kind.TRUNCATION));
   }
 
   /** Reports go in batches, one at a time, whatever the rules say. */
@@ -111,7 +127,7 @@ final class SizeReports {
   void offer(Consumer<Consumer<SizeReports>> steps) {
     for (Report report : underWay) {
       steps.accept(reports -> reports.arrive(report));
-      if (report.kind != Kind.GIVEN_UP && world.mayHave(Fault.TIMEOUT)) {
+      if (report.kind != Kind.GIVEN_UP && scene.mayHave(Fault.TIMEOUT)) {
         steps.accept(reports -> reports.giveUp(report));
       }
     }
@@ -173,23 +189,23 @@ final class SizeReports {
   // ---- reports
 
   private void report() {
-    int size = (int) world.rules.reportedSize(mount.receivedSize(), mount.size());
-    world.tell("%s sends size %s to the master", mount, size);
+    int size = (int) scene.rules.reportedSize(mount.receivedSize(), mount.size());
+    scene.tell("%s sends size %s to the master", mount, size);
     underWay.add(
         new Report(mount.token(), size, size == mount.size() ? Kind.CURRENT : Kind.OUTDATED));
     postOp = postOp == PostOp.REPORT ? PostOp.AWAIT : postOp;
   }
 
   private void sendTruncation() {
-    world.tell("%s sends the truncation to %s to the master", mount, mount.size());
+    scene.tell("%s sends the truncation to %s to the master", mount, mount.size());
     underWay.add(new Report(mount.token(), mount.size(), Kind.TRUNCATION));
     truncationDue = false;
   }
 
   private void arrive(Report report) {
-    world.tell("size %s with token %s reaches the master", report.size, report.token);
+    scene.tell("size %s with token %s reaches the master", report.size, report.token);
     underWay.remove(report);
-    world.master.onSize(report.token, report.size);
+    master.onSize(report.token, report.size);
     if (report.kind == Kind.CURRENT || report.kind == Kind.TRUNCATION) {
       untold = false;
     }
@@ -197,13 +213,13 @@ final class SizeReports {
   }
 
   private void giveUp(Report report) {
-    world.countFault();
-    world.tell("%s stops waiting for the answer to size %s", mount, report.size);
+    scene.countFault();
+    scene.tell("%s stops waiting for the answer to size %s", mount, report.size);
     underWay.set(underWay.indexOf(report), report.as(Kind.GIVEN_UP));
     postOp = postOp == PostOp.AWAIT ? PostOp.REPORT : postOp;
-    if (world.rules.endsLeaseWithoutAnswer()) {
+    if (scene.rules.endsLeaseWithoutAnswer()) {
       leaveSizeToMembers();
-      world.note("its lease will end unclean");
+      scene.note("its lease will end unclean");
     }
     advancePostOp();
   }
@@ -211,7 +227,7 @@ final class SizeReports {
   // ---- the post-op
 
   private void sync() {
-    world.tell("the post-op of %s syncs the members", mount);
+    scene.tell("the post-op of %s syncs the members", mount);
     mount.sync();
     postOp = PostOp.REPORT;
     advancePostOp();
@@ -228,8 +244,8 @@ final class SizeReports {
   }
 
   private void clear() {
-    world.tell("the post-op of %s clears its dirty marks", mount);
-    world.members.replaceAll(member -> member.clearedByMount(endedCycle));
+    scene.tell("the post-op of %s clears its dirty marks", mount);
+    scene.members.replaceAll(member -> member.clearedByMount(endedCycle));
     endPostOp();
   }
 
