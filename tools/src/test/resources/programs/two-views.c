@@ -6,6 +6,7 @@
 #include <err.h>
 #include <fcntl.h>
 #include <linux/aio_abi.h>
+#include <sched.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -105,12 +106,14 @@ static bool direct_read_after_store(void) {
   return byte_at(direct, 0) == 'n';
 }
 
+// There are more write-backs than the kernel sends at once. With its priority, if root runs it, the seek overtakes the last ones.
 static bool seek_after_stores(void) {
   int fd = open_in(a, O_RDWR);
-  long size = 64 * PAGE, last = size - PAGE;
+  long size = 2000 * PAGE, last = size - PAGE;
   MUST(ftruncate(fd, size));
   char *mapped = map(fd, size);
   for (long at = last; at > 0; at -= 2 * PAGE) mapped[at] = 'x';
+  sched_setscheduler(0, SCHED_FIFO, &(struct sched_param){1});
   MUST(munmap(mapped, size));
   return lseek(fd, last, SEEK_DATA) == last;
 }

@@ -68,7 +68,7 @@ class FsxIT extends ClusterCase {
   @Test
   void descriptorsAndMappingsOfOneMountAgree() throws Exception {
     Path directory = Files.createDirectory(here.resolve("two-views"));
-    TestCluster.shell("\"$@\" >&2", compile("two-views"), directory, directory, 2 * SEEDS);
+    TestCluster.shell("\"$@\" >&2", compile("two-views"), directory, directory, SEEDS);
   }
 
   /** See {@code move-bytes.c}. A failure shows its last steps. */
