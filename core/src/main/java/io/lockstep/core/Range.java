@@ -19,4 +19,18 @@ public record Range(long offset, long end) {
   public boolean overlaps(Range other) {
     return offset < other.end && other.offset < end && !isEmpty() && !other.isEmpty();
   }
+
+  /** The part that lies in [from, to). */
+  public Range narrowedTo(long from, long to) {
+    long first = Math.max(offset, from);
+    return new Range(first, Math.max(first, Math.min(end, to)));
+  }
+
+  /** All blocks that this range of a file touches. */
+  public Range blocks() {
+    return isEmpty()
+        ? NONE
+        : new Range(
+            offset - offset % Limits.BLOCK_BYTES, end + Math.floorMod(-end, Limits.BLOCK_BYTES));
+  }
 }

@@ -56,6 +56,11 @@ public interface Contents {
       }
 
       @Override
+      public boolean hasQuota() {
+        return client.hasQuota();
+      }
+
+      @Override
       public void fetch(List<Long> inodes) {
         client.fetch(inodes);
       }
@@ -144,4 +149,9 @@ public interface Contents {
 
   /** Fetches the bytes of these open files, as far as they are leased and small. */
   default void fetch(List<Long> inodes) {}
+
+  /** Whether the volume has a limit of bytes. */
+  default boolean hasQuota() {
+    return false;
+  }
 }

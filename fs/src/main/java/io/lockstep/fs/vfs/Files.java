@@ -286,7 +286,7 @@ public final class Files {
       long start =
           mapped
               ? file.content().writeMapped(offset, source, sync, file.descriptor())
-              : file.content().write(offset, source, sync, file.descriptor());
+              : withRoom(() -> file.content().write(offset, source, sync, file.descriptor()));
       if (sync) {
         behind.onSynced(file.inode());
       }
@@ -380,7 +380,11 @@ public final class Files {
     checkEnd(offset, length);
     OperationLog.phase("content");
     try {
-      file.content().allocate(offset, length, keepSize, punch, zero, file.descriptor());
+      withRoom(
+          () -> {
+            file.content().allocate(offset, length, keepSize, punch, zero, file.descriptor());
+            return offset;
+          });
     } finally {
       names.takeBack(file.inode());
     }
@@ -459,6 +463,27 @@ public final class Files {
   void releaseAll(long deadlineNs) {
     fsyncAll(deadlineNs);
     handles.removeAll().forEach(opener::leave);
+  }
+
+  /** A change that the quota may refuse before it begins. Returns its offset. */
+  private interface Growth {
+    long run() throws Outcome;
+  }
+
+  /**
+   * Tries again after a refusal, because deletions of this mount may not have reached the master.
+   */
+  private long withRoom(Growth growth) throws Outcome {
+    boolean backlog = contents.hasQuota() && master.hasBacklog();
+    try {
+      return growth.run();
+    } catch (Outcome e) {
+      if (e.code() != ErrorCode.QUOTA_EXCEEDED || !backlog) {
+        throw e;
+      }
+      master.awaitChanges(false);
+      return growth.run();
+    }
   }
 
   private void checkWritable() throws Outcome {

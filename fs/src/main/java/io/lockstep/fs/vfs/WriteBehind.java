@@ -183,6 +183,10 @@ final class WriteBehind {
     if (!begin(seen == null ? 0 : seen.getInode()) || seen == null) {
       return false;
     }
+    if (contents.hasQuota() && Convert.allocated(contents.overlay(seen)) > SMALL_BYTES) {
+      // Another mount may need the room at once.
+      return false;
+    }
     List<Long> directories =
         asked.getDirectory()
             ? List.of(asked.getParent(), seen.getInode())

@@ -7,6 +7,7 @@ import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetLock;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,8 +53,10 @@ public record NamedObjects(List<Long> inodes, List<Long> sets, long volume) {
       case SET_ATTRIBUTES -> inode(r.getSetAttributes().getInode());
       case REFRESH_INODES ->
           inodes(
-              r.getRefreshInodes().getUpdatesList().stream()
-                  .map(RefreshInodes.Update::getInode)
+              Stream.concat(
+                      r.getRefreshInodes().getUpdatesList().stream()
+                          .map(RefreshInodes.Update::getInode),
+                      r.getRefreshInodes().getClosedList().stream())
                   .toList());
       case MARK_READ -> inodes(r.getMarkRead().getInodesList());
       case SET_XATTR -> inode(r.getSetXattr().getInode());

@@ -92,6 +92,7 @@ final class Creation {
     change.addEntry(parent, asked.getNewName(), inode, position);
     if (inode.isTemporary()) {
       inode.setTemporary(false);
+      inode.endExemption();
       change.transaction().delete(KeyLayout.orphan(inode.id()));
     }
     inode.setNlink(inode.nlink() + 1);

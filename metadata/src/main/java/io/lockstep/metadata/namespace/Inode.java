@@ -157,6 +157,11 @@ final class Inode {
     record.setExemptBytes(usageBytes());
   }
 
+  void endExemption() {
+    changed = true;
+    record.clearExemptBytes();
+  }
+
   boolean isChanged() {
     return changed;
   }

@@ -1,8 +1,10 @@
 package io.lockstep.metadata.namespace;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Token;
+import io.lockstep.metadata.kv.StoredLevel;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
@@ -32,7 +34,20 @@ final class Refresh {
         take(inode, outlivesCopy(inode, update) ? keepingTimes(inode, update) : update);
       }
     }
+    for (long closed : asked.getClosedList()) {
+      onClosed(change, closed);
+    }
     return Replies.OK;
+  }
+
+  /** The writer reports its bytes late, so the deletion may not have freed them all. */
+  private static void onClosed(Change change, long id) {
+    Inode inode = change.inode(id);
+    if (inode != null
+        && inode.isDead()
+        && StoredLevel.of(change.transaction()) >= FeatureLevel.THIRD) {
+      change.exempt(inode);
+    }
   }
 
   /**

@@ -11,6 +11,7 @@ import io.lockstep.wire.message.CreateInode;
 import io.lockstep.wire.message.FileCopy;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.RaiseLevel;
+import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.VolumeOptions;
 import java.util.List;
@@ -110,5 +111,25 @@ class QuotaTest {
     set(VolumeOptions.newBuilder().setFilesMax(5000));
     assertThat(quota().allowsDelegations(() -> 1)).isTrue();
     assertThat(quota().allowsDelegations(() -> 2)).isFalse();
+  }
+
+  @Test
+  void lateBytesOfADeletedFileAreFreeOnceItIsClosed() {
+    set(VolumeOptions.newBuilder().setQuotaBytes(5000));
+    long named = volume.file("named", 100);
+    long deleted = volume.file("deleted", 0);
+    volume.remove(volume.root, "deleted", false);
+    volume.write(deleted, 3000);
+    RefreshInodes closed = RefreshInodes.newBuilder().addClosed(named).addClosed(deleted).build();
+    volume.mutate(Request.newBuilder().setRefreshInodes(closed));
+    assertThat(quota().charged().bytes()).as("at the second level").isEqualTo(3100);
+    Tree.ok(
+        volume.log(
+            LoggedVolume.entry()
+                .setRaiseLevel(RaiseLevel.newBuilder().setLevel(FeatureLevel.THIRD))));
+    Tree.ok(volume.mutate(Request.newBuilder().setRefreshInodes(closed)));
+    assertThat(quota().charged().bytes()).isEqualTo(100);
+    volume.audit();
+    assertThat(quota().charged().bytes()).isEqualTo(100);
   }
 }

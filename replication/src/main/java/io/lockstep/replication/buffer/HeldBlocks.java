@@ -1,31 +1,37 @@
 package io.lockstep.replication.buffer;
 
 import io.lockstep.core.Limits;
+import io.lockstep.core.Range;
+import io.lockstep.core.RangeSet;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
-import java.util.Map;
-import java.util.TreeMap;
+import java.util.List;
 
 /**
- * Estimates how much of a file is data (st_blocks), while the mount writes it and the members have
- * not reported it yet. The estimate is never too low, because programs take a file without blocks
- * for one without data. Each write adds its blocks, except those already written under the same
- * lease. The sum is limited by the size of the file. What the members report after a sync replaces
- * the estimate. Confined to the lock of its {@link WriteBuffer}.
+ * Counts the occupied blocks of a file (st_blocks) while the mount changes it.
+ *
+ * <p>In a new file, or one without holes, the mount knows which blocks a write adds. Other written
+ * blocks are doubtful until the members answer the write with a {@link BlockCount}. A written file
+ * never shows zero blocks, because programs would take it for one without data. The total that the
+ * members report after a sync corrects the count.
+ *
+ * <p>Confined to the lock of its {@link WriteBuffer}.
  */
 final class HeldBlocks {
   /** The {@link #state} while the buffer has bytes that no member has. */
   static final long UNSETTLED = -1;
 
-  /**
-   * How many ranges are remembered. If there are more, blocks that are written again count again.
-   */
-  private static final int RANGES_MAX = 1024;
+  private static final int KNOWN_MAX = 1024;
 
   private long bytes;
 
-  /** Begin and end of what was written under this lease: neither overlapping nor touching. */
-  private final TreeMap<Long, Long> written = new TreeMap<>();
+  /** Blocks that are known to be counted. */
+  private final RangeSet known = new RangeSet();
+
+  /** From here on, all other blocks are vacant. */
+  private long vacantFrom;
+
+  private final RangeSet doubtful = new RangeSet();
 
   /** How often the bytes of the file have changed. */
   private long changes;
@@ -35,6 +41,10 @@ final class HeldBlocks {
 
   long unreportedBytes() {
     return bytes - reportedBytes;
+  }
+
+  long doubtfulBytes() {
+    return doubtful.bytes();
   }
 
   void onReported(long reported) {
@@ -47,28 +57,92 @@ final class HeldBlocks {
 
   /** Takes the value of the master: a lease was granted, or the master has changed the file. */
   void take(Attributes attributes) {
-    bytes = Convert.allocated(attributes);
+    begin(Convert.allocated(attributes), attributes.getSize());
     reportedBytes = bytes;
-    written.clear();
     changes++;
+  }
+
+  private void begin(long occupied, long size) {
+    bytes = occupied;
+    known.clear();
+    doubtful.clear();
+    vacantFrom = Long.MAX_VALUE;
+    if (occupied == 0 || occupied == Convert.wholeBlocks(size)) {
+      known.add(new Range(0, occupied));
+      vacantFrom = occupied;
+    }
+  }
+
+  /** The most that a write of this range adds to the counted and doubtful bytes. */
+  long addedAtMost(Range range) {
+    return known.gaps(range.blocks()).stream()
+        .mapToLong(gap -> gap.length() - doubtful.bytesWithin(gap))
+        .sum();
+  }
+
+  /** Bytes were written, or wait in the buffer. */
+  void write(Range range) {
+    changes++;
+    makeRoom();
+    for (Range gap : known.gaps(range.blocks())) {
+      Range vacant = gap.narrowedTo(vacantFrom, Long.MAX_VALUE);
+      bytes += vacant.length();
+      known.add(vacant);
+      doubtful.add(gap.narrowedTo(0, vacantFrom));
+    }
+  }
+
+  private void makeRoom() {
+    if (known.count() > KNOWN_MAX) {
+      vacantFrom = Math.max(vacantFrom, known.end());
+      known.clear();
+    }
   }
 
   /**
-   * Bytes were written, or wait in the buffer.
-   *
-   * @param size of the file with them
+   * @param buffered whether {@link #write} has seen the ranges already
    */
-  void write(long from, long to, long size) {
-    changes++;
-    bytes += add(from - from % Limits.BLOCK_BYTES, Convert.wholeBlocks(to));
-    bytes = Math.min(bytes, Convert.wholeBlocks(size));
+  BlockCount beforeWrite(List<Range> ranges, boolean buffered) {
+    List<Range> blocks = ranges.stream().map(Range::blocks).toList();
+    RangeSet asked = new RangeSet();
+    for (Range range : blocks) {
+      (buffered ? doubtful.within(range) : known.gaps(range.narrowedTo(0, vacantFrom)))
+          .forEach(asked::add);
+    }
+    return new BlockCount(blocks, asked.ranges());
+  }
+
+  /** The members have filled the blocks. Returns whether the count has changed. */
+  boolean onFilled(BlockCount count, long size) {
+    long before = bytes;
+    bytes += count.vacantBytes();
+    if (!count.isAnswered()) {
+      bytes = Math.min(bytes, Math.max(before, Convert.wholeBlocks(size)));
+    }
+    makeRoom();
+    count.changed().forEach(doubtful::remove);
+    count.changed().forEach(known::add);
+    return bytes != before;
+  }
+
+  /** The members have freed the blocks. No block from {@code end} on is occupied now. */
+  void onFreed(BlockCount count, long end, long size) {
+    long knownBefore = known.bytes();
+    count.changed().forEach(known::remove);
+    long freed = count.isAnswered() ? count.occupiedBytes() : knownBefore - known.bytes();
+    // A count that was too low must not make a file with data look empty.
+    boolean all = RangeSet.of(count.changed()).gaps(new Range(0, size)).isEmpty();
+    long left = Math.max(bytes - freed, all ? 0 : Math.min(bytes, Limits.BLOCK_BYTES));
+    bytes = Math.min(left, end);
+    makeRoom();
+    if (bytes == 0) {
+      begin(0, 0);
+    }
   }
 
   /** The file was cut, extended, or got holes. */
-  void reshape(long size) {
+  void reshape() {
     changes++;
-    written.clear();
-    bytes = Math.min(bytes, Convert.wholeBlocks(size));
   }
 
   /**
@@ -80,36 +154,14 @@ final class HeldBlocks {
   }
 
   /**
-   * In that state the members had this many bytes of data. Returns whether the estimate has
-   * changed.
+   * In that state the members had this many bytes of data. Returns whether the count has changed.
    */
-  boolean learn(long state, long fromMembers) {
+  boolean learn(long state, long fromMembers, long size) {
     if (state != changes || fromMembers == bytes) {
       return false;
     }
     // Written bytes need not use blocks on the members: a compressing disk stores no zeros.
-    written.clear();
-    bytes = fromMembers;
+    begin(fromMembers, size);
     return true;
-  }
-
-  /** How many bytes of the range were not written before. */
-  private long add(long from, long to) {
-    long start = from;
-    long end = to;
-    long added = to - from;
-    Map.Entry<Long, Long> other = written.floorEntry(to);
-    while (other != null && other.getValue() >= from) {
-      added -= Math.max(0, Math.min(to, other.getValue()) - Math.max(from, other.getKey()));
-      start = Math.min(start, other.getKey());
-      end = Math.max(end, other.getValue());
-      written.remove(other.getKey());
-      other = written.floorEntry(to);
-    }
-    if (written.size() == RANGES_MAX) {
-      written.clear();
-    }
-    written.put(start, end);
-    return added;
   }
 }

@@ -1,12 +1,14 @@
 package io.lockstep.replication.buffer;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.lockstep.core.Range;
 import io.lockstep.core.Token;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.SetAttributes;
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongConsumer;
 
@@ -459,7 +461,7 @@ public final class WriteBuffer {
     try {
       size = newSize;
       receivedSize = newSize;
-      blocks.reshape(newSize);
+      blocks.reshape();
       version++;
       bytesVersion = version;
       times.written(wallTimeNs, version);
@@ -499,6 +501,62 @@ public final class WriteBuffer {
     }
   }
 
+  /** The blocks in the buffer of which only the members know whether they are new. */
+  public long doubtfulBytes() {
+    lock.lock();
+    try {
+      return owned ? blocks.doubtfulBytes() : 0;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The most that a write adds to the blocks of the file. An offset of -1 is its end. */
+  public long addedAtMost(long offset, long length) {
+    lock.lock();
+    try {
+      long at = offset < 0 ? size : offset;
+      Range range = new Range(at, at + length);
+      return owned ? blocks.addedAtMost(range) : range.blocks().length();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** What to ask the members along with a write, which comes from the buffer or bypasses it. */
+  public BlockCount beforeWrite(List<Range> ranges, boolean buffered) {
+    lock.lock();
+    try {
+      return blocks.beforeWrite(ranges, buffered);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The members have filled these blocks. */
+  public void onFilled(BlockCount count) {
+    lock.lock();
+    try {
+      if (blocks.onFilled(count, size)) {
+        version++;
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * The members have freed these blocks, and all from {@code end} on. {@link #reshaped} follows.
+   */
+  public void onFreed(BlockCount count, long end) {
+    lock.lock();
+    try {
+      blocks.onFreed(count, end, size);
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** This update is being sent to the master. */
   public void onReported(RefreshInodes.Update update) {
     lock.lock();
@@ -526,7 +584,7 @@ public final class WriteBuffer {
   public void learnAllocated(long state, long bytes) {
     lock.lock();
     try {
-      if (owned && !sizeLeftToMembers && blocks.learn(state, bytes)) {
+      if (owned && !sizeLeftToMembers && blocks.learn(state, bytes, size)) {
         version++;
       }
     } finally {
@@ -630,7 +688,7 @@ public final class WriteBuffer {
   @GuardedBy("lock")
   private void onWritten(long from, long to, long wallTimeNs) {
     size = Math.max(size, to);
-    blocks.write(from, to, size);
+    blocks.write(new Range(from, to));
     version++;
     bytesVersion = version;
     times.written(wallTimeNs, version);

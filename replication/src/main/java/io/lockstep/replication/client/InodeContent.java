@@ -22,7 +22,6 @@ import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.Losses;
 import io.lockstep.replication.writes.Resize;
 import io.lockstep.replication.writes.SetTimes;
-import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AllocateObject;
 import io.lockstep.wire.message.Attributes;
@@ -180,9 +179,7 @@ final class InodeContent implements FileContent {
     if (!quota.isLimited()) {
       return;
     }
-    long size = file.buffer().size();
-    boolean dense = offset >= 0 && file.buffer().allocated() >= size;
-    long added = dense ? Math.min(length, offset + length - size) : length;
+    long added = file.buffer().addedAtMost(offset, length);
     if (added <= 0) {
       return;
     }
@@ -191,33 +188,18 @@ final class InodeContent implements FileContent {
       addWaitingWrite(waiter, offset, (int) length);
     }
     try {
-      if (!quota.tryTake(Convert.wholeBlocks(added)) && !hasData(offset, length)) {
-        reportSize();
+      if (quota.tryTake(added)) {
+        return;
+      }
+      file.awaitFirstLease();
+      flushBuffer();
+      long vacant = reads.vacantBytes(offset, length);
+      if (vacant > 0 && !quota.tryTakeExactly(vacant)) {
         throw new Outcome(ErrorCode.QUOTA_EXCEEDED, "");
       }
     } finally {
       file.pages().waiters().remove(waiter);
     }
-  }
-
-  private boolean hasData(long offset, long length) throws Outcome {
-    try {
-      return offset >= 0 && seek(offset, true) >= offset + length;
-    } catch (Outcome e) {
-      if (e.code() == ErrorCode.NO_SUCH_DEVICE_OR_ADDRESS) {
-        return false;
-      }
-      throw e;
-    }
-  }
-
-  /** Lets df show why a write was refused, and lets the deletion of this file make room at once. */
-  private void reportSize() throws Outcome {
-    file.awaitFirstLease();
-    flushBuffer();
-    CompletableFuture<Boolean> told = new CompletableFuture<>();
-    session.run(() -> file.tellMaster(told::complete));
-    session.await(told);
   }
 
   private long writeAll(long at, ByteBuffer source, boolean sync, Descriptor.Begun begun)
@@ -435,6 +417,9 @@ final class InodeContent implements FileContent {
             session.onProgress();
           }
         });
+    if (quota.isLimited()) {
+      quota.report(List.of(file));
+    }
   }
 
   @Override

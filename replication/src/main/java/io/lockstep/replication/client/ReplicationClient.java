@@ -126,7 +126,6 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
       Waits waits,
       EagerLockHooks lockSeam) {
     this.session = new MountSession(master, agent, times, options, waits);
-    this.quota = new QuotaBudget(this.session, this::unreportedBytes);
     this.engine =
         new Engine(
             this.session,
@@ -134,6 +133,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
             lockSeam,
             inode -> attributesListener.accept(inode),
             this::onConfigChanged);
+    this.quota = new QuotaBudget(this.session, this::files, engine.writes.closed());
     this.objects = new ObjectReads(this.session, engine.members);
     this.pushes = new LeasePushes(this.session, rides, this::find, this::isOpen);
     this.wholeFiles = new WholeFiles(this.session, engine.members, lockSeam.coherence());
@@ -164,10 +164,12 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   public FileContent open(Attributes attributes) {
     return entries.compute(
             attributes.getInode(),
-            (inode, entry) ->
-                entry == null
-                    ? new Entry(create(inode, attributes.getSet()), 1)
-                    : new Entry(entry.content, entry.users + 1))
+            (inode, entry) -> {
+              quota.onOpened(inode);
+              return entry == null
+                  ? new Entry(create(inode, attributes.getSet()), 1)
+                  : new Entry(entry.content, entry.users + 1);
+            })
         .content;
   }
 
@@ -289,6 +291,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
         (i, entry) -> {
           if (entry.users == 1) {
             entry.content.file().pages().kept().onAllClosed();
+            quota.onClosed(entry.content.file().buffer());
           }
           return new Entry(entry.content, entry.users - 1);
         });
@@ -427,10 +430,9 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
         });
   }
 
-  private long unreportedBytes() {
-    return entries.values().stream()
-        .mapToLong(entry -> entry.content.file().buffer().unreportedBytes())
-        .sum();
+  /** By any thread. Whether the volume has a limit of bytes. */
+  public boolean hasQuota() {
+    return quota.isLimited();
   }
 
   private void onConfigChanged(long set) {

@@ -131,6 +131,15 @@ public final class FileReads {
     return perform(deadlineNs, () -> new Seek(source, offset, hole, deadlineNs));
   }
 
+  /**
+   * How many bytes a write would add to the blocks that the members have. An offset of -1 is the
+   * end of the file.
+   */
+  public long vacantBytes(long offset, long length) throws Outcome {
+    long deadlineNs = session.operationDeadlineNs();
+    return perform(deadlineNs, () -> new CountVacant(source, offset, length, deadlineNs));
+  }
+
   /** Runs an operation under a lease, and once more if that lease was lost meanwhile. */
   private <T> T perform(long deadlineNs, Supplier<LockOp<T>> newOp) throws Outcome {
     while (true) {

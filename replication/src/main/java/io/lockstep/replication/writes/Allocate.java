@@ -1,12 +1,15 @@
 package io.lockstep.replication.writes;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
 import io.lockstep.core.Range;
+import io.lockstep.replication.buffer.BlockCount;
 import io.lockstep.replication.eagerlock.Kind;
 import io.lockstep.replication.eagerlock.LockEffect;
 import io.lockstep.replication.eagerlock.Result;
 import io.lockstep.replication.leases.LockOp;
 import io.lockstep.replication.session.MountSession;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.message.AllocateObject;
 import io.lockstep.wire.message.Request;
@@ -39,9 +42,11 @@ public final class Allocate extends LockOp<Void> {
     long size = file.buffer().size();
     boolean keeps = what.getKeepSize() || what.getPunchHole();
     long sizeAfter = keeps ? size : Math.max(size, what.getOffset() + what.getLength());
+    BlockCount count = BlockCount.of(what.getPunchHole() ? punched(size) : Range.NONE);
     file.cycles()
         .transact(
             start,
+            count,
             context ->
                 Request.newBuilder()
                     .setAllocateObject(what.toBuilder().setContext(context))
@@ -50,6 +55,7 @@ public final class Allocate extends LockOp<Void> {
             done -> {
               if (done.code().isOk()) {
                 file.cycles().wrote(start.cycle(), done);
+                file.buffer().onFreed(count, Long.MAX_VALUE);
                 file.buffer().reshaped(sizeAfter, session.wallTimeNs());
                 result.complete(null);
               } else {
@@ -57,5 +63,13 @@ public final class Allocate extends LockOp<Void> {
               }
               file.lease().finish(this, WriteCycles.result(done));
             });
+  }
+
+  /** The blocks that the hole frees in a file of this size. */
+  private Range punched(long size) {
+    long end = what.getOffset() + what.getLength();
+    return new Range(
+        Convert.wholeBlocks(what.getOffset()),
+        end >= size ? Convert.wholeBlocks(size) : end - end % Limits.BLOCK_BYTES);
   }
 }

@@ -3,6 +3,7 @@ package io.lockstep.replication.writes;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Range;
+import io.lockstep.replication.buffer.BlockCount;
 import io.lockstep.replication.eagerlock.Kind;
 import io.lockstep.replication.eagerlock.LockEffect;
 import io.lockstep.replication.eagerlock.Result;
@@ -13,6 +14,7 @@ import io.lockstep.wire.Payload;
 import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.WriteObject;
+import java.util.List;
 
 /**
  * A write that bypasses the buffer: O_SYNC, O_DIRECT or writeback=off. Its result is the offset at
@@ -58,9 +60,12 @@ public final class DirectWrite extends LockOp<Long> {
     }
     session.counters().add(Counters.Phase.DIRECT_WRITES);
     long doneBefore = file.cycles().durable().done();
+    BlockCount count =
+        file.buffer().beforeWrite(List.of(new Range(at, at + bytes.length)), /* buffered= */ false);
     file.cycles()
         .transact(
             start,
+            count,
             context ->
                 Request.newBuilder()
                     .setWriteObject(
@@ -82,6 +87,7 @@ public final class DirectWrite extends LockOp<Long> {
                 file.cycles().wrote(start.cycle(), done);
               }
               file.buffer().written(at, at + bytes.length, session.wallTimeNs());
+              file.buffer().onFilled(count);
               if (sync && file.buffer().timesNeedMaster()) {
                 file.tellMaster(told -> end(at, told));
               } else {

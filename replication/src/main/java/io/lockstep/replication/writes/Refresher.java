@@ -34,6 +34,7 @@ final class Refresher {
   private record Sent(WriteCycles file, long version, List<Consumer<Boolean>> then) {}
 
   private final MountSession session;
+  private final ClosedInodes closed = new ClosedInodes();
   private final Map<WriteCycles, List<Consumer<Boolean>>> wanted = new LinkedHashMap<>();
 
   /** The files that are in a message, each with what waits for the answer. */
@@ -44,6 +45,11 @@ final class Refresher {
 
   Refresher(MountSession session) {
     this.session = session;
+  }
+
+  /** By any thread. */
+  ClosedInodes closed() {
+    return closed;
   }
 
   /**
@@ -110,6 +116,9 @@ final class Refresher {
         long size = file.rules().reportedSize(buffer.receivedSize(), update.getSize());
         body.addUpdates(update.toBuilder().setSize(size));
         buffer.onReported(update);
+        if (closed.contains(buffer.inode())) {
+          body.addClosed(buffer.inode());
+        }
         batch.add(new Sent(file, size == update.getSize() ? version : 0, then));
       }
     }

@@ -2,11 +2,13 @@ package io.lockstep.replication.writes;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Range;
+import io.lockstep.replication.buffer.BlockCount;
 import io.lockstep.replication.eagerlock.Kind;
 import io.lockstep.replication.eagerlock.LockEffect;
 import io.lockstep.replication.eagerlock.Result;
 import io.lockstep.replication.leases.LockOp;
 import io.lockstep.replication.session.MountSession;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Request;
@@ -39,10 +41,16 @@ public final class Resize extends LockOp<Attributes> {
       file.lease().finish(this, Result.OK);
       return;
     }
+    long end =
+        request.getSize() > file.buffer().size()
+            ? Long.MAX_VALUE
+            : Convert.wholeBlocks(request.getSize());
+    BlockCount cut = BlockCount.of(end == 0 ? Range.NONE : new Range(end, Long.MAX_VALUE));
     // Also if the size stays: it may be that of a truncation which a power cut has undone.
     file.cycles()
         .transact(
             start,
+            cut,
             context ->
                 Request.newBuilder()
                     .setTruncateObject(
@@ -52,6 +60,7 @@ public final class Resize extends LockOp<Attributes> {
             done -> {
               if (done.code().isOk()) {
                 file.cycles().wrote(start.cycle(), done);
+                file.buffer().onFreed(cut, end);
                 file.buffer().reshaped(request.getSize(), session.wallTimeNs());
                 file.finishAtMaster(
                     this,

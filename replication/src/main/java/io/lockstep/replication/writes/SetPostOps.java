@@ -15,6 +15,7 @@ import io.lockstep.wire.message.PreOp;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SyncObjects;
+import io.lockstep.wire.message.SyncObjectsReply;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -163,7 +164,7 @@ final class SetPostOps {
             } else {
               cycles.durable().onOwnSynced(versions.get(i));
             }
-            Long allocated = sync.allocated.get(cycles.file().inode());
+            SyncObjectsReply.Allocated allocated = sync.allocated.get(cycles.file().inode());
             if (allocated != null) {
               cycles.learnAllocated(states.get(i), allocated);
             }
@@ -178,7 +179,7 @@ final class SetPostOps {
   private static final class Sync implements TransactionRunner.Message {
     private final long set;
     private final List<Long> inodes;
-    private final Map<Long, Long> allocated = new HashMap<>();
+    private final Map<Long, SyncObjectsReply.Allocated> allocated = new HashMap<>();
     private final Set<Long> skipped = new HashSet<>();
 
     Sync(long set, List<Long> inodes) {
@@ -204,7 +205,10 @@ final class SetPostOps {
       reply
           .getSyncObjects()
           .getAllocatedList()
-          .forEach(object -> allocated.merge(object.getInode(), object.getBytes(), Math::max));
+          .forEach(
+              object ->
+                  allocated.merge(
+                      object.getInode(), object, (a, b) -> a.getBytes() < b.getBytes() ? b : a));
     }
   }
 

@@ -39,4 +39,9 @@ public record SharedWrites(
                 set, absent -> new FlushSlots(session.options().flushesInFlightMax())),
         listener);
   }
+
+  /** By any thread. */
+  public ClosedInodes closed() {
+    return refresher.closed();
+  }
 }

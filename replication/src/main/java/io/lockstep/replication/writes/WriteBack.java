@@ -2,6 +2,7 @@ package io.lockstep.replication.writes;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Range;
+import io.lockstep.replication.buffer.BlockCount;
 import io.lockstep.replication.buffer.BufferBudget;
 import io.lockstep.replication.buffer.ExtentBatch;
 import io.lockstep.replication.buffer.WriteBuffer;
@@ -370,8 +371,10 @@ public final class WriteBack {
       session.counters().add(Counters.Phase.FLUSHES);
       // Writes that are done later may reach a member after it has synced this one.
       long doneBefore = cycles.durable().done();
+      BlockCount count = buffer.beforeWrite(batch.ranges(), /* buffered= */ true);
       cycles.transact(
           start,
+          count,
           context ->
               Request.newBuilder()
                   .setWriteObject(
@@ -380,15 +383,17 @@ public final class WriteBack {
                           .setDurability(durability))
                   .build(),
           batch.payload(),
-          done -> onDone(start.cycle(), doneBefore, done));
+          done -> onDone(start.cycle(), doneBefore, count, done));
     }
 
-    private void onDone(long cycle, long doneBefore, TransactionEffect.Done done) {
+    private void onDone(
+        long cycle, long doneBefore, BlockCount count, TransactionEffect.Done done) {
       if (!done.code().isOk()) {
         // First, as in drop().
         losses.add(done.code());
       } else {
         maybeTellWhole();
+        buffer.onFilled(count);
       }
       if (done.code().isOk()) {
         if (durability == Durability.RECEIVED) {

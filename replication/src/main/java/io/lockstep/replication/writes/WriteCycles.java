@@ -2,6 +2,7 @@ package io.lockstep.replication.writes;
 
 import io.lockstep.core.SizeRules;
 import io.lockstep.core.Token;
+import io.lockstep.replication.buffer.BlockCount;
 import io.lockstep.replication.buffer.WriteBuffer;
 import io.lockstep.replication.eagerlock.LockEffect;
 import io.lockstep.replication.eagerlock.Result;
@@ -14,7 +15,9 @@ import io.lockstep.replication.transaction.TransactionEffect;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.message.ObjectContext;
+import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SyncObjectsReply;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -40,6 +43,9 @@ final class WriteCycles {
    * was done.
    */
   private final TreeMap<Long, Long> firstEpochs = new TreeMap<>();
+
+  /** How many transactions are under way. */
+  private int underWay;
 
   /** Whether a write has begun since the last post-op was requested. */
   private boolean open;
@@ -100,16 +106,23 @@ final class WriteCycles {
    */
   void transact(
       LockEffect.Start start,
+      BlockCount count,
       Function<ObjectContext, Request> request,
       Payload payload,
       Consumer<TransactionEffect.Done> onDone) {
-
+    underWay++;
     transactions.run(
         file().set(),
         new TransactionRunner.Message() {
           @Override
           public Request request(long epoch, List<Integer> absent) {
-            return request.apply(guarded(context(start.token(), start.cycle(), epoch, absent)));
+            return request.apply(
+                count.ask(guarded(context(start.token(), start.cycle(), epoch, absent))));
+          }
+
+          @Override
+          public void onReply(Reply reply) {
+            count.onReply(reply);
           }
 
           @Override
@@ -118,7 +131,10 @@ final class WriteCycles {
           }
         },
         payload,
-        onDone);
+        done -> {
+          underWay--;
+          onDone.accept(done);
+        });
   }
 
   /** Adds what this mount relies on, so that the members can check it (I15, P5). */
@@ -202,9 +218,11 @@ final class WriteCycles {
    *
    * @param state of the buffer when they were asked
    */
-  void learnAllocated(long state, long bytes) {
-    if (lease.readable() != null) {
-      buffer.learnAllocated(state, bytes);
+  void learnAllocated(long state, SyncObjectsReply.Allocated told) {
+    boolean better = !told.getAtMost() || told.getBytes() < buffer.allocated();
+    // The total may include a change that is under way, and will be counted when it is done.
+    if (better && underWay == 0 && lease.readable() != null) {
+      buffer.learnAllocated(state, told.getBytes());
     }
   }
 }

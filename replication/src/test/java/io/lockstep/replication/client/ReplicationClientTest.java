@@ -62,7 +62,9 @@ class ReplicationClientTest extends ClientCase {
     assertThat(blocks(file)).as("only buffered").isEqualTo(1);
     file.allocate(0, 1 << 20, true, true, false, descriptor);
     write(file, descriptor, 40_000, "more");
-    assertThat(blocks(file)).as("nobody has told what the punch left").isEqualTo(2);
+    assertThat(blocks(file)).as("the punch has freed the block").isEqualTo(1);
+    write(file, descriptor, 80_000, "\0");
+    assertThat(blocks(file)).as("nobody has told that zeros need no block").isEqualTo(2);
     cluster.time.pass(3 * SECOND_NS);
     assertThat(blocks(file)).isEqualTo(1);
     assertThat(cluster.attributes(INODE).getAllocated()).isEqualTo(4096);

@@ -29,6 +29,8 @@ public final class Holes {
 
     int fallocate(int fd, int mode, long offset, long length);
 
+    int ioctl(int fd, long request, byte[] argument);
+
     int close(int fd);
   }
 
@@ -93,12 +95,7 @@ public final class Holes {
     }
   }
 
-  /** The total size of the blocks that hold data. */
-  static long dataBytes(Path path, long size) throws IOException {
-    return dataBytes(path, 0, size);
-  }
-
-  /** The same from {@code offset} on. */
+  /** The total size of the blocks that hold data, from {@code offset} on. */
   static long dataBytes(Path path, long offset, long size) throws IOException {
     LibC libc = size == 0 ? null : calls(path);
     if (libc == null) {
@@ -177,11 +174,11 @@ public final class Holes {
     }
   }
 
-  private static @Nullable LibC calls(Path path) {
+  static @Nullable LibC calls(Path path) {
     return path.getFileSystem() == FileSystems.getDefault() ? Calls.LIBC : null;
   }
 
-  private static int open(LibC libc, Path path) throws IOException {
+  static int open(LibC libc, Path path) throws IOException {
     int fd = libc.open(path.toString(), READ_ONLY | CLOSE_ON_EXEC);
     if (fd < 0) {
       throw new IOException(path + ": error " + errno() + " of open(2)");
@@ -189,8 +186,7 @@ public final class Holes {
     return fd;
   }
 
-  private static long next(LibC libc, int fd, long size, long offset, boolean hole)
-      throws IOException {
+  static long next(LibC libc, int fd, long size, long offset, boolean hole) throws IOException {
     if (offset >= size) {
       return hole ? size : NONE;
     }

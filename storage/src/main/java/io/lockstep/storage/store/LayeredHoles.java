@@ -2,7 +2,6 @@ package io.lockstep.storage.store;
 
 import io.lockstep.core.Limits;
 import io.lockstep.storage.store.BlockMap.Run;
-import io.lockstep.wire.Convert;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -42,21 +41,6 @@ final class LayeredHoles {
       return Math.max(offset, size);
     }
     return at < size ? at : Holes.NONE;
-  }
-
-  /** The total size of the blocks that hold data. */
-  long dataBytes() throws IOException {
-    long bytes = Convert.wholeBlocks(size);
-    int looks = 0;
-    for (Run run : runsFrom(0)) {
-      long at = run.bytes().offset();
-      for (; at < end(run) && looks < LOOKS_MAX; looks++) {
-        long hole = find(run, at, true);
-        at = find(run, hole, false);
-        bytes -= Convert.wholeBlocks(at) - Convert.wholeBlocks(hole);
-      }
-    }
-    return bytes;
   }
 
   private List<Run> runsFrom(long offset) throws IOException {

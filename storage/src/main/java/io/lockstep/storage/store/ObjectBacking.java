@@ -155,17 +155,6 @@ final class ObjectBacking {
     Holes.punch(path, Convert.wholeBlocks(from), end);
   }
 
-  long allocatedBytes() {
-    try {
-      if (map != null) {
-        return new LayeredHoles(map, layers, path, size).dataBytes();
-      }
-      return exists ? Holes.dataBytes(path, size) : 0;
-    } catch (IOException e) {
-      return Convert.wholeBlocks(size);
-    }
-  }
-
   long seek(long offset, boolean hole) throws Outcome {
     try {
       if (map != null) {

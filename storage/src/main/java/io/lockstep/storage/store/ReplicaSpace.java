@@ -89,7 +89,7 @@ public final class ReplicaSpace {
   }
 
   /** 0 if the file is gone. */
-  private static long allocatedBytes(Path file) throws IOException {
+  static long allocatedBytes(Path file) throws IOException {
     byte[] result = new byte[STATX_BYTES];
     try {
       if (Calls.LIBC.statx(AT_FDCWD, file.toString(), 0, STATX_BLOCKS, result) != 0) {

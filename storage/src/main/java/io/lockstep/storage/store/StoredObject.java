@@ -389,7 +389,11 @@ public final class StoredObject {
 
   /** The size of the blocks that hold data; that of all blocks if the disk does not tell. */
   public long allocatedBytes() {
-    return backing.allocatedBytes();
+    return occupied().total().bytes();
+  }
+
+  public OccupiedBlocks occupied() {
+    return new OccupiedBlocks(backing, table.layers());
   }
 
   /** The next data, or hole, from {@code offset} on; {@link Holes#NONE} if no data follows. */

@@ -138,7 +138,7 @@ class LayersTest {
   }
 
   private static long used(Path path) throws IOException {
-    return Holes.dataBytes(path, Files.size(path));
+    return Holes.dataBytes(path, 0, Files.size(path));
   }
 
   private static void assertFilled(StoredObject object, long offset, int value, int length)

@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -14,24 +16,46 @@ import org.junit.jupiter.api.Timeout;
 class QuotaIT extends ClusterCase {
   private static final String LIMITED = "limited";
 
-  @AfterEach
-  void removeVolume() throws Exception {
+  private static final String FUNCTIONS =
+      """
+      refused() { "$@" 2>&1 | grep 'quota exceeded'; }
+      put() { dd if=/dev/urandom bs=64K conv=notrunc "$@"; }
+      kib() { du -k "$1" | cut -f1; }
+      """;
+
+  private static Path mount;
+
+  @BeforeAll
+  static void makeVolume() throws Exception {
+    cluster.createVolume(LIMITED, 3);
+    mount = cluster.mount("mount-limited", LIMITED);
+  }
+
+  @BeforeEach
+  void emptyVolume() throws Exception {
+    run("rm -rf ./*; sync .");
+    assertThat(cluster.ask("volume", "set", LIMITED, "--quota=8MiB", "--max-files=none").exitCode())
+        .isZero();
+  }
+
+  private static void run(String text) throws Exception {
+    script(mount, FUNCTIONS + text);
+  }
+
+  @AfterAll
+  static void removeVolume() throws Exception {
     cluster.stop("mount-limited");
     deleteVolume(LIMITED);
   }
 
   @Test
   void programsStopAtTheLimitsAndDeletingMakesRoom() throws Exception {
-    cluster.createVolume(LIMITED, 3);
-    Path mount = cluster.mount("mount-limited", LIMITED);
+
     assertThat(cluster.ask("volume", "set", LIMITED, "--quota=4MiB", "--max-files=20").out())
         .contains("0 of 20");
 
-    script(
-        mount,
+    run(
         """
-        refused() { "$@" 2>&1 | grep 'quota exceeded'; }
-        put() { dd if=/dev/urandom bs=64K conv=notrunc "$@"; }
         test $(df --output=size -k . | tail -1) = 4096
         put of=sparse seek=1000 count=1
         refused put of=big count=100
@@ -53,5 +77,43 @@ class QuotaIT extends ClusterCase {
     script(mount, "rm big; head -c 2M /dev/zero >next");
     assertThat(cluster.ask("volume", "set", LIMITED, "--quota=none").exitCode()).isZero();
     script(mount, "head -c 5M /dev/zero >>next");
+  }
+
+  @Test
+  void freedSpaceCanBeUsedAtOnce() throws Exception {
+    run(
+        """
+        fits() { put of=new count=96; rm -rf ./*; }
+        put of=old count=96; rm old; fits
+        put of=old count=96; echo >tiny; mv tiny old; fits
+        put of=old count=96; fallocate -p -l 5M old; test $(kib old) = 1024; fits
+        put of=old count=96; : >old; fits
+        put of=old count=96 seek=1000; truncate -s $((1001 << 16)) old; test $(kib old) = 64; fits
+        mkdir old; head -c 6M /dev/zero | split -b 256K - old/; sync old/*; rm -r old; fits
+        { rm old; put count=96 >&3; refused put of=new count=96; } 3>old; fits
+        """);
+  }
+
+  /** The image has more holes than a member counts in a post-op. */
+  @Test
+  void overwritingASparseImageAddsNothing() throws Exception {
+    String overwrite =
+        """
+        python3 -c 'if True:
+          import os
+          image = os.open("image", os.O_RDWR | os.O_CREAT)
+          for block in range(1536):
+            os.pwrite(image, b"x" * 4096, block << 16)
+            assert block % 100 or os.fstat(image).st_blocks <= 1536 * 8'
+        put of=image bs=4K count=1 oflag=direct
+        test $(kib image) = 6144
+        put of=rest count=32
+        refused put of=more count=1
+        test $(df --output=used -k . | tail -1) = 8192
+        rm rest
+        """;
+    run(overwrite + overwrite);
+    assertThat(cluster.ask("snapshot", "create", LIMITED, "image").exitCode()).isZero();
+    run(overwrite);
   }
 }

@@ -1,6 +1,7 @@
 package io.lockstep.metadata.server.sessions;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.catalogue.Delegations;
 import io.lockstep.metadata.catalogue.Quota;
 import io.lockstep.metadata.namespace.Namespace;
@@ -34,16 +35,23 @@ public final class Quotas {
 
   public void onRenewed(long session) {
     of(sessions.volume(session))
-        .map(Quota::room)
+        .map(this::roomOf)
         .filter(QuotaRoom::hasBytes)
         .ifPresent(room -> sessions.pushTo(session, push(room)));
   }
 
   /** Sends new limits to the mounts. Returns the delegations that have to be recalled for them. */
   public List<Delegation> onConfigured(long volume) {
-    of(volume).ifPresent(quota -> sessions.push(volume, push(quota.room())));
+    of(volume).ifPresent(quota -> sessions.push(volume, push(roomOf(quota))));
     List<Delegation> held = ports.read(state -> Delegations.inVolume(state, volume));
     return held == null || allowsDelegations(volume) ? List.of() : held;
+  }
+
+  private QuotaRoom roomOf(Quota quota) {
+    QuotaRoom room = quota.room();
+    return room.toBuilder()
+        .setTakesClosed(room.hasBytes() && ports.level() >= FeatureLevel.THIRD)
+        .build();
   }
 
   private static Push push(QuotaRoom room) {
@@ -52,7 +60,7 @@ public final class Quotas {
 
   public Reply room(long session) {
     return of(sessions.volume(session))
-        .map(quota -> Reply.newBuilder().setQuotaRoom(quota.room()).build())
+        .map(quota -> Reply.newBuilder().setQuotaRoom(roomOf(quota)).build())
         .orElseGet(() -> Replies.failure(ErrorCode.CLOSING, "the master is closed"));
   }
 

@@ -3,6 +3,7 @@ package io.lockstep.storage.server.objects;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.storage.store.OccupiedBlocks;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SyncObjectsReply;
@@ -46,10 +47,14 @@ public final class BatchReply {
   }
 
   /** Must be called before the outcome of the same object. */
-  void noteAllocated(long inode, long bytes) {
+  void noteAllocated(long inode, OccupiedBlocks.Total total) {
     lock.lock();
     try {
-      body.addAllocated(SyncObjectsReply.Allocated.newBuilder().setInode(inode).setBytes(bytes));
+      body.addAllocated(
+          SyncObjectsReply.Allocated.newBuilder()
+              .setInode(inode)
+              .setBytes(total.bytes())
+              .setAtMost(total.atMost()));
     } finally {
       lock.unlock();
     }

@@ -18,6 +18,7 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.ObjectContext;
+import io.lockstep.wire.message.Reply;
 import java.io.IOException;
 import java.util.function.Consumer;
 
@@ -56,6 +57,14 @@ abstract class ChangeOperation extends RequestOperation {
   /** Whether the object's earlier changes should be durable before this one begins. */
   boolean wantsSyncFirst(StoredObject target) throws IOException {
     return false;
+  }
+
+  /**
+   * The answer, with the blocks that are occupied before the change. A write waits for no slow
+   * count.
+   */
+  Reply count(StoredObject target) {
+    return counted(target, context, /* quickly= */ call.payload().sizeBytes() > 0);
   }
 
   /** How durable the change must be before it is answered. */
@@ -200,9 +209,10 @@ abstract class ChangeOperation extends RequestOperation {
     // Earlier changes of this batch may have used up the inodes.
     checkInode(agent);
     take(taken -> {});
+    Reply done = view.mode() == MemberMode.RW ? count(object) : Replies.OK;
     apply(object);
     if (durability() == Durability.RECEIVED) {
-      reply(Replies.OK);
+      reply(done);
       agent.maybeWriteOut(object);
       return;
     }
@@ -211,7 +221,7 @@ abstract class ChangeOperation extends RequestOperation {
         durability() == Durability.DATA_AND_TIMES,
         (code, message) -> {
           if (code.isOk()) {
-            reply(Replies.OK);
+            reply(done);
           } else {
             onFailed(code, message);
           }

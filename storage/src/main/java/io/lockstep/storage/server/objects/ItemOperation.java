@@ -95,7 +95,7 @@ public abstract class ItemOperation extends DiskOperation {
             (code, message) -> {
               if (code.isOk()) {
                 if (request.getAllocated()) {
-                  gather.noteAllocated(inode, object.allocatedBytes());
+                  gather.noteAllocated(inode, object.occupied().total());
                 }
                 done();
               } else {

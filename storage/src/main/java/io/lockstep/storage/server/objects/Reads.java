@@ -83,6 +83,11 @@ public final class Reads {
       @Override
       void answer(DiskAgent agent, StoredObject object) throws Outcome {
         checkRead(request.getOffset(), 0);
+        Reply counted = counted(object, request.getContext(), /* quickly= */ false);
+        if (counted.hasOccupiedBytes()) {
+          reply(counted);
+          return;
+        }
         long found = object.seek(request.getOffset(), request.getHole());
         SeekObjectReply.Builder body = SeekObjectReply.newBuilder();
         if (found >= 0) {

@@ -2,6 +2,7 @@ package io.lockstep.storage.server.objects;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.DiskOperation;
 import io.lockstep.storage.server.disk.Replica;
@@ -11,8 +12,10 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.Responder;
+import io.lockstep.wire.message.ObjectContext;
 import io.lockstep.wire.message.Reply;
 import java.io.IOException;
+import java.util.List;
 
 /**
  * An operation that answers one request and owns the request's payload. Confined to one disk agent
@@ -25,6 +28,8 @@ public abstract class RequestOperation extends DiskOperation {
    * @param deadlineNs after this time, the sender no longer waits for the answer
    */
   public record Call(Replica replica, Payload payload, Responder responder, long deadlineNs) {}
+
+  private static final int COUNTED_MAX = 512;
 
   final Call call;
 
@@ -77,5 +82,19 @@ public abstract class RequestOperation extends DiskOperation {
                 .setMtime(Convert.timestamp(object.modifiedNs()))
                 .setAllocated(object.allocatedBytes()))
         .build();
+  }
+
+  /** OK, with the count of occupied blocks that the request asks for, if there is one. */
+  static Reply counted(StoredObject object, ObjectContext context, boolean quickly) {
+    if (context.getCountedCount() == 0 || context.getCountedCount() > COUNTED_MAX) {
+      return Replies.OK;
+    }
+    List<Range> ranges =
+        context.getCountedList().stream()
+            .map(range -> Range.ALL.narrowedTo(range.getOffset(), range.getEnd()))
+            .toList();
+    Reply.Builder reply = Reply.newBuilder();
+    object.occupied().within(ranges, quickly).ifPresent(reply::setOccupiedBytes);
+    return reply.build();
   }
 }

@@ -1,0 +1,128 @@
+package io.lockstep.storage.store;
+
+import io.lockstep.core.Limits;
+import io.lockstep.core.Range;
+import io.lockstep.core.RangeSet;
+import io.lockstep.wire.Convert;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.function.Consumer;
+
+/**
+ * Counts the blocks of an object that du and the quota see: those with data. Each count does a
+ * bounded amount of work. Confined to the disk agent of the object.
+ */
+public final class OccupiedBlocks {
+  /** For a count of the whole object, which each post-op asks for. */
+  private static final int TOTAL_RANGES_MAX = 1_000;
+
+  /** For a count of the ranges of one change. */
+  private static final int RANGES_MAX = 65_536;
+
+  /**
+   * @param atMost whether the bytes are only an upper bound
+   */
+  public record Total(long bytes, boolean atMost) {}
+
+  private final ObjectBacking backing;
+  private final Layers layers;
+
+  /** Whether the map had more runs than were looked at. */
+  private boolean cutShort;
+
+  OccupiedBlocks(ObjectBacking backing, Layers layers) {
+    this.backing = backing;
+    this.layers = layers;
+  }
+
+  public Total total() {
+    long all = Convert.wholeBlocks(backing.size());
+    try (FileExtents disk = new FileExtents(TOTAL_RANGES_MAX)) {
+      RangeSet found = new RangeSet();
+      for (Map.Entry<Path, RangeSet> file : files(Range.ALL, TOTAL_RANGES_MAX).entrySet()) {
+        disk.seek(file.getKey(), span(file.getValue()), into(found, file.getValue()));
+      }
+      if (cutShort || disk.isExhausted()) {
+        return new Total(Math.min(all, bytesOfFiles()), true);
+      }
+      return new Total(found.bytes(), false);
+    } catch (IOException e) {
+      return new Total(all, true);
+    }
+  }
+
+  /**
+   * At least so many bytes of the ranges are occupied. Empty if the disk does not tell.
+   *
+   * @param quickly whether no answer is better than a slow one
+   */
+  public OptionalLong within(List<Range> ranges, boolean quickly) {
+    try (FileExtents disk = new FileExtents(RANGES_MAX)) {
+      RangeSet found = new RangeSet();
+      for (Range range : ranges) {
+        for (Map.Entry<Path, RangeSet> file : files(range, RANGES_MAX / ranges.size()).entrySet()) {
+          Range span = span(file.getValue());
+          Consumer<Range> add = into(found, file.getValue());
+          if (!disk.tryMap(file.getKey(), span, file.getKey().equals(backing.path()), add)) {
+            if (quickly) {
+              return OptionalLong.empty();
+            }
+            disk.seek(file.getKey(), span, add);
+          }
+        }
+      }
+      return OptionalLong.of(found.bytes());
+    } catch (IOException e) {
+      return OptionalLong.empty();
+    }
+  }
+
+  /** For each file, the blocks of the range that the object reads from it. */
+  private Map<Path, RangeSet> files(Range range, int runsMax) throws IOException {
+    Range blocks = range.narrowedTo(0, Convert.wholeBlocks(backing.size())).blocks();
+    BlockMap map = backing.map();
+    Map<Path, RangeSet> files = new LinkedHashMap<>();
+    if (blocks.isEmpty()) {
+      return files;
+    }
+    if (map == null) {
+      files.put(backing.path(), RangeSet.of(List.of(blocks)));
+      return files;
+    }
+    for (BlockMap.Run run :
+        map.runs(
+            blocks.offset() / Limits.BLOCK_BYTES, blocks.end() / Limits.BLOCK_BYTES, runsMax)) {
+      cutShort = run.bytes().end() < blocks.end();
+      if (run.layer() != BlockMap.HOLE) {
+        Path file =
+            run.layer() == map.head() ? backing.path() : layers.path(map.family(), run.layer());
+        files.computeIfAbsent(file, path -> new RangeSet()).add(run.bytes());
+      }
+    }
+    return files;
+  }
+
+  private static Range span(RangeSet blocks) {
+    return new Range(blocks.ranges().get(0).offset(), blocks.end());
+  }
+
+  private static Consumer<Range> into(RangeSet found, RangeSet wanted) {
+    return extent -> wanted.within(extent).forEach(found::add);
+  }
+
+  /** What the head and all layers of the family take on the disk. */
+  private long bytesOfFiles() throws IOException {
+    long bytes = ReplicaSpace.allocatedBytes(backing.path());
+    BlockMap map = backing.map();
+    if (map != null) {
+      for (long layer : ReplicaDirectory.numbers(layers.directory(map.family()))) {
+        bytes += ReplicaSpace.allocatedBytes(layers.path(map.family(), layer));
+      }
+    }
+    return Convert.wholeBlocks(bytes);
+  }
+}
