@@ -28,6 +28,9 @@ public final class Limits {
   /** The largest file: 2^43 - 4096 bytes, far below the end of a signed offset. */
   public static final long FILE_BYTES_MAX = (1L << 43) - 4096;
 
+  /** The most that one request reserves for fallocate(2). */
+  public static final long RESERVED_AT_ONCE_BYTES_MAX = 256 << 20;
+
   /** Further directories in one request for a delegation. */
   public static final int DELEGATE_ALSO_MAX = 64;
 

@@ -33,4 +33,11 @@ public record Range(long offset, long end) {
         : new Range(
             offset - offset % Limits.BLOCK_BYTES, end + Math.floorMod(-end, Limits.BLOCK_BYTES));
   }
+
+  /** The blocks that a hole of this range frees in a file of this size. */
+  public Range punchedBlocks(long size) {
+    long first = new Range(0, offset).blocks().end;
+    return ALL.narrowedTo(
+        first, end >= size ? new Range(0, size).blocks().end : end - end % Limits.BLOCK_BYTES);
+  }
 }

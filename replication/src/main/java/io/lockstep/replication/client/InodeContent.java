@@ -14,7 +14,6 @@ import io.lockstep.replication.pages.WritesUnderWay;
 import io.lockstep.replication.reads.FileReads;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
-import io.lockstep.replication.writes.Allocate;
 import io.lockstep.replication.writes.BufferedWrite;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.replication.writes.DirectWrite;
@@ -159,7 +158,7 @@ final class InodeContent implements FileContent {
         offset < 0 ? null : file.pages().writes().begin(offset, source.remaining());
     try {
       if (!mapped) {
-        charge(offset, source.remaining(), offset >= 0);
+        charge(offset, source.remaining());
       }
       return writeAll(offset, source, sync, begun);
     } finally {
@@ -173,9 +172,8 @@ final class InodeContent implements FileContent {
    * Takes the blocks that a range adds to the file from the quota, or throws QUOTA_EXCEEDED.
    *
    * @param offset -1 = at the end of the file
-   * @param paged whether the kernel may keep the pages of the range locked meanwhile
    */
-  private void charge(long offset, long length, boolean paged) throws Outcome {
+  private void charge(long offset, int length) throws Outcome {
     if (!quota.isLimited()) {
       return;
     }
@@ -184,22 +182,25 @@ final class InodeContent implements FileContent {
       return;
     }
     Object waiter = new Object();
-    if (paged) {
-      addWaitingWrite(waiter, offset, (int) length);
-    }
+    addWaitingWrite(waiter, offset, length);
     try {
       if (quota.tryTake(added)) {
         return;
       }
-      file.awaitFirstLease();
-      flushBuffer();
-      long vacant = reads.vacantBytes(offset, length);
+      long vacant = vacantBytes(offset, length);
       if (vacant > 0 && !quota.tryTakeExactly(vacant)) {
         throw new Outcome(ErrorCode.QUOTA_EXCEEDED, "");
       }
     } finally {
       file.pages().waiters().remove(waiter);
     }
+  }
+
+  /** How many bytes a write of this range would add to the blocks of the file. */
+  long vacantBytes(long offset, long length) throws Outcome {
+    file.awaitFirstLease();
+    flushBuffer();
+    return reads.vacantBytes(offset, length);
   }
 
   private long writeAll(long at, ByteBuffer source, boolean sync, Descriptor.Begun begun)
@@ -395,31 +396,7 @@ final class InodeContent implements FileContent {
             .setPunchHole(punch)
             .setZeroRange(zero)
             .build();
-    Descriptor.Begun begun = descriptor.begin();
-    if (!punch && !zero) {
-      charge(offset, length, false);
-      perform(new Allocate(file, what, begun));
-      return;
-    }
-    ZeroSteps.run(
-        new Range(offset, offset + length),
-        new ZeroSteps.Target() {
-          @Override
-          public long nextData(long from) throws Outcome {
-            return seek(from, false);
-          }
-
-          @Override
-          public void zero(Range step) throws Outcome {
-            AllocateObject part =
-                what.toBuilder().setOffset(step.offset()).setLength(step.length()).build();
-            perform(new Allocate(file, part, begun));
-            session.onProgress();
-          }
-        });
-    if (quota.isLimited()) {
-      quota.report(List.of(file));
-    }
+    new Allocation(this, quota, what, descriptor.begin()).run();
   }
 
   @Override
@@ -532,7 +509,7 @@ final class InodeContent implements FileContent {
         loss.code(), "writes to inode " + Long.toUnsignedString(inode()) + " were lost");
   }
 
-  private <T> T perform(LockOp<T> op) throws Outcome {
+  <T> T perform(LockOp<T> op) throws Outcome {
     file.awaitFirstLease();
     session.run(() -> file.lease().arrive(op));
     return session.await(op.result);

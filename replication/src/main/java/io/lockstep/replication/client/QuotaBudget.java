@@ -37,6 +37,9 @@ final class QuotaBudget {
   private final AtomicLong leftBytes = new AtomicLong(UNLIMITED);
   private volatile boolean masterTakesClosed;
 
+  /** Granted to calls of fallocate(2) that are under way, and not yet counted in their files. */
+  private final AtomicLong claimedBytes = new AtomicLong();
+
   QuotaBudget(MountSession session, Supplier<List<FileWrites>> files, ClosedInodes closed) {
     this.session = session;
     this.files = files;
@@ -49,7 +52,9 @@ final class QuotaBudget {
   }
 
   private long left(QuotaRoom room) {
-    return room.hasBytes() ? room.getBytes() - sum(WriteBuffer::unreportedBytes) : UNLIMITED;
+    return room.hasBytes()
+        ? room.getBytes() - claimedBytes.get() - sum(WriteBuffer::unreportedBytes)
+        : UNLIMITED;
   }
 
   private long sum(ToLongFunction<WriteBuffer> bytes) {
@@ -92,6 +97,41 @@ final class QuotaBudget {
    * may belong to deleted files, and buffered writes may add nothing.
    */
   boolean tryTakeExactly(long bytes) throws Outcome {
+    QuotaRoom room = exactRoom();
+    onRoom(room);
+    // Blocks that have become doubtful meanwhile do not count: an overwriter always has some.
+    if (left(room) < bytes) {
+      return false;
+    }
+    leftBytes.updateAndGet(left -> left == UNLIMITED ? left : left - bytes);
+    return true;
+  }
+
+  /**
+   * Takes bytes for fallocate(2), from the room that the master sees now. {@link #unclaim} must
+   * follow.
+   */
+  boolean tryClaim(long bytes) throws Outcome {
+    return tryClaim(bytes, ask(ASK).getQuotaRoom()) || tryClaim(bytes, exactRoom());
+  }
+
+  private boolean tryClaim(long bytes, QuotaRoom room) {
+    long claimed;
+    do {
+      claimed = claimedBytes.get();
+      if (left(room) < bytes) {
+        return false;
+      }
+    } while (!claimedBytes.compareAndSet(claimed, claimed + bytes));
+    onRoom(room);
+    return true;
+  }
+
+  void unclaim(long bytes) {
+    claimedBytes.addAndGet(-bytes);
+  }
+
+  private QuotaRoom exactRoom() throws Outcome {
     report(
         files.get().stream()
             .filter(file -> file.buffer().untold() != null || !file.buffer().isEmpty())
@@ -104,14 +144,7 @@ final class QuotaBudget {
               .build());
       closed.onConfirmed(inodes);
     }
-    QuotaRoom room = ask(ASK).getQuotaRoom();
-    onRoom(room);
-    // Blocks that have become doubtful meanwhile do not count: an overwriter always has some.
-    if (left(room) < bytes) {
-      return false;
-    }
-    leftBytes.updateAndGet(left -> left == UNLIMITED ? left : left - bytes);
-    return true;
+    return ask(ASK).getQuotaRoom();
   }
 
   /**

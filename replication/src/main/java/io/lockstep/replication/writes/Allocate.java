@@ -1,7 +1,6 @@
 package io.lockstep.replication.writes;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.Limits;
 import io.lockstep.core.Range;
 import io.lockstep.replication.buffer.BlockCount;
 import io.lockstep.replication.eagerlock.Kind;
@@ -9,7 +8,6 @@ import io.lockstep.replication.eagerlock.LockEffect;
 import io.lockstep.replication.eagerlock.Result;
 import io.lockstep.replication.leases.LockOp;
 import io.lockstep.replication.session.MountSession;
-import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.message.AllocateObject;
 import io.lockstep.wire.message.Request;
@@ -20,6 +18,7 @@ public final class Allocate extends LockOp<Void> {
   private final FileWrites file;
   private final AllocateObject what;
   private final Descriptor.Begun begun;
+  private volatile long reservedBytes = -1;
 
   /**
    * @param what the request, without its context
@@ -42,7 +41,9 @@ public final class Allocate extends LockOp<Void> {
     long size = file.buffer().size();
     boolean keeps = what.getKeepSize() || what.getPunchHole();
     long sizeAfter = keeps ? size : Math.max(size, what.getOffset() + what.getLength());
-    BlockCount count = BlockCount.of(what.getPunchHole() ? punched(size) : Range.NONE);
+    Range range = new Range(what.getOffset(), what.getOffset() + what.getLength());
+    BlockCount count =
+        BlockCount.of(what.getPunchHole() ? range.punchedBlocks(size) : range.blocks());
     file.cycles()
         .transact(
             start,
@@ -55,7 +56,7 @@ public final class Allocate extends LockOp<Void> {
             done -> {
               if (done.code().isOk()) {
                 file.cycles().wrote(start.cycle(), done);
-                file.buffer().onFreed(count, Long.MAX_VALUE);
+                onCounted(count);
                 file.buffer().reshaped(sizeAfter, session.wallTimeNs());
                 result.complete(null);
               } else {
@@ -65,11 +66,20 @@ public final class Allocate extends LockOp<Void> {
             });
   }
 
-  /** The blocks that the hole frees in a file of this size. */
-  private Range punched(long size) {
-    long end = what.getOffset() + what.getLength();
-    return new Range(
-        Convert.wholeBlocks(what.getOffset()),
-        end >= size ? Convert.wholeBlocks(size) : end - end % Limits.BLOCK_BYTES);
+  private void onCounted(BlockCount count) {
+    if (what.getPunchHole()) {
+      file.buffer().onFreed(count, Long.MAX_VALUE);
+    } else if (count.isAnswered()) {
+      file.buffer().onFilled(count);
+      reservedBytes = count.vacantBytes();
+    }
+  }
+
+  /**
+   * By any thread, when it is done. The bytes that it has added to the file's blocks; -1 = the
+   * members do not reserve.
+   */
+  public long reservedBytes() {
+    return reservedBytes;
   }
 }

@@ -36,6 +36,7 @@ public final class DbBatch implements AutoCloseable {
   public void removeMarks(ObjectKey key) {
     rows.delete(DbKeys.ofObject(DbKeys.MARKS, key));
     rows.delete(DbKeys.ofObject(DbKeys.MARKED, key));
+    rows.delete(DbKeys.ofObject(DbKeys.RESERVED, key));
     sync = true;
   }
 

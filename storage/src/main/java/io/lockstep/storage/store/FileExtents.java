@@ -80,6 +80,16 @@ final class FileExtents implements AutoCloseable {
     return true;
   }
 
+  /** Whether FIEMAP finds blocks in the range. lseek(2) takes preallocated ones for a hole. */
+  static boolean hasAny(Holes.LibC libc, int fd, Range range) {
+    byte[] bytes = new byte[HEADER_BYTES + EXTENT_BYTES];
+    ByteBuffer map = ByteBuffer.wrap(bytes).order(ByteOrder.nativeOrder());
+    map.putLong(0, range.offset()).putLong(FM_LENGTH, range.length()).putInt(FM_EXTENT_COUNT, 1);
+    return !range.isEmpty()
+        && libc.ioctl(fd, FS_IOC_FIEMAP, bytes) == 0
+        && map.getInt(FM_MAPPED_EXTENTS) > 0;
+  }
+
   /** Asks with lseek(2), which may look far beyond the range, and on ZFS waits for a sync. */
   void seek(Path file, Range range, Consumer<Range> found) throws IOException {
     Holes.LibC libc = open(file);

@@ -49,6 +49,9 @@ public final class Holes {
   private static final int PUNCH_HOLE = 2;
   private static final int ENXIO = 6;
   private static final int EINVAL = 22;
+  private static final int ENOSPC = 28;
+  private static final int EOPNOTSUPP = 95;
+  private static final int EDQUOT = 122;
 
   private static final Logger LOG = LoggerFactory.getLogger(Holes.class);
 
@@ -132,7 +135,36 @@ public final class Holes {
     }
   }
 
-  /** Whether any of the ranges holds data. */
+  /**
+   * Gives the ranges blocks, if the disk supports that. Changes neither bytes nor size. False if
+   * the disk is full.
+   */
+  static boolean tryPreallocate(Path path, List<Range> ranges) throws IOException {
+    LibC libc = calls(path);
+    if (libc == null) {
+      return true;
+    }
+    int fd = libc.open(path.toString(), READ_WRITE | CLOSE_ON_EXEC);
+    if (fd < 0) {
+      throw new IOException(path + ": error " + errno() + " of open(2)");
+    }
+    try {
+      for (Range range : ranges) {
+        if (libc.fallocate(fd, KEEP_SIZE, range.offset(), range.length()) != 0) {
+          return switch (errno()) {
+            case EOPNOTSUPP -> true;
+            case ENOSPC, EDQUOT -> false;
+            default -> throw new IOException(path + ": error " + errno() + " of fallocate(2)");
+          };
+        }
+      }
+      return true;
+    } finally {
+      libc.close(fd);
+    }
+  }
+
+  /** Whether any of the ranges holds data, or preallocated blocks. */
   static boolean hasData(Path path, List<Range> ranges) throws IOException {
     long size = Files.size(path);
     LibC libc = calls(path);
@@ -143,7 +175,8 @@ public final class Holes {
     try {
       for (Range range : ranges) {
         long data = next(libc, fd, size, range.offset(), false);
-        if (data != NONE && data < range.end()) {
+        if ((data != NONE && data < range.end())
+            || FileExtents.hasAny(libc, fd, range.narrowedTo(0, size))) {
           return true;
         }
       }
@@ -165,7 +198,8 @@ public final class Holes {
       for (Range range : ranges) {
         long end = Math.min(size, range.end());
         long data = next(libc, fd, end, range.offset(), false);
-        if (data != NONE && data < end) {
+        if ((data != NONE && data < end)
+            || FileExtents.hasAny(libc, fd, range.narrowedTo(0, size))) {
           libc.fallocate(fd, KEEP_SIZE | PUNCH_HOLE, range.offset(), end - range.offset());
         }
       }

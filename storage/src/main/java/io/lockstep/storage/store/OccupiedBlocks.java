@@ -13,8 +13,8 @@ import java.util.OptionalLong;
 import java.util.function.Consumer;
 
 /**
- * Counts the blocks of an object that du and the quota see: those with data. Each count does a
- * bounded amount of work. Confined to the disk agent of the object.
+ * Counts the blocks of an object that du and the quota see: those with data, and reserved ones.
+ * Each count does a bounded amount of work. Confined to the disk agent of the object.
  */
 public final class OccupiedBlocks {
   /** For a count of the whole object, which each post-op asks for. */
@@ -30,26 +30,29 @@ public final class OccupiedBlocks {
 
   private final ObjectBacking backing;
   private final Layers layers;
+  private final RangeSet reserved;
 
   /** Whether the map had more runs than were looked at. */
   private boolean cutShort;
 
-  OccupiedBlocks(ObjectBacking backing, Layers layers) {
+  OccupiedBlocks(ObjectBacking backing, Layers layers, RangeSet reserved) {
+    this.reserved = reserved;
     this.backing = backing;
     this.layers = layers;
   }
 
   public Total total() {
-    long all = Convert.wholeBlocks(backing.size());
+    long end = Convert.wholeBlocks(backing.size());
+    long all = end + reserved.bytesWithin(new Range(end, Long.MAX_VALUE));
     try (FileExtents disk = new FileExtents(TOTAL_RANGES_MAX)) {
       RangeSet found = new RangeSet();
       for (Map.Entry<Path, RangeSet> file : files(Range.ALL, TOTAL_RANGES_MAX).entrySet()) {
         disk.seek(file.getKey(), span(file.getValue()), into(found, file.getValue()));
       }
       if (cutShort || disk.isExhausted()) {
-        return new Total(Math.min(all, bytesOfFiles()), true);
+        return new Total(Math.min(all, Math.max(reserved.bytes(), bytesOfFiles())), true);
       }
-      return new Total(found.bytes(), false);
+      return new Total(found.bytes() + reserved.bytes(), false);
     } catch (IOException e) {
       return new Total(all, true);
     }
@@ -64,6 +67,7 @@ public final class OccupiedBlocks {
     try (FileExtents disk = new FileExtents(RANGES_MAX)) {
       RangeSet found = new RangeSet();
       for (Range range : ranges) {
+        reserved.within(range).forEach(found::add);
         for (Map.Entry<Path, RangeSet> file : files(range, RANGES_MAX / ranges.size()).entrySet()) {
           Range span = span(file.getValue());
           Consumer<Range> add = into(found, file.getValue());
@@ -81,8 +85,46 @@ public final class OccupiedBlocks {
     }
   }
 
-  /** For each file, the blocks of the range that the object reads from it. */
+  /** The parts of a range for which no frozen layer has data. */
+  List<Range> unshared(Range range) throws IOException {
+    RangeSet shared = new RangeSet();
+    try (FileExtents disk = new FileExtents(RANGES_MAX)) {
+      for (Map.Entry<Path, RangeSet> file : mapped(range, RANGES_MAX).entrySet()) {
+        if (!file.getKey().equals(backing.path())) {
+          disk.tryMap(
+              file.getKey(),
+              span(file.getValue()),
+              /* unwritten= */ false,
+              into(shared, file.getValue()));
+        }
+      }
+    }
+    return shared.gaps(range);
+  }
+
+  /** How many bytes of the ranges have no blocks in the head, as far as the disk tells. */
+  long missingInHead(List<Range> ranges) throws IOException {
+    RangeSet missing = RangeSet.of(ranges);
+    if (backing.exists()) {
+      try (FileExtents disk = new FileExtents(RANGES_MAX)) {
+        for (Range range : ranges) {
+          disk.tryMap(backing.path(), range, /* unwritten= */ true, missing::remove);
+        }
+      }
+    }
+    return missing.bytes();
+  }
+
+  /** As {@link #mapped}, without the reserved blocks. */
   private Map<Path, RangeSet> files(Range range, int runsMax) throws IOException {
+    Map<Path, RangeSet> files = mapped(range, runsMax);
+    files.values().forEach(blocks -> reserved.within(range).forEach(blocks::remove));
+    files.values().removeIf(blocks -> blocks.count() == 0);
+    return files;
+  }
+
+  /** For each file, the blocks of the range that the object reads from it. */
+  private Map<Path, RangeSet> mapped(Range range, int runsMax) throws IOException {
     Range blocks = range.narrowedTo(0, Convert.wholeBlocks(backing.size())).blocks();
     BlockMap map = backing.map();
     Map<Path, RangeSet> files = new LinkedHashMap<>();

@@ -103,6 +103,11 @@ public final class ReplicaDb implements AutoCloseable {
     return value == null ? null : Checksummed.open(value, "the checksums of object " + key);
   }
 
+  byte @Nullable [] reserved(ObjectKey key) throws IOException, Outcome {
+    byte[] value = get(DbKeys.ofObject(DbKeys.RESERVED, key));
+    return value == null ? null : Checksummed.open(value, "the reservation of object " + key);
+  }
+
   /** A row of a block map, or null. Throws {@link LostLayer} if it is damaged. */
   byte @Nullable [] mapRow(byte[] key) throws IOException {
     byte[] value = get(key);

@@ -33,6 +33,7 @@ public final class StoredObject {
   private final BlockSums sums;
   private final BlockChecks checks;
   private final RepairState repair;
+  private final Reservation reservation;
 
   private ObjectMarks marks;
   private int admitted;
@@ -53,6 +54,7 @@ public final class StoredObject {
     this.repair = new RepairState(residue, table::countTaken);
     BlockMap map = marks.equals(ObjectMarks.NONE) ? null : table.layers().load(key);
     this.backing = new ObjectBacking(key, table.path(key), table.layers(), map, new Events());
+    this.reservation = new Reservation(key, backing, table.layers());
     // A tombstone is durable before its file is deleted, so the file may still exist.
     if (residue || marks.tombstone()) {
       backing.assumeUnsynced();
@@ -313,7 +315,10 @@ public final class StoredObject {
       }
       boolean shrunk = newSize < backing.size();
       open = null;
-      backing.prepareCut(newSize);
+      // A new head would lack the preallocated blocks.
+      if (shrunk && !reservation.hasUnwritten(newSize)) {
+        backing.prepareCut(newSize);
+      }
       if (!backing.exists()) {
         // The bytes are gone, even if the disk has no room for the new file.
         sums.cut(0);
@@ -393,7 +398,11 @@ public final class StoredObject {
   }
 
   public OccupiedBlocks occupied() {
-    return new OccupiedBlocks(backing, table.layers());
+    return reservation.occupied();
+  }
+
+  public Reservation reservation() {
+    return reservation;
   }
 
   /** The next data, or hole, from {@code offset} on; {@link Holes#NONE} if no data follows. */
@@ -522,7 +531,8 @@ public final class StoredObject {
    * be committed before {@link #onSynced}.
    */
   public boolean storeMap(ObjectSync sync, DbBatch batch) throws IOException {
-    return backing.storeMap(sync, batch);
+    boolean reserved = reservation.maybeSync(batch);
+    return backing.storeMap(sync, batch) || reserved;
   }
 
   /** Ends a sync. {@code problem} is its failure, or null. */

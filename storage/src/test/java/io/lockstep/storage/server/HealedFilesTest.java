@@ -2,7 +2,10 @@ package io.lockstep.storage.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
+import io.lockstep.wire.message.AllocateObject;
+import io.lockstep.wire.message.Request;
 import java.util.Arrays;
 import org.junit.jupiter.api.Test;
 
@@ -54,5 +57,33 @@ class HealedFilesTest extends StorageCase {
           .as("only what differs is copied")
           .isLessThan(MIB);
     }
+  }
+
+  @Test
+  void reservationsAreThoseOfTheMembersThatWereThere() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 3).start()) {
+      reserve(cluster, SHRUNK, 3);
+      away(cluster);
+      reserve(cluster, GROWN, 2);
+      cluster.truncateAll(SHRUNK, LEASE, 2, 0);
+      cluster.clearAll(SHRUNK, LEASE, 2);
+      back(cluster);
+      assertThat(cluster.stat(3, SHRUNK).getAllocated()).isZero();
+      assertThat(cluster.stat(3, GROWN).getAllocated()).isEqualTo(MIB);
+    }
+  }
+
+  private static void reserve(TestCluster cluster, long inode, int members) throws Exception {
+    AllocateObject.Builder allocate =
+        AllocateObject.newBuilder()
+            .setContext(cluster.context(inode, LEASE, 1))
+            .setLength(MIB)
+            .setKeepSize(true)
+            .setReserveEnd(MIB);
+    for (int member = 1; member <= members; member++) {
+      assertThat(cluster.call(member, Request.newBuilder().setAllocateObject(allocate)).code())
+          .isEqualTo(ErrorCode.OK);
+    }
+    cluster.clearAll(inode, LEASE, 1);
   }
 }

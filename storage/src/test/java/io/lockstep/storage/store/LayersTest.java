@@ -11,6 +11,7 @@ import io.lockstep.core.Token;
 import io.lockstep.storage.marks.Copy;
 import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.store.MapFormat.Header;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -28,7 +29,10 @@ import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.AnnotatedElementContext;
+import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.io.TempDirFactory;
 
 /** Tests shared blocks on a real disk, which has holes and times, and with RocksDB (I12). */
 class LayersTest {
@@ -71,6 +75,21 @@ class LayersTest {
   void close() {
     table.closeAll();
     db.close();
+  }
+
+  /** The usual directory may be in a tmpfs, which does not tell of preallocated blocks. */
+  static final class OnDisk implements TempDirFactory {
+    @Override
+    public Path createTempDirectory(AnnotatedElementContext element, ExtensionContext extension)
+        throws IOException {
+      return Files.createTempDirectory(Path.of("/var/tmp"), "layers");
+    }
+  }
+
+  private void moveTo(Path other) throws Exception {
+    close();
+    root = other;
+    create();
   }
 
   private StoredObject newObject() throws Exception {
@@ -159,6 +178,49 @@ class LayersTest {
     directories.delete(SET + 1);
     sweep();
     assertThat(used(layer)).isEqualTo(MIB / 2);
+  }
+
+  @Test
+  void snapshotVoidsAReservationAndItsBlocksAreFreedLater(
+      @TempDir(factory = OnDisk.class) Path disk) throws Exception {
+    moveTo(disk);
+    Range reserved = new Range(MIB, 2 * MIB);
+    file.reservation().reserve(reserved);
+    file.truncate(2 * MIB);
+    assertThat(file.reservation().holds(List.of(reserved))).isTrue();
+    StoredObject snapshot = copy();
+    assertThat(file.reservation().holds(List.of(reserved))).isFalse();
+    assertThat(new Reservation(file.key(), file.backing(), layers).occupied().total().bytes())
+        .isEqualTo(2 * MIB);
+    file.reservation().reserve(new Range(0, 2 * MIB));
+    assertThat(ReplicaSpace.allocatedBytes(file.backing().path())).isEqualTo(MIB);
+    write(MIB, 2, MIB);
+    snapshot.deleteFile();
+    sweep();
+    assertThat(ReplicaSpace.allocatedBytes(frozen().get(0))).isEqualTo(MIB);
+    assertFilled(file, 0, 1, MIB);
+  }
+
+  @Test
+  void largeCutKeepsAReservation(@TempDir(factory = OnDisk.class) Path disk) throws Exception {
+    moveTo(disk);
+    freedAtOnce = BLOCK;
+    Range reserved = new Range(MIB, 2 * MIB);
+    file.reservation().reserve(reserved);
+    write(3 * MIB, 2, MIB);
+    sync(file);
+    file.truncate(2 * MIB);
+    assertThat(file.reservation().holds(List.of(reserved))).isTrue();
+  }
+
+  @Test
+  void healKeepsWhatClientsHaveReservedOrReleasedMeanwhile() throws Exception {
+    file.reservation().reserve(new Range(8 * MIB, 9 * MIB));
+    file.reservation().onChangedDuringHeal(7, new Range(0, MIB));
+    file.reservation().onChangedDuringHeal(7, new Range(2 * MIB, 3 * MIB));
+    file.reservation().reserve(new Range(2 * MIB, 3 * MIB));
+    file.reservation().adopt(Regions.of(0, 2 * MIB), 7);
+    assertThat(file.reservation().regions()).isEqualTo(Regions.of(MIB, 3 * MIB));
   }
 
   @Test

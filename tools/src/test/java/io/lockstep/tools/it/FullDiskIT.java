@@ -88,6 +88,7 @@ class FullDiskIT extends ClusterCase {
     for (int i = 0; i < files; i++) {
       isWhole(i);
     }
+
     System.out.println("one disk was full after " + files + " files");
     for (int i = 0; i < files; i++) {
       Files.delete(mountPoint.resolve("file" + i));
@@ -101,6 +102,7 @@ class FullDiskIT extends ClusterCase {
 
   @Test
   void allDisksFullIsTheWritersENOSPCAndDeletesStillWork() throws Exception {
+    script(mountPoint, "fallocate -l 4M reserved; fallocate -l 1G huge 2>&1 | grep 'No space'");
     int files = 0;
     List<Integer> whole = new ArrayList<>();
     while (files - whole.size() < 3 && files < FILES_MAX) {
@@ -113,6 +115,7 @@ class FullDiskIT extends ClusterCase {
     }
     System.out.println("whole files: " + whole);
     assertThat(whole).hasSizeBetween(5, FILES_MAX - 3);
+    script(mountPoint, "dd if=/dev/urandom of=reserved bs=1M count=4 conv=notrunc,fsync");
     for (JsonNode row : cluster.members()) {
       assertThat(row.path("mode").asText()).as("nobody is blamed: " + row).isEqualTo("RW");
     }

@@ -116,4 +116,27 @@ class QuotaIT extends ClusterCase {
     assertThat(cluster.ask("snapshot", "create", LIMITED, "image").exitCode()).isZero();
     run(overwrite);
   }
+
+  @Test
+  void fallocateReservesInTheQuota() throws Exception {
+    run(
+        """
+        refused fallocate -l 1G huge
+        fallocate -l 3M journal
+        touch log zeroed
+        fallocate -n -l 2M log
+        fallocate -z -l 1M zeroed
+        refused fallocate -l 3M third
+        refused put of=rest count=100
+        fallocate -l 3M journal
+        put of=journal count=48
+        put of=log count=16 oflag=append
+        put of=zeroed count=16
+        test "$(kib journal) $(kib log) $(kib rest)" = "3072 2048 2048"
+        truncate -s 1M log
+        fallocate -p -l 1M journal
+        fallocate -l 2M third
+        refused put of=journal count=1
+        """);
+  }
 }

@@ -178,6 +178,11 @@ public final class DiskAgent {
     return tools.data().level() >= FeatureLevel.SECOND;
   }
 
+  /** Whether fallocate(2) reserves blocks. */
+  public boolean reserves() {
+    return tools.data().level() >= FeatureLevel.THIRD;
+  }
+
   public ObjectTable table() {
     return table;
   }

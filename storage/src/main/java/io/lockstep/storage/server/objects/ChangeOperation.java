@@ -4,6 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import io.lockstep.core.SizeRules;
 import io.lockstep.core.Token;
 import io.lockstep.storage.heal.TakenRanges;
@@ -13,6 +14,7 @@ import io.lockstep.storage.marks.WriteContext;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.store.Reservation;
 import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
@@ -47,6 +49,12 @@ abstract class ChangeOperation extends RequestOperation {
 
   /** How many more bytes the change may need on the disk; never negative. */
   abstract long bytesNeeded(StoredObject target);
+
+  /** False if the disk has no room for the change. */
+  boolean tryTakeSpace(DiskAgent agent, StoredObject target) {
+    long needed = bytesNeeded(target);
+    return needed == 0 || agent.space().tryTake(needed, agent.nowNs());
+  }
 
   /** Refuses arguments that are invalid for any object. */
   abstract void checkArguments() throws Outcome;
@@ -162,8 +170,7 @@ abstract class ChangeOperation extends RequestOperation {
       throw new Outcome(ErrorCode.BUSY, "too many files of this member wait for a sync");
     }
     checkInode(agent);
-    long needed = bytesNeeded(object);
-    if (needed > 0 && !agent.space().tryTake(needed, agent.nowNs())) {
+    if (!tryTakeSpace(agent, object)) {
       throw new Outcome(ErrorCode.NO_SPACE, "the disk of this member is full");
     }
     if (view.mode() == MemberMode.WO && agent.table().hasTooMuchTaken()) {
@@ -233,6 +240,14 @@ abstract class ChangeOperation extends RequestOperation {
     if (view.mode() == MemberMode.WO) {
       object.repair().take(view.epoch(), Convert.token(context.getToken()), change);
     }
+  }
+
+  /** The object's reservation, of which these blocks are about to change. */
+  final Reservation reservation(Range changed) {
+    if (view.mode() == MemberMode.WO) {
+      object.reservation().onChangedDuringHeal(view.epoch(), changed);
+    }
+    return object.reservation();
   }
 
   static void checkRange(long offset, long length) throws Outcome {

@@ -1,13 +1,14 @@
 package io.lockstep.storage.server.objects;
 
-import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.server.DaemonCounters;
+import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.DiskOperation;
 import io.lockstep.storage.server.objects.RequestOperation.Call;
 import io.lockstep.storage.store.StoredObject;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.WrittenRanges;
 import io.lockstep.wire.message.AllocateObject;
 import io.lockstep.wire.message.Durability;
@@ -41,6 +42,11 @@ public final class Changes {
       @Override
       long bytesNeeded(StoredObject target) {
         return length;
+      }
+
+      @Override
+      boolean tryTakeSpace(DiskAgent agent, StoredObject target) {
+        return super.tryTakeSpace(agent, target) || target.reservation().holds(ranges);
       }
 
       @Override
@@ -142,66 +148,18 @@ public final class Changes {
       void apply(StoredObject target) throws Outcome {
         take(taken -> taken.truncate(request.getSize()));
         target.truncate(request.getSize());
+        // By the writer's size: this copy has another one if it heals, or if the request is
+        // repeated.
+        if (!request.getContext().hasSize()
+            || request.getSize() <= request.getContext().getSize()) {
+          Range cut = new Range(Convert.wholeBlocks(request.getSize()), Long.MAX_VALUE);
+          reservation(cut).release(cut);
+        }
       }
     };
   }
 
-  /**
-   * fallocate. Reserves no blocks: a later write can still find the disk full. In a zeroed range,
-   * it writes zeros where the bytes are not zero. The blocks of a punched range are returned to the
-   * disk.
-   */
   public static DiskOperation allocate(Call call, AllocateObject request) {
-    return new ChangeOperation(call, request.getContext()) {
-      private final boolean zeroes = request.getPunchHole() || request.getZeroRange();
-      private final boolean extend = !request.getKeepSize() && !request.getPunchHole();
-
-      @Override
-      boolean touchesData() {
-        return true;
-      }
-
-      @Override
-      long bytesNeeded(StoredObject target) {
-        long end = request.getOffset() + request.getLength();
-        return request.getPunchHole() ? 0 : Math.max(0, end - target.sizeBytes());
-      }
-
-      @Override
-      void checkArguments() throws Outcome {
-        checkRange(request.getOffset(), request.getLength());
-        if (request.getLength() == 0) {
-          throw new Outcome(ErrorCode.INVALID_ARGUMENT, "nothing to allocate");
-        }
-      }
-
-      @Override
-      Regions changedBytes(StoredObject target) {
-        return zeroes
-            ? Regions.of(request.getOffset(), request.getOffset() + request.getLength())
-            : Regions.NONE;
-      }
-
-      @Override
-      void apply(StoredObject target) throws Outcome {
-        long end = request.getOffset() + request.getLength();
-        if (zeroes) {
-          take(taken -> taken.zero(request.getOffset(), end));
-        }
-        if (request.getPunchHole()) {
-          target.punch(request.getOffset(), end);
-        } else if (zeroes) {
-          target.zero(request.getOffset(), end);
-        }
-        if (extend) {
-          take(taken -> taken.extend(end));
-        }
-        if (extend && end > target.sizeBytes()) {
-          target.truncate(end);
-        } else if (!target.exists()) {
-          target.truncate(0);
-        }
-      }
-    };
+    return new AllocateChange(call, request);
   }
 }

@@ -157,6 +157,10 @@ public final class Reads {
         ObjectState.Builder state =
             reply.getObjectStateBuilder().setStamp(object.repair().stamp(agent.nowNs()));
         state.setDiskFull(request.getSettling() && agent.space().isFull(agent.nowNs()));
+        Regions reserved = object.reservation().regions();
+        if (!reserved.isEmpty()) {
+          state.setReservedRegions(ByteString.copyFrom(reserved.encode()));
+        }
         if (agent.marksRegions()) {
           MarkedRegions regions = object.marks().regions();
           state

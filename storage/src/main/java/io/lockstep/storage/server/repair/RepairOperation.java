@@ -21,6 +21,7 @@ import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.LongConsumer;
@@ -250,7 +251,10 @@ abstract class RepairOperation extends DiskOperation {
             urgent
                 ? agent.space().tryTakeUrgently(bytes.sizeBytes(), agent.nowNs())
                 : agent.space().tryTake(bytes.sizeBytes(), agent.nowNs());
-        if (!fits) {
+        if (!fits
+            && !object()
+                .reservation()
+                .holds(List.of(new Range(offset, offset + bytes.sizeBytes())))) {
           throw new Outcome(ErrorCode.NO_SPACE, "the disk of this member is full");
         }
         long end = offset + bytes.sizeBytes();
@@ -280,19 +284,6 @@ abstract class RepairOperation extends DiskOperation {
       rest -= count;
     }
     return all;
-  }
-
-  static DiskOperation sync(Owner owner, long inode, Listener listener) {
-    return new RepairOperation(owner, inode, listener) {
-      @Override
-      boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
-        checkOwner();
-        // Settling is repeated if another member fails. A heal is repeated for a new mark.
-        object().repair().advanceTo(owner.settling() ? Long.MAX_VALUE : 0);
-        sync(agent);
-        return false;
-      }
-    };
   }
 
   /**

@@ -35,6 +35,7 @@ import io.lockstep.wire.message.SyncObjects;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -90,6 +91,9 @@ final class RepairSteps {
   /** By inode: the task of its last try, if the local copy has failed a step of it. */
   private final Map<Long, Long> badCopies = new HashMap<>();
 
+  /** By inode: what fallocate(2) has reserved at the source, if anything. */
+  private final Map<Long, Regions> reserved = new HashMap<>();
+
   /**
    * @param seal the token of a settling, or null for a heal
    */
@@ -136,8 +140,10 @@ final class RepairSteps {
     } else if (effect instanceof HealEffect.Copy copy) {
       copy(copy);
     } else if (effect instanceof HealEffect.SyncLocal sync) {
+      Regions regions = Objects.requireNonNullElse(reserved.remove(sync.inode()), Regions.NONE);
       submit(
-          sync.inode(), RepairOperation.sync(owner(sync.task()), sync.inode(), done(sync.task())));
+          sync.inode(),
+          new RepairSync(owner(sync.task()), sync.inode(), regions, done(sync.task())));
     } else if (effect instanceof HealEffect.ClearPendingAt clear) {
       clearPending(clear);
     } else if (effect instanceof HealEffect.Finish finish) {
@@ -257,6 +263,7 @@ final class RepairSteps {
                 StatObject.newBuilder().setSet(sourceSet).setInode(source.inode(effect.inode()))),
         reply -> {
           ObjectState state = reply.getObjectState();
+          noteReserved(effect.inode(), state.getReservedRegions());
           machine.onStat(
               effect.task(),
               answered(reply, reply.hasObjectState()),
@@ -271,6 +278,16 @@ final class RepairSteps {
                   state.getStamp(),
                   takenOver(state)));
         });
+  }
+
+  /** A copy for a snapshot or a clone reserves nothing. */
+  private void noteReserved(long inode, ByteString encoded) {
+    Regions regions = encoded.isEmpty() || copiesOther(inode) ? Regions.NONE : regions(encoded);
+    if (regions.isEmpty() || regions.next(Limits.FILE_BYTES_MAX) != null) {
+      reserved.remove(inode);
+    } else {
+      reserved.put(inode, regions);
+    }
   }
 
   static @Nullable DirtyMark dirty(ObjectState object) {

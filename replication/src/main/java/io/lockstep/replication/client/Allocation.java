@@ -1,0 +1,91 @@
+package io.lockstep.replication.client;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
+import io.lockstep.replication.writes.Allocate;
+import io.lockstep.replication.writes.Descriptor;
+import io.lockstep.wire.message.AllocateObject;
+import java.util.List;
+
+/**
+ * One call of fallocate(2): takes its blocks from the quota, and has the members execute it in
+ * steps. As on a local disk, a failure may leave a part done. Confined to the caller's thread.
+ */
+final class Allocation implements ZeroSteps.Target {
+  private final InodeContent content;
+  private final QuotaBudget quota;
+  private final AllocateObject what;
+  private final Descriptor.Begun begun;
+  private long claimedBytes;
+
+  Allocation(InodeContent content, QuotaBudget quota, AllocateObject what, Descriptor.Begun begun) {
+    this.content = content;
+    this.quota = quota;
+    this.what = what;
+    this.begun = begun;
+  }
+
+  void run() throws Outcome {
+    Range range = new Range(what.getOffset(), what.getOffset() + what.getLength());
+    if (quota.isLimited() && !what.getPunchHole()) {
+      claimedBytes = content.vacantBytes(range.offset(), range.length());
+      if (claimedBytes > 0 && !quota.tryClaim(claimedBytes)) {
+        throw new Outcome(ErrorCode.QUOTA_EXCEEDED, "");
+      }
+    }
+    try {
+      if (what.getPunchHole() || what.getZeroRange()) {
+        ZeroSteps.run(range, this);
+      }
+      // Zeroing reserves, too, but skips the holes of a long range.
+      if (!what.getPunchHole() && (!what.getZeroRange() || range.length() > ZeroSteps.STEP_BYTES)) {
+        reserve(range);
+      }
+    } finally {
+      quota.unclaim(claimedBytes);
+    }
+    if (quota.isLimited()) {
+      quota.report(List.of(content.file()));
+    }
+  }
+
+  private void reserve(Range range) throws Outcome {
+    AllocateObject.Builder plain = what.toBuilder().setZeroRange(false);
+    for (long at = range.offset(); at < range.end(); at += Limits.RESERVED_AT_ONCE_BYTES_MAX) {
+      Range step = range.narrowedTo(at, at + Limits.RESERVED_AT_ONCE_BYTES_MAX);
+      boolean reserved =
+          execute(plain.setReserveEnd(at == range.offset() ? range.end() : step.end()), step);
+      if (!reserved && step.end() < range.end()) {
+        execute(plain.clearReserveEnd(), range);
+        return;
+      }
+    }
+  }
+
+  @Override
+  public long nextData(long offset) throws Outcome {
+    return content.seek(offset, false);
+  }
+
+  @Override
+  public void zero(Range step) throws Outcome {
+    execute(what.toBuilder().setReserveEnd(what.getPunchHole() ? 0 : step.end()), step);
+  }
+
+  /** Returns whether the members have reserved the range. Below feature level 3, they do not. */
+  private boolean execute(AllocateObject.Builder request, Range step) throws Outcome {
+    Allocate allocate =
+        new Allocate(
+            content.file(),
+            request.setOffset(step.offset()).setLength(step.length()).build(),
+            begun);
+    content.perform(allocate);
+    long counted = Math.max(0, Math.min(claimedBytes, allocate.reservedBytes()));
+    claimedBytes -= counted;
+    quota.unclaim(counted);
+    content.file().shared().session().onProgress();
+    return allocate.reservedBytes() >= 0;
+  }
+}

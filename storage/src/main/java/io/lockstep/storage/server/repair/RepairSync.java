@@ -1,0 +1,71 @@
+package io.lockstep.storage.server.repair;
+
+import io.lockstep.core.Limits;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
+import io.lockstep.storage.marks.Regions;
+import io.lockstep.storage.server.disk.DiskAgent;
+import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.store.Reservation;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The step of a repair after the bytes are copied: reserves what fallocate(2) has reserved at the
+ * source, and makes the copy durable. If the disk has no room for that, the repair goes on, because
+ * a copy without its reservation is better than none. Confined to one disk agent once it is
+ * submitted.
+ */
+final class RepairSync extends RepairOperation {
+  private static final Logger LOG = LoggerFactory.getLogger(RepairSync.class);
+
+  private final Regions reserved;
+
+  /** The reserved blocks before this offset are preallocated. */
+  private long offset;
+
+  RepairSync(Owner owner, long inode, Regions reserved, Listener listener) {
+    super(owner, inode, listener);
+    this.reserved = reserved;
+  }
+
+  @Override
+  boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
+    checkOwner();
+    if (agent.reserves() && tryReserveMore(agent)) {
+      agent.resume(this);
+      return false;
+    }
+    // Settling is repeated if another member fails. A heal is repeated for a new mark.
+    object().repair().advanceTo(owner.settling() ? Long.MAX_VALUE : 0);
+    sync(agent);
+    return false;
+  }
+
+  private boolean tryReserveMore(DiskAgent agent) throws Outcome {
+    if (object().marks().tombstone()) {
+      return false;
+    }
+    Reservation reservation = object().reservation();
+    if (offset == 0) {
+      reservation.adopt(reserved, owner.settling() ? 0 : owner.epoch());
+    }
+    Range next = reservation.regions().next(offset);
+    if (next == null) {
+      return false;
+    }
+    long from = Math.max(offset, next.offset());
+    Range step = next.narrowedTo(from, from + Limits.RESERVED_AT_ONCE_BYTES_MAX);
+    offset = step.end();
+    long needed = reservation.bytesNeeded(step);
+    boolean held =
+        needed == 0
+            || (needed <= agent.space().availableBytes(agent.nowNs())
+                && agent.space().tryTake(needed, agent.nowNs())
+                && reservation.tryPreallocate(step));
+    if (!held) {
+      LOG.warn("object {}: the disk has no room for what fallocate has reserved", object().key());
+    }
+    return held;
+  }
+}
