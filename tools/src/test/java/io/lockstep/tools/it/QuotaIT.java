@@ -36,6 +36,9 @@ class QuotaIT extends ClusterCase {
     run("rm -rf ./*; sync .");
     assertThat(cluster.ask("volume", "set", LIMITED, "--quota=8MiB", "--max-files=none").exitCode())
         .isZero();
+    // A file that was deleted without a quota may count until the master has collected it.
+    cluster.eventually(
+        "the volume is empty", 30, () -> script(mount, "df --output=used . | tail -1").equals("0"));
   }
 
   private static void run(String text) throws Exception {
