@@ -198,4 +198,26 @@ class RegionMutantsTest {
           image.pass(3);
         });
   }
+
+  /** The source of a heal loses writes with its power, and still counts as in step. */
+  @Test
+  void healingFromASourceThatHasRestartedIsCaught() {
+    HealRules mutant =
+        new HealRules() {
+          @Override
+          public boolean withholdsResidue() {
+            return false;
+          }
+        };
+    assertCaught(
+        Variants.production().with(mutant),
+        image -> {
+          image.storage(3).kill(false);
+          writeUnsynced(image);
+          StorageNode source = image.storage(1 + (int) (image.inode() % 2));
+          source.kill(true);
+          source.start();
+          image.storage(3).start();
+        });
+  }
 }

@@ -130,6 +130,13 @@ public class HealRules {
     return true;
   }
 
+  /**
+   * P3: whether a new run that is not in step refuses to be the source of an object that was dirty.
+   */
+  public boolean withholdsResidue() {
+    return true;
+  }
+
   /** Whether a repair goes on where the last try stopped. */
   public boolean keepsPosition() {
     return true;

@@ -98,10 +98,7 @@ public final class Reads {
     };
   }
 
-  /**
-   * Reads bytes for heal and settling, and says whether they are dirty. A member in any mode
-   * answers.
-   */
+  /** Reads bytes for heal and settling, and says whether they are dirty. */
   public static DiskOperation pull(Call call, PullObject request) {
     return new RequestOperation(call) {
       @Override
@@ -113,6 +110,7 @@ public final class Reads {
           reply(Replies.OK, Payload.of(object.audit().uncheckedBlock(request.getOffset())));
           return false;
         }
+        checkSource(agent, object);
         Regions pulled = Regions.of(request.getOffset(), request.getOffset() + request.getLength());
         boolean unsettled = !pulled.narrowedTo(object.marks().regions().unsettled()).isEmpty();
         ObjectState.Builder state = Replica.state(unsettled ? object.marks().dirty() : null);
@@ -134,6 +132,7 @@ public final class Reads {
       @Override
       public boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
         StoredObject object = object(agent, request.getInode());
+        checkSource(agent, object);
         if (request.getSettling() && replica().misses(object)) {
           reply(state(object));
           return false;
@@ -183,6 +182,7 @@ public final class Reads {
               ErrorCode.BAD_REQUEST, "offset " + request.getOffset() + " is in a block");
         }
         StoredObject object = object(agent, request.getInode());
+        checkSource(agent, object);
         int blocks = Math.max(0, Math.min(request.getBlocks(), HASH_BLOCKS_MAX));
         object.refresh();
         BlockHashes hashes =

@@ -1,6 +1,7 @@
 package io.lockstep.storage.server.objects;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.storage.server.disk.DiskAgent;
@@ -12,6 +13,7 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.Responder;
+import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.ObjectContext;
 import io.lockstep.wire.message.Reply;
 import java.io.IOException;
@@ -43,6 +45,22 @@ public abstract class RequestOperation extends DiskOperation {
 
   public final StoredObject object(DiskAgent agent, long inode) throws IOException, Outcome {
     return agent.table().object(new ObjectKey(call.replica().set, inode));
+  }
+
+  /**
+   * Refuses another member a copy that may have lost writes with the last run (P3). That member may
+   * not know of the restart yet. A closed set has no better copies.
+   */
+  final void checkSource(DiskAgent agent, StoredObject object) throws Outcome {
+    Replica.View view = replica().view();
+    boolean suspect =
+        object.repair().hasResidue() && view.config().open() && view.mode() != MemberMode.RW;
+    if (suspect
+        && call.responder().peer().role() == Role.STORAGE
+        && agent.healRules().withholdsResidue()) {
+      throw new Outcome(
+          ErrorCode.BUSY, "object " + object.key() + " is not healed since the last start");
+    }
   }
 
   /** Refuses a request that was queued until its sender gave up. The sender has sent it again. */
