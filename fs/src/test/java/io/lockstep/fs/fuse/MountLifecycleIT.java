@@ -25,6 +25,17 @@ import org.junit.jupiter.api.Timeout;
 /** How mounts begin and end. */
 @Timeout(120)
 class MountLifecycleIT {
+  /** Each search for data makes the mount drop the pages of a file that may be mapped. */
+  private static final String SEEKER =
+      """
+      import os, sys, time
+      fd = os.open(sys.argv[1], os.O_RDWR)
+      print(flush=True)
+      while True:
+          os.lseek(fd, 0, os.SEEK_DATA)
+          time.sleep(0.1)
+      """;
+
   private static final String LOG_LINE = "\\d\\d:\\d\\d:\\d\\d\\.\\d{3} .*";
 
   private static final String CONNECTIONS = "/sys/fs/fuse/connections";
@@ -285,7 +296,8 @@ class MountLifecycleIT {
       int fd = Posix.open(file.toString(), Posix.O_RDWR | Posix.O_CREAT | Posix.O_DIRECT);
       Posix.pwrite(fd, Arrays.copyOf("gate".getBytes(US_ASCII), 4096), 0);
       Posix.C.close(fd);
-      int log = Posix.open(file.toString(), Posix.O_WRONLY | Posix.O_APPEND);
+      Process seeker = new ProcessBuilder("python3", "-c", SEEKER, file.toString()).start();
+      assertThat(seeker.getInputStream().read()).as("the seeker has opened the file").isPositive();
       Process reader =
           new ProcessBuilder("cat", file.toString())
               .redirectOutput(ProcessBuilder.Redirect.DISCARD)
@@ -293,20 +305,14 @@ class MountLifecycleIT {
       try {
         Awaitility.await("a page is dropped while it is read, else INCONCLUSIVE")
             .atMost(20, TimeUnit.SECONDS)
-            .until(
-                () -> {
-                  // What the kernel keeps of a file that was appended to is dropped.
-                  Posix.append(log, new byte[4096]);
-                  return process.isStuck("fuse-invalidate");
-                });
-        // Nothing of this process is open there when the other one is killed.
-        Posix.check("close", Posix.C.close(log));
+            .until(() -> process.isStuck("fuse-invalidate"));
         process.signal(SIGKILL);
         boolean ends = reader.waitFor(seconds, TimeUnit.SECONDS);
         assertThat(ends && reader.exitValue() == 0).as("the reader got no error").isFalse();
         return ends;
       } finally {
         FuseSystem.abort(connection);
+        seeker.destroyForcibly().waitFor(10, TimeUnit.SECONDS);
       }
     } finally {
       if (shown) {

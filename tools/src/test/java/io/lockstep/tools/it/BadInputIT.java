@@ -182,8 +182,7 @@ class BadInputIT extends ClusterCase {
   void machineWithoutFusermountIsRefused() throws Exception {
     refused(
         withoutFuse(
-            "for f in /usr/bin/fusermount3 /usr/bin/fusermount; do mount --bind /dev/null"
-                + " $(readlink -f $f); done",
+            "for f in /usr/bin/fusermount*; do mount --bind /dev/null" + " $(readlink -f $f); done",
             newDirectory("point")),
         1,
         "fusermount");
