@@ -192,6 +192,8 @@ final class AimedFaults implements SimNetwork.Stalls {
       case LATE_AT_NEXT_MASTER -> {
         long endNs = planMastersDown(0, betweenNs(10, 13)) + betweenNs(0.5, 3);
         hold = new Hold(Set.of(hit.kind()), time.nowNs() + endNs, time.nowNs() + endNs, false);
+        // Its next report would mend the size.
+        faults.later(endNs + FAN_OUT_NS, () -> faults.killMount(mount));
         yield endNs;
       }
       case NEVER_DURABLE -> {

@@ -59,6 +59,7 @@ class LincheckTest {
           "replication.reads.ChunkCache",
           "replication.buffer.WriteBuffer",
           "replication.pages.WritesUnderWay",
+          "replication.writes.ClosedInodes",
           "storage.server.objects.BatchReply",
           "storage.store.BufferPool",
           "storage.store.Loans",

@@ -4,8 +4,10 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.replication.leases.LockOp;
 import io.lockstep.replication.writes.Allocate;
 import io.lockstep.replication.writes.Descriptor;
+import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.wire.message.AllocateObject;
 import java.util.List;
 
@@ -14,13 +16,24 @@ import java.util.List;
  * steps. As on a local disk, a failure may leave a part done. Confined to the caller's thread.
  */
 final class Allocation implements ZeroSteps.Target {
-  private final InodeContent content;
+  /** The file, with calls that block until they are done. */
+  interface Content {
+    FileWrites file();
+
+    long vacantBytes(long offset, long length) throws Outcome;
+
+    long seek(long offset, boolean hole) throws Outcome;
+
+    <T> T perform(LockOp<T> op) throws Outcome;
+  }
+
+  private final Content content;
   private final QuotaBudget quota;
   private final AllocateObject what;
   private final Descriptor.Begun begun;
   private long claimedBytes;
 
-  Allocation(InodeContent content, QuotaBudget quota, AllocateObject what, Descriptor.Begun begun) {
+  Allocation(Content content, QuotaBudget quota, AllocateObject what, Descriptor.Begun begun) {
     this.content = content;
     this.quota = quota;
     this.what = what;

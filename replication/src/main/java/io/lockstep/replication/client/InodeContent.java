@@ -40,7 +40,7 @@ import java.util.function.Function;
  * buffer run on the caller's thread, and {@link FileReads} reads. Everything else runs on the
  * agent, with private copies, because the caller may give up while it runs. Immutable.
  */
-final class InodeContent implements FileContent {
+final class InodeContent implements FileContent, Allocation.Content {
   private static final int NANOS = 1_000_000_000;
   private static final int SYNC_TRIES_MAX = 100;
 
@@ -66,7 +66,8 @@ final class InodeContent implements FileContent {
     this.onClose = onClose;
   }
 
-  FileWrites file() {
+  @Override
+  public FileWrites file() {
     return file;
   }
 
@@ -197,7 +198,8 @@ final class InodeContent implements FileContent {
   }
 
   /** How many bytes a write of this range would add to the blocks of the file. */
-  long vacantBytes(long offset, long length) throws Outcome {
+  @Override
+  public long vacantBytes(long offset, long length) throws Outcome {
     file.awaitFirstLease();
     flushBuffer();
     return reads.vacantBytes(offset, length);
@@ -509,7 +511,8 @@ final class InodeContent implements FileContent {
         loss.code(), "writes to inode " + Long.toUnsignedString(inode()) + " were lost");
   }
 
-  <T> T perform(LockOp<T> op) throws Outcome {
+  @Override
+  public <T> T perform(LockOp<T> op) throws Outcome {
     file.awaitFirstLease();
     session.run(() -> file.lease().arrive(op));
     return session.await(op.result);

@@ -16,7 +16,7 @@ import java.util.List;
  * 'O' u64 set  u64 inode                           marks (MarksFormat)
  * 'M' u64 set  u64 inode                           there are marks: the index of 'O'
  * 'S' u64 set  u64 inode  u32 layer  u32 group     checksums (BlockSums)
- * 'A' u64 set  u64 inode                           what fallocate has reserved (Reservation); level 3
+ * 'A' u64 set  u64 inode                           what fallocate has reserved (ReservedSpace); level 3
  * 'L' u64 set  u64 inode                           header of a block map (MapFormat)
  * 'B' u64 set  u64 inode  u32 group                group of a block map (MapFormat)
  * 'F' u64 set  u64 family  u64 inode               the object is in the family: the index of 'L'

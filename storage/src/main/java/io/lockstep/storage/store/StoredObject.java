@@ -33,7 +33,7 @@ public final class StoredObject {
   private final BlockSums sums;
   private final BlockChecks checks;
   private final RepairState repair;
-  private final Reservation reservation;
+  private final ReservedSpace reservation;
 
   private ObjectMarks marks;
   private int admitted;
@@ -54,7 +54,7 @@ public final class StoredObject {
     this.repair = new RepairState(residue, table::countTaken);
     BlockMap map = marks.equals(ObjectMarks.NONE) ? null : table.layers().load(key);
     this.backing = new ObjectBacking(key, table.path(key), table.layers(), map, new Events());
-    this.reservation = new Reservation(key, backing, table.layers());
+    this.reservation = new ReservedSpace(key, backing, table.layers());
     // A tombstone is durable before its file is deleted, so the file may still exist.
     if (residue || marks.tombstone()) {
       backing.assumeUnsynced();
@@ -401,7 +401,7 @@ public final class StoredObject {
     return reservation.occupied();
   }
 
-  public Reservation reservation() {
+  public ReservedSpace reservation() {
     return reservation;
   }
 

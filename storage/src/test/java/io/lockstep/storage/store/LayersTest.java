@@ -190,7 +190,7 @@ class LayersTest {
     assertThat(file.reservation().holds(List.of(reserved))).isTrue();
     StoredObject snapshot = copy();
     assertThat(file.reservation().holds(List.of(reserved))).isFalse();
-    assertThat(new Reservation(file.key(), file.backing(), layers).occupied().total().bytes())
+    assertThat(new ReservedSpace(file.key(), file.backing(), layers).occupied().total().bytes())
         .isEqualTo(2 * MIB);
     file.reservation().reserve(new Range(0, 2 * MIB));
     assertThat(ReplicaSpace.allocatedBytes(file.backing().path())).isEqualTo(MIB);

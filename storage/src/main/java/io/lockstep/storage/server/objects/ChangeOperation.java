@@ -14,7 +14,7 @@ import io.lockstep.storage.marks.WriteContext;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.store.DbBatch;
-import io.lockstep.storage.store.Reservation;
+import io.lockstep.storage.store.ReservedSpace;
 import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
@@ -243,7 +243,7 @@ abstract class ChangeOperation extends RequestOperation {
   }
 
   /** The object's reservation, of which these blocks are about to change. */
-  final Reservation reservation(Range changed) {
+  final ReservedSpace reservation(Range changed) {
     if (view.mode() == MemberMode.WO) {
       object.reservation().onChangedDuringHeal(view.epoch(), changed);
     }

@@ -6,7 +6,7 @@ import io.lockstep.core.Range;
 import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.store.DbBatch;
-import io.lockstep.storage.store.Reservation;
+import io.lockstep.storage.store.ReservedSpace;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -46,7 +46,7 @@ final class RepairSync extends RepairOperation {
     if (object().marks().tombstone()) {
       return false;
     }
-    Reservation reservation = object().reservation();
+    ReservedSpace reservation = object().reservation();
     if (offset == 0) {
       reservation.adopt(reserved, owner.settling() ? 0 : owner.epoch());
     }

@@ -29,8 +29,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Confined to the disk agent of the object.
  */
-public final class Reservation {
-  private static final Logger LOG = LoggerFactory.getLogger(Reservation.class);
+public final class ReservedSpace {
+  private static final Logger LOG = LoggerFactory.getLogger(ReservedSpace.class);
   private static final byte VERSION = 1;
 
   /** Beyond this, the smallest ranges are given up. */
@@ -46,7 +46,7 @@ public final class Reservation {
   private @Nullable Meanwhile meanwhile;
   private boolean unsynced;
 
-  Reservation(ObjectKey key, ObjectBacking backing, Layers layers) {
+  ReservedSpace(ObjectKey key, ObjectBacking backing, Layers layers) {
     this.key = key;
     this.backing = backing;
     this.layers = layers;
