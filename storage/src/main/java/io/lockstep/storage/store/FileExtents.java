@@ -3,8 +3,6 @@ package io.lockstep.storage.store;
 import io.lockstep.core.Range;
 import io.lockstep.wire.Convert;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 import java.nio.file.Path;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -14,20 +12,7 @@ import org.jspecify.annotations.Nullable;
  * result is for counting space: no byte is read or dropped because of it. Confined to its maker.
  */
 final class FileExtents implements AutoCloseable {
-  private static final long FS_IOC_FIEMAP = 0xC020660BL;
-  private static final int UNWRITTEN = 0x800;
   private static final int EXTENTS_AT_ONCE = 32;
-
-  // struct fiemap
-  private static final int HEADER_BYTES = 32;
-  private static final int FM_LENGTH = 8;
-  private static final int FM_MAPPED_EXTENTS = 20;
-  private static final int FM_EXTENT_COUNT = 24;
-
-  // struct fiemap_extent
-  private static final int EXTENT_BYTES = 56;
-  private static final int FE_LENGTH = 16;
-  private static final int FE_FLAGS = 40;
 
   private int rangesLeft;
   private @Nullable Path opened;
@@ -58,36 +43,21 @@ final class FileExtents implements AutoCloseable {
     long at = range.offset();
     int count = EXTENTS_AT_ONCE;
     while (count == EXTENTS_AT_ONCE && at < range.end() && !isExhausted()) {
-      byte[] bytes = new byte[HEADER_BYTES + EXTENTS_AT_ONCE * EXTENT_BYTES];
-      ByteBuffer map = ByteBuffer.wrap(bytes).order(ByteOrder.nativeOrder());
-      map.putLong(0, at)
-          .putLong(FM_LENGTH, range.end() - at)
-          .putInt(FM_EXTENT_COUNT, EXTENTS_AT_ONCE);
-      if (libc.ioctl(fd, FS_IOC_FIEMAP, bytes) != 0) {
+      Fiemap map = new Fiemap(new Range(at, range.end()), EXTENTS_AT_ONCE);
+      if (libc.ioctl(fd, Fiemap.IOCTL, map.bytes()) != 0) {
         return false;
       }
-      count = map.getInt(FM_MAPPED_EXTENTS);
+      count = map.count();
       rangesLeft -= count;
       for (int i = 0; i < count; i++) {
-        int extent = HEADER_BYTES + i * EXTENT_BYTES;
-        long offset = map.getLong(extent);
-        at = offset + map.getLong(extent + FE_LENGTH);
-        if (unwritten || (map.getInt(extent + FE_FLAGS) & UNWRITTEN) == 0) {
-          found.accept(range.narrowedTo(offset, at).blocks());
+        Range extent = map.extent(i);
+        at = extent.end();
+        if (unwritten || !map.isUnwritten(i)) {
+          found.accept(range.narrowedTo(extent.offset(), at).blocks());
         }
       }
     }
     return true;
-  }
-
-  /** Whether FIEMAP finds blocks in the range. lseek(2) takes preallocated ones for a hole. */
-  static boolean hasAny(Holes.LibC libc, int fd, Range range) {
-    byte[] bytes = new byte[HEADER_BYTES + EXTENT_BYTES];
-    ByteBuffer map = ByteBuffer.wrap(bytes).order(ByteOrder.nativeOrder());
-    map.putLong(0, range.offset()).putLong(FM_LENGTH, range.length()).putInt(FM_EXTENT_COUNT, 1);
-    return !range.isEmpty()
-        && libc.ioctl(fd, FS_IOC_FIEMAP, bytes) == 0
-        && map.getInt(FM_MAPPED_EXTENTS) > 0;
   }
 
   /** Asks with lseek(2), which may look far beyond the range, and on ZFS waits for a sync. */

@@ -176,7 +176,7 @@ public final class Holes {
       for (Range range : ranges) {
         long data = next(libc, fd, size, range.offset(), false);
         if ((data != NONE && data < range.end())
-            || FileExtents.hasAny(libc, fd, range.narrowedTo(0, size))) {
+            || hasExtent(libc, fd, range.narrowedTo(0, size))) {
           return true;
         }
       }
@@ -198,8 +198,7 @@ public final class Holes {
       for (Range range : ranges) {
         long end = Math.min(size, range.end());
         long data = next(libc, fd, end, range.offset(), false);
-        if ((data != NONE && data < end)
-            || FileExtents.hasAny(libc, fd, range.narrowedTo(0, size))) {
+        if ((data != NONE && data < end) || hasExtent(libc, fd, range.narrowedTo(0, size))) {
           libc.fallocate(fd, KEEP_SIZE | PUNCH_HOLE, range.offset(), end - range.offset());
         }
       }
@@ -237,5 +236,11 @@ public final class Holes {
 
   private static int errno() {
     return LastError.getLastError(Runtime.getSystemRuntime());
+  }
+
+  /** Whether the range has blocks on the disk. lseek(2) takes preallocated ones for a hole. */
+  private static boolean hasExtent(LibC libc, int fd, Range range) {
+    Fiemap map = new Fiemap(range, 1);
+    return !range.isEmpty() && libc.ioctl(fd, Fiemap.IOCTL, map.bytes()) == 0 && map.count() > 0;
   }
 }
