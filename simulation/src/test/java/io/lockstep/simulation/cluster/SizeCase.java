@@ -11,6 +11,7 @@ import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -30,12 +31,13 @@ final class SizeCase implements AutoCloseable {
   final Program first;
   final Program second;
   private final List<Runnable> delayed = new ArrayList<>();
+  private boolean clocksBehind;
   private Predicate<Request> held = request -> false;
   private Predicate<Request> timedOut = request -> false;
   private Predicate<Request> unanswered = request -> false;
 
   SizeCase(long seed, int replicas, Variants variants) {
-    variants.withPeers((role, peers) -> role.equals("mount") ? delaying(peers) : peers);
+    variants.withPeers((role, peers) -> role.equals("mount") ? delaying(peers) : backdating(peers));
     cluster = new Cluster(seed, replicas, 2, variants);
     cluster.start();
     first = new Program(cluster.mounts().get(0));
@@ -63,6 +65,16 @@ final class SizeCase implements AutoCloseable {
     held = request -> false;
     timedOut = held;
     unanswered = held;
+  }
+
+  /** The members date their writes before all times that the master knows. */
+  void setMemberClocksBack() {
+    clocksBehind = true;
+  }
+
+  /** Of the delayed requests, only the oldest will arrive. */
+  void loseAllButTheOldest() {
+    delayed.subList(1, delayed.size()).clear();
   }
 
   /** Lets the delayed requests arrive. */
@@ -101,6 +113,27 @@ final class SizeCase implements AutoCloseable {
   @Override
   public void close() {
     cluster.close();
+  }
+
+  private PeerDirectory backdating(PeerDirectory peers) {
+    return address ->
+        (request, payload, timeoutNs, onReply) ->
+            peers
+                .peer(address)
+                .call(
+                    request,
+                    payload,
+                    timeoutNs,
+                    (reply, bytes) -> onReply.onReply(backdated(reply), bytes));
+  }
+
+  private Reply backdated(Reply reply) {
+    if (!clocksBehind || !reply.hasObjectState()) {
+      return reply;
+    }
+    Reply.Builder early = reply.toBuilder();
+    early.getObjectStateBuilder().getMtimeBuilder().clear();
+    return early.build();
   }
 
   private PeerDirectory delaying(PeerDirectory peers) {

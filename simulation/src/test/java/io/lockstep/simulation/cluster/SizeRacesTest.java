@@ -79,10 +79,13 @@ class SizeRacesTest {
         "...",
         3,
         it -> {
+          // So no newer time gives settling a reason to log.
+          it.setMemberClocksBack();
           delayReportOf(it, "old");
           it.hold(Request::hasSetAttributes);
           it.first.start(file -> file.truncate(0));
           it.pass(0.2);
+          it.loseAllButTheOldest();
           return deliverToTheNextLockd(it);
         });
   }
