@@ -48,6 +48,14 @@ public class SizeRules {
     return seal;
   }
 
+  /**
+   * Whether a healing member is settled only when all members in step are equal. Its heal may copy
+   * from any of them afterwards.
+   */
+  public boolean settlesHealingLast() {
+    return true;
+  }
+
   /** Whether the leases on a file that needs settling are recalled, and end unclean. */
   public boolean taintsHolders() {
     return true;

@@ -137,6 +137,11 @@ public class HealRules {
     return true;
   }
 
+  /** P10: whether heal discards what a source said before the object was settled here. */
+  public boolean asksAgainAfterSettling() {
+    return true;
+  }
+
   /** Whether a repair goes on where the last try stopped. */
   public boolean keepsPosition() {
     return true;

@@ -39,7 +39,8 @@ import org.slf4j.LoggerFactory;
  * <pre>
  * seal -> no member dirty, RW copies whole and of one length: that length to the master, done
  *   -> if all RW copies are half repaired: keep one of them as it is
- *   -> the other members copy from the newest -> sync the newest -> size to the master
+ *   -> the other RW members copy from the newest, then the WO members
+ *   -> sync the newest -> size to the master
  *   -> pending marks for the absent members -> clear the dirty marks
  * </pre>
  *
@@ -234,10 +235,16 @@ final class ObjectSettling {
   }
 
   private void pull(Member source) {
-    pull(source, members.stream().filter(member -> member.id() != source.id()).toList());
+    List<Member> others = members.stream().filter(member -> member.id() != source.id()).toList();
+    List<Member> last =
+        others.stream()
+            .filter(member -> member.mode() != MemberMode.RW && rules.settlesHealingLast())
+            .toList();
+    List<Member> first = others.stream().filter(member -> !last.contains(member)).toList();
+    pull(source, first, () -> pull(source, last, () -> sync(source)));
   }
 
-  private void pull(Member source, List<Member> copying) {
+  private void pull(Member source, List<Member> copying, Runnable next) {
     Request pull = settleRequest(source, REPORT_MS);
     // Older daemons answer only at the end.
     int calls = ports.level() >= FeatureLevel.SECOND ? 1 : PULL_CALLS;
@@ -245,7 +252,7 @@ final class ObjectSettling {
         copying,
         member -> pull,
         TimeUnit.MILLISECONDS.toNanos(REPORT_MS) + calls * ports.times().memberCallNs(),
-        pulled -> onPulled(source, copying, pulled));
+        pulled -> onPulled(source, copying, pulled, next));
   }
 
   /**
@@ -282,7 +289,8 @@ final class ObjectSettling {
     return state.getDirty() ? Convert.token(state.getDirtyToken()) : Token.NONE;
   }
 
-  private void onPulled(Member source, List<Member> copying, Map<Integer, Reply> replies) {
+  private void onPulled(
+      Member source, List<Member> copying, Map<Integer, Reply> replies, Runnable next) {
     for (Member member : copying) {
       Reply reply = replies.get(member.id());
       ErrorCode code = Replies.code(reply);
@@ -302,13 +310,13 @@ final class ObjectSettling {
     List<Member> busy =
         copying.stream().filter(member -> states.get(member.id()).hasLeftBytes()).toList();
     if (busy.isEmpty()) {
-      sync(source);
+      next.run();
     } else {
-      onBusy(source, busy);
+      onBusy(source, busy, next);
     }
   }
 
-  private void onBusy(Member source, List<Member> busy) {
+  private void onBusy(Member source, List<Member> busy, Runnable next) {
     LongSummaryStatistics left =
         busy.stream()
             .mapToLong(member -> states.get(member.id()).getLeftBytes())
@@ -322,7 +330,7 @@ final class ObjectSettling {
           new Result(ErrorCode.TIMED_OUT, null, name(busy.get(0)) + " does not get further"));
     } else {
       then.onProgress(left.getMax());
-      pull(source, busy);
+      pull(source, busy, next);
     }
   }
 

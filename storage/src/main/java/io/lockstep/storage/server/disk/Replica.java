@@ -104,6 +104,8 @@ public final class Replica {
 
   public final MissingObjects missing = new MissingObjects();
 
+  public final HealClaims healClaims = new HealClaims();
+
   /** Reads, writes and syncs. */
   public final RequestTallies requests = new RequestTallies();
 

@@ -116,6 +116,7 @@ public final class HealRunner implements RepairSteps.Machine {
         Long.toHexString(replica.set),
         view.epoch(),
         view.config().readers().stream().map(Member::id).toList());
+    replica.healClaims.endAll();
     run(healer.onStart());
   }
 
@@ -151,7 +152,11 @@ public final class HealRunner implements RepairSteps.Machine {
       } else if (effect instanceof HealEffect.Copy copy) {
         inTurn(copy.task(), effect);
       } else {
-        if (effect instanceof HealEffect.Finish finish) {
+        if (effect instanceof HealEffect.StatSource stat) {
+          replica.healClaims.claim(stat.inode());
+        } else if (effect instanceof HealEffect.DeleteLocal delete) {
+          replica.healClaims.end(delete.inode());
+        } else if (effect instanceof HealEffect.Finish finish) {
           reached.remove(finish.inode());
           replica.stalls.onAdvanced(replica.set, finish.inode());
         }
@@ -353,6 +358,7 @@ public final class HealRunner implements RepairSteps.Machine {
   @Override
   public void onFailure(long inode, String cause) {
     if (!stopped) {
+      replica.healClaims.end(inode);
       replica.note("heal: " + cause);
       replica.stalls.onFailed(replica.set, inode, cause, context.nowNs());
     }

@@ -59,6 +59,7 @@ final class RepairBegin extends RepairOperation {
     checkSeal(object().marks().newest());
     checkSeal(source.newest());
     checkNotSettling();
+    checkClaim(agent);
     if (object().failure() != null && !object().marks().tombstone()) {
       ObjectReset.before(agent, owner.replica(), object(), this);
       return false;
@@ -91,6 +92,13 @@ final class RepairBegin extends RepairOperation {
     return true;
   }
 
+  private void checkClaim(DiskAgent agent) throws Outcome {
+    boolean stale = !owner.settling() && !owner.replica().healClaims.holds(begin.inode());
+    if (stale && agent.healRules().asksAgainAfterSettling()) {
+      throw new Outcome(ErrorCode.CONFLICT, "the object was settled meanwhile");
+    }
+  }
+
   private Regions scope(DiskAgent agent) throws Outcome {
 
     object().refresh();
@@ -115,6 +123,7 @@ final class RepairBegin extends RepairOperation {
     if (object().failure() != null) {
       throw new Outcome(ErrorCode.IO_ERROR, "object " + object().key() + " has just failed");
     }
+    owner.replica().healClaims.end(begin.inode());
     HealRules rules = agent.healRules();
     boolean superseded = rules.isSuperseded(taken(), source.newest());
     if (owner.settling() || superseded) {
