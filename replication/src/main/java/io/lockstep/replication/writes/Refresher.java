@@ -11,6 +11,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -101,12 +102,15 @@ final class Refresher {
     List<Sent> batch = new ArrayList<>();
     List<Runnable> answers = new ArrayList<>();
     RefreshInodes.Builder body = RefreshInodes.newBuilder();
-    for (WriteCycles file : wanted.keySet().stream().filter(this::maySend).toList()) {
-      if (batch.size() == BATCH_MAX) {
-        break;
+    Iterator<WriteCycles> files = wanted.keySet().iterator();
+    while (files.hasNext() && batch.size() < BATCH_MAX) {
+      WriteCycles file = files.next();
+      if (!maySend(file)) {
+        continue;
       }
       WriteBuffer buffer = file.buffer();
-      List<Consumer<Boolean>> then = wanted.remove(file);
+      List<Consumer<Boolean>> then = wanted.get(file);
+      files.remove();
       long version = buffer.version();
       RefreshInodes.Update update = buffer.untold();
       if (update == null) {
