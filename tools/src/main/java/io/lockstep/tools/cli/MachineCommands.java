@@ -12,6 +12,7 @@ import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.TokenText;
 import io.lockstep.tools.config.Quantity;
+import io.lockstep.tools.config.ZoneName;
 import io.lockstep.tools.machine.Machine;
 import io.lockstep.tools.machine.MachineFile;
 import io.lockstep.tools.quickstart.LocalCluster;
@@ -101,9 +102,15 @@ final class MachineCommands {
             "where a disk for data is mounted; once for each disk (default: the data is in --dir)")
     private List<Path> disks = new ArrayList<>();
 
+    @Option(
+        names = "--zone",
+        paramLabel = "ZONE",
+        description = "its rack, room or site: replicas are spread over the zones")
+    private String zone = "none";
+
     MachineFile file(String listen) throws UserError {
       Bounds.within("--port", port, 1, 65_535 - Math.max(1, disks.size()));
-      return MachineFile.of(name, listen, port);
+      return MachineFile.of(name, listen, port).inZone(ZoneName.parse(zone));
     }
   }
 

@@ -96,7 +96,7 @@ public record StorageSettings(
             entries.listenAddress("metrics"),
             entries.path("ready-file"),
             entries.path("log-file"),
-            entries.text("zone", "", WORD, WORD_EXPECTED));
+            ZoneName.read(entries));
     entries.refuseOthers();
     return settings;
   }

@@ -82,6 +82,9 @@ public final class Machine {
     if (!token.getName().isEmpty() && !disks.isEmpty()) {
       throw UserError.misuse("this token is for a client, which stores nothing; leave --disk out");
     }
+    if (!token.getName().isEmpty() && !self.zone().isEmpty()) {
+      throw UserError.misuse("this token is for a client, which has no zone; leave --zone out");
+    }
     prepare(self, token.getMastersList(), disks);
     progress.accept("asking " + String.join(", ", token.getMastersList()) + " for a certificate");
     if (!Enrolment.join(token, self.name(), directory).may(Role.STORAGE)) {
@@ -277,6 +280,9 @@ public final class Machine {
     List<String> words = new ArrayList<>(words("storage", role, self));
     words.add("--masters=" + directory.masterAddress());
     words.add("--machine=" + self.name());
+    if (!self.zone().isEmpty()) {
+      words.add("--zone=" + self.zone());
+    }
     words.add("--port=" + (self.port() + DiskList.number(role)));
     return words;
   }

@@ -4,6 +4,7 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.DiskList;
 import io.lockstep.tools.config.Entries;
 import io.lockstep.tools.config.YamlFile;
+import io.lockstep.tools.config.ZoneName;
 import io.lockstep.wire.HostPort;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -17,11 +18,17 @@ import java.util.regex.Pattern;
  * @param name unique in the cluster
  * @param listen a host name or address of this machine that the other machines reach
  * @param port of its master, if it has one; its disks have the next ports
+ * @param zone that its storage daemons announce; empty = none
  */
-public record MachineFile(String name, String listen, int port) {
+public record MachineFile(String name, String listen, int port, String zone) {
   private static final int NAME_LENGTH_MAX = 64;
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9._-]{1,64}");
   private static final Pattern HOST = Pattern.compile("[^\\s,\\[\\]]{1,255}");
+
+  /** In no zone. */
+  public MachineFile(String name, String listen, int port) {
+    this(name, listen, port, "");
+  }
 
   /** With the address as name, unless another one is given. */
   public static MachineFile of(String name, String listen, int port) throws UserError {
@@ -33,7 +40,11 @@ public record MachineFile(String name, String listen, int port) {
 
   /** The same machine at another address. */
   MachineFile movedTo(String address) throws UserError {
-    return new MachineFile(name, checked(address), port);
+    return new MachineFile(name, checked(address), port, zone);
+  }
+
+  public MachineFile inZone(String other) {
+    return new MachineFile(name, listen, port, other);
   }
 
   private static String checked(String listen) throws UserError {
@@ -57,7 +68,8 @@ public record MachineFile(String name, String listen, int port) {
         new MachineFile(
             entries.text("name", "", NAME, "up to 64 letters, digits, dots, dashes, underscores"),
             entries.text("listen", "", HOST, "a host name or address, without brackets"),
-            entries.integer("port", HostPort.MASTER_PORT, 1, 65_534));
+            entries.integer("port", HostPort.MASTER_PORT, 1, 65_534),
+            ZoneName.read(entries));
     entries.refuseOthers();
     if (read.name.isEmpty() || read.listen.isEmpty()) {
       throw UserError.misuse("%s: expected the keys name and listen, each with a value", file);
@@ -66,8 +78,11 @@ public record MachineFile(String name, String listen, int port) {
   }
 
   public void write(Path file) throws IOException {
+    // Versions before 0.3 refuse the key.
+    String zoneLine = zone.isEmpty() ? "" : String.format("zone: \"%s\"%n", zone);
     Files.writeString(
-        file, String.format("name: \"%s\"%nlisten: \"%s\"%nport: %d%n", name, listen, port));
+        file,
+        String.format("name: \"%s\"%nlisten: \"%s\"%nport: %d%n%s", name, listen, port, zoneLine));
   }
 
   /** host:port of its master. */

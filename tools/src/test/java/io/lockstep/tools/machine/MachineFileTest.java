@@ -35,6 +35,16 @@ class MachineFileTest {
   }
 
   @Test
+  void zoneIsKeptWhenTheMachineMoves(@TempDir Path top) throws Exception {
+    Path file = top.resolve("machine.yaml");
+    MachineFile plain = MachineFile.of("oak", "127.0.0.1", 1000);
+    plain.write(file);
+    assertThat(file).content().doesNotContain("zone");
+    plain.inZone("007").movedTo("127.0.0.2").write(file);
+    assertThat(MachineFile.read(file).zone()).isEqualTo("007");
+  }
+
+  @Test
   void fileWithoutAnAddressIsRefused(@TempDir Path directory) throws IOException {
     Path file = Files.writeString(directory.resolve("machine"), "name: a\nlisten:\n");
 
