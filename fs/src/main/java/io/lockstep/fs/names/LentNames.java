@@ -21,6 +21,10 @@ import java.util.stream.Stream;
  * guard it: the kernel needs them before it uses any name in that parent, and they can be taken
  * back. So the mount shows them only when each name that the kernel may have there is right.
  *
+ * <p>Neither notice of FUSE is safe for names. That for one name takes the lock of its directory,
+ * which a create may hold while it waits for the other mount. FUSE_NOTIFY_INC_EPOCH makes the
+ * kernel detach what is mounted below them.
+ *
  * <p>The kernel counts the moment from when the asking thread runs again. The next question of that
  * thread proves that it has.
  *
