@@ -75,11 +75,11 @@ final class Certificates {
 
   private final MasterContext ports;
   private final QueryThreads threads;
-  private final Control.MasterName name;
+  private final LastingParts.MasterName name;
   private final IdentityOperations identities = new IdentityOperations(IdentityRules.PRODUCTION);
   private final SecureRandom random = new SecureRandom();
 
-  Certificates(MasterContext ports, QueryThreads threads, Control.MasterName name) {
+  Certificates(MasterContext ports, QueryThreads threads, LastingParts.MasterName name) {
     this.ports = ports;
     this.threads = threads;
     this.name = name;

@@ -5,8 +5,6 @@ import io.lockstep.core.Token;
 import io.lockstep.lockd.server.Lockd;
 import io.lockstep.lockd.server.Master;
 import io.lockstep.metadata.server.context.MasterContext;
-import io.lockstep.metadata.server.names.Queries;
-import io.lockstep.metadata.server.sessions.Sessions;
 import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.metadata.server.sets.ReplicaSets;
 import io.lockstep.metadata.server.snapshots.ObjectKeeper;
@@ -15,14 +13,12 @@ import io.lockstep.wire.message.EndSession;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.RevokeIdentity;
-import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SessionRow;
 import io.lockstep.wire.message.StartLockd;
 import io.lockstep.wire.message.StartLockdReply;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -45,47 +41,35 @@ final class LockdHost implements Master {
 
   private final MasterContext ports;
   private final Lockd lockd;
-  private final BooleanSupplier leading;
-  private final Sessions sessions;
+  private final LastingParts lasting;
   private final ReplicaSets board;
   private final MasterSettler settler;
   private final ObjectKeeper keeper;
-  private final Queries queries;
   private final Status status;
 
-  /** Rises whenever this master begins or stops leading. */
-  private long run;
+  /** Counts the terms of this lead. Only the newest may begin. */
+  private long terms;
 
   LockdHost(
       MasterContext ports,
-      Lockd lockd,
-      BooleanSupplier leading,
-      MasterParts parts,
-      Queries queries) {
+      LastingParts lasting,
+      ReplicaSets board,
+      MasterSettler settler,
+      Status status) {
     this.ports = ports;
-    this.lockd = lockd;
-    this.leading = leading;
-    this.sessions = parts.sessions();
-    this.board = parts.board();
-    this.settler = parts.settler();
-    this.keeper = parts.keeper();
-    this.status = parts.status();
-    this.queries = queries;
+    this.lockd = lasting.lockd();
+    this.lasting = lasting;
+    this.board = board;
+    this.settler = settler;
+    this.keeper = new ObjectKeeper(ports, lasting.namespace(), board, settler);
+    this.status = status;
   }
 
-  /** Called when this master leads: begins a term of lockd. */
-  void begin() {
-    run++;
-    keeper.begin();
+  /** Begins a term of lockd, which ends the one before. */
+  void beginTerm() {
+    keeper.onNewTerm();
     lockd.prepare();
-    logStart(run);
-  }
-
-  /** Called when this master stops leading. */
-  void end() {
-    run++;
-    keeper.begin();
-    lockd.end();
+    logStart(++terms);
   }
 
   /** Repeats until the entry is in the log. Two entries do no harm: the newest names the term. */
@@ -93,7 +77,7 @@ final class LockdHost implements Master {
     ports.log(
         LogOperation.newBuilder().setStartLockd(StartLockd.getDefaultInstance()),
         reply -> {
-          if (started != run) {
+          if (started != terms) {
             return;
           }
           if (Replies.isOk(reply)) {
@@ -125,22 +109,9 @@ final class LockdHost implements Master {
 
   /** By any thread. Lets the life of a session run out, though its mount may be alive (P5). */
   void dismiss(long session, String reason) {
-    if (sessions.tryDismiss(session)) {
+    if (lasting.sessions().tryDismiss(session)) {
       LOG.warn("session {} is not renewed any more, and will end: {}", session, reason);
     }
-  }
-
-  /** By any thread. If the session replaces another one, tells lockd before {@code then} runs. */
-  void onSessionOpened(SessionReply opened, Runnable then) {
-    if (opened.getReplaced() == 0) {
-      then.run();
-      return;
-    }
-    ports.enter(
-        () -> {
-          lockd.onSessionReplaced(opened.getReplaced(), opened.getSession());
-          then.run();
-        });
   }
 
   /** Revokes an identity in the log, which ends its sessions, then tells lockd of their ends. */
@@ -172,17 +143,17 @@ final class LockdHost implements Master {
 
   @Override
   public ErrorCode checkSession(long session) {
-    if (!leading.getAsBoolean()) {
+    if (!lasting.leading().getAsBoolean()) {
       return ErrorCode.NOT_LEADER;
     }
-    return sessions.contains(session) ? ErrorCode.OK : ErrorCode.SESSION_ENDED;
+    return lasting.sessions().contains(session) ? ErrorCode.OK : ErrorCode.SESSION_ENDED;
   }
 
   @Override
   public void readForLease(long session, long inode, boolean exclusive, Consumer<Inode> then) {
     ErrorCode code = checkSession(session);
     if (code.isOk()) {
-      queries.readForLease(session, inode, exclusive, then);
+      lasting.queries().readForLease(session, inode, exclusive, then);
     } else {
       then.accept(new Inode(code, null));
     }
@@ -196,28 +167,35 @@ final class LockdHost implements Master {
 
   @Override
   public void settle(long inode, long set, Token token, Consumer<ErrorCode> then) {
-    ports.enter(
-        () ->
+    serve(
+        then,
+        ErrorCode.NOT_LEADER,
+        done ->
             settler.settleInode(
                 inode,
                 set,
                 token,
                 ports.nowNs() + SETTLE_NS,
-                reply -> then.accept(Replies.code(reply))));
+                reply -> done.accept(Replies.code(reply))));
   }
 
   @Override
   public void keep(long inode, Token token, Token seal, Consumer<ErrorCode> then) {
-    ports.enter(() -> keeper.keep(inode, token, seal, then));
+    serve(then, ErrorCode.NOT_LEADER, done -> keeper.keep(inode, token, seal, done));
   }
 
   @Override
   public void settleOrphans(Set<Long> leased, Token seal, Consumer<Set<Long>> then) {
-    ports.enter(() -> settler.sweep(leased, seal.term(), ports.nowNs() + SETTLE_NS, then));
+    serve(then, null, done -> settler.sweep(leased, seal.term(), ports.nowNs() + SETTLE_NS, done));
   }
 
   @Override
   public void describeSessions(Consumer<List<SessionRow>> then) {
-    ports.enter(() -> then.accept(status.sessions()));
+    serve(then, List.of(), done -> done.accept(status.sessions()));
+  }
+
+  /** lockd learns of the end of a lead later than the master, and gets an answer all the same. */
+  private <T> void serve(Consumer<T> then, T refusal, Consumer<Consumer<T>> work) {
+    lasting.context().enter(() -> ports.serve(then, refusal, work));
   }
 }

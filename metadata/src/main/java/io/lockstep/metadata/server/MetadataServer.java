@@ -8,13 +8,12 @@ import io.lockstep.core.Check;
 import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
-import io.lockstep.core.Outcome;
-import io.lockstep.core.SetConfig;
 import io.lockstep.lockd.server.Lockd;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.Identities;
 import io.lockstep.metadata.catalogue.KeeperRules;
 import io.lockstep.metadata.catalogue.MasterState;
+import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.namespace.Namespace;
@@ -27,24 +26,12 @@ import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.context.QueryThreads;
 import io.lockstep.metadata.server.names.Mutations;
 import io.lockstep.metadata.server.names.Queries;
-import io.lockstep.metadata.server.names.Reaper;
 import io.lockstep.metadata.server.names.StaleReads;
 import io.lockstep.metadata.server.sessions.DelegationRecalls;
 import io.lockstep.metadata.server.sessions.OpenTable;
 import io.lockstep.metadata.server.sessions.Sessions;
-import io.lockstep.metadata.server.sets.Daemons;
-import io.lockstep.metadata.server.sets.Growth;
-import io.lockstep.metadata.server.sets.MasterSettler;
-import io.lockstep.metadata.server.sets.Placement;
-import io.lockstep.metadata.server.sets.ReplicaSets;
-import io.lockstep.metadata.server.sets.RestoredSets;
-import io.lockstep.metadata.server.sets.SizeScrub;
-import io.lockstep.metadata.server.sets.Volumes;
-import io.lockstep.metadata.server.snapshots.DirtySync;
-import io.lockstep.metadata.server.snapshots.ObjectKeeper;
-import io.lockstep.metadata.server.snapshots.Snapshots;
+import io.lockstep.metadata.server.sets.ForeignDaemons;
 import io.lockstep.metadata.store.MasterDirectory;
-import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.PeerIdentity;
@@ -54,7 +41,6 @@ import io.lockstep.wire.Responder;
 import io.lockstep.wire.identity.Grant;
 import io.lockstep.wire.identity.Holder;
 import io.lockstep.wire.message.AuthorityRecord;
-import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.GrantMessage;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.LogOperation;
@@ -66,16 +52,17 @@ import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRecord;
-import io.lockstep.wire.message.VolumeRow;
 import java.io.IOException;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -102,36 +89,31 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
   private static final long STALL_NS = TimeUnit.SECONDS.toNanos(2);
   private static final int SESSION_SETS_MAX = 256;
 
-  private final MetadataServerOptions options;
   private final Build build;
   private final Clock clock;
-  private final PeerDirectory peers;
   private final AgentThread.FailureHandler failures;
-  private final Lockd lockd;
   private final Namespace namespace = new Namespace();
   private final MasterState state = new MasterState(namespace);
   private final MasterAgents agents;
-  private final KeeperRules keeperRules;
   private final Agent agent;
   private final ReplicatedLog raft;
   private final GroupCommit commit;
   private final QueryThreads threads;
   private final StaleReads staleReads;
+  private final Mutations mutations;
+  private final Certificates certificates;
+  private final LastingParts lasting;
+  private final AtomicBoolean started = new AtomicBoolean();
   private final OpenTable openTable = new OpenTable();
   private final Sessions sessions;
-  private final Daemons daemons;
   private final AtomicLong applied = new AtomicLong(-1);
   private final AtomicLong leadershipChanges = new AtomicLong();
   private final ReentrantLock leadLock = new ReentrantLock();
   private final Condition led = leadLock.newCondition();
 
-  // Set once, by the start.
-  private Queries queries;
-  private Mutations mutations;
-  private Control control;
-  private Upgrades upgrades;
-  private Certificates certificates;
-  private LockdHost lockdHost;
+  // Null while this master does not lead. Confined to the master agent.
+  private @Nullable Leadership lead;
+  private @Nullable Control control;
 
   private volatile String address = "";
   private volatile long lockdTerm;
@@ -204,21 +186,43 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       KeeperRules keeperRules,
       AgentThread.FailureHandler failures)
       throws IOException {
-    this.options = options;
     this.build = Build.current(options.version());
-    this.peers = peers;
-    this.lockd = lockd;
     this.agents = agents;
-    this.keeperRules = keeperRules;
     this.agent = agents.control();
     this.clock = agent.clock();
     this.failures = failures;
     this.sessions = new Sessions(options.times().leaseLifeNs(), STALL_NS);
     this.raft = log.open(new Events());
-    this.daemons = new Daemons(options.keeperTimes().heardNs(), raft.cluster());
     this.threads = new QueryThreads(agents.queries(), failures::onFailure);
     this.staleReads = new StaleReads(raft, namespace, threads);
     this.commit = new GroupCommit(agents.commit(), raft, options.entriesInFlightMax());
+    MasterContext context =
+        new MasterContext(agent, options.times(), raft, commit, peers, daemon -> null);
+    DelegationRecalls delegations =
+        new DelegationRecalls(context, sessions, set -> lead != null && lead.growth.hasRoom(set));
+    LastingParts.MasterName name =
+        new LastingParts.MasterName(
+            raft.cluster(), options.version(), () -> address, raft::masterAddresses);
+    this.mutations =
+        new Mutations(context, namespace, sessions, openTable, delegations, lockd, () -> lockdTerm);
+    this.certificates = new Certificates(context, threads, name);
+    this.lasting =
+        new LastingParts(
+            options,
+            keeperRules,
+            name,
+            context,
+            raft,
+            peers,
+            namespace,
+            sessions,
+            openTable,
+            delegations,
+            new Queries(raft, namespace, openTable, delegations, lockd, applied, threads),
+            new ForeignDaemons(raft.cluster()),
+            lockd,
+            () -> lockdTerm,
+            this::isLeading);
   }
 
   /** The cluster that the data directory belongs to. */
@@ -239,60 +243,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
 
   /** Starts the log. Returns before this master leads. */
   public void start() throws IOException {
-    Check.that(control == null, "started twice");
-    MasterContext ports =
-        new MasterContext(agent, options.times(), raft, commit, peers, daemons::address);
-    MasterSettler settler =
-        new MasterSettler(
-            ports, namespace, lockd, keeperRules.sizes(), options.keeperTimes().heardNs());
-    ReplicaSets.Keeping keeping = new ReplicaSets.Keeping(options.keeperTimes(), keeperRules);
-    RestoredSets restored =
-        new RestoredSets(
-            ports, namespace, settler::holdBackDirty, options.keeperTimes().gatherNs());
-    ReplicaSets board = new ReplicaSets(ports, keeping, daemons, sessions, restored);
-    settler.wire(board);
-    Placement placement = new Placement(ports, daemons, board, keeperRules.placement());
-    Volumes volumes = new Volumes(ports, daemons, placement);
-    Growth growth = new Growth(ports, keeping, daemons, sessions, board, volumes);
-    SizeScrub sizes = new SizeScrub(ports, namespace, board, daemons, lockd);
-    Status status = new Status(ports, namespace, daemons, sessions, openTable, growth);
-    upgrades = new Upgrades(ports, raft::otherMasters, peers, build);
-    DelegationRecalls delegations = new DelegationRecalls(ports, sessions, growth::hasRoom);
-    MasterParts parts =
-        new MasterParts(
-            daemons,
-            sessions,
-            openTable,
-            board,
-            settler,
-            new ObjectKeeper(ports, namespace, board, settler),
-            volumes,
-            growth,
-            restored,
-            new Reaper(ports, namespace, openTable, board, daemons, lockd),
-            placement,
-            sizes,
-            status,
-            delegations,
-            upgrades);
-    queries = new Queries(raft, namespace, openTable, delegations, lockd, applied, threads);
-    mutations =
-        new Mutations(ports, namespace, sessions, openTable, delegations, lockd, () -> lockdTerm);
-    lockdHost = new LockdHost(ports, lockd, this::isLeading, parts, queries);
-    Control.MasterName name =
-        new Control.MasterName(
-            raft.cluster(), options.version(), () -> address, raft::masterAddresses);
-    certificates = new Certificates(ports, threads, name);
-    Snapshots snapshots =
-        new Snapshots(
-            ports,
-            board,
-            delegations,
-            new DirtySync(ports, board, settler),
-            lockd,
-            () -> lockdTerm,
-            lockdHost::begin);
-    control = new Control(ports, parts, lockdHost, snapshots, () -> lockdTerm, name, keeperRules);
+    Check.that(!started.getAndSet(true), "started twice");
     agents.onStart().run();
     raft.start();
   }
@@ -372,7 +323,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
             && !sessions.contains(request.getSession()))) {
       refuseSession(request, responder);
     } else if (MasterRequests.QUERIES.contains(kind)) {
-      queries.onQuery(request, responder);
+      lasting.queries().onQuery(request, responder);
     } else if (request.getSnapshot() != 0) {
       responder.fail(ErrorCode.READ_ONLY, "a snapshot cannot be changed");
     } else if (MasterRequests.MUTATIONS.contains(kind)) {
@@ -384,8 +335,16 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       openSession(request, responder);
     } else if (Certificates.KINDS.contains(kind)) {
       certificates.onRequest(request, responder);
-    } else if (!agent.execute(() -> control.serve(request, responder))) {
+    } else if (!agent.execute(() -> serve(request, responder))) {
       responder.fail(ErrorCode.BUSY, "the master has too much to do");
+    }
+  }
+
+  private void serve(Request request, Responder responder) {
+    if (control == null) {
+      refuseSession(request, responder);
+    } else {
+      control.serve(request, responder);
     }
   }
 
@@ -419,7 +378,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
   @Override
   public void onForeignDaemon(UUID daemon, long cluster) {
     // If the inbox is full, this refusal is not counted.
-    agent.execute(() -> daemons.foreign().onRefused(daemon, cluster, clock.nowNs()));
+    agent.execute(() -> lasting.foreign().onRefused(daemon, cluster, clock.nowNs()));
   }
 
   private void openSession(Request request, Responder responder) {
@@ -440,12 +399,25 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
             SessionReply.Builder session =
                 reply.getSession().toBuilder().setCluster(cluster()).setLevel(raft.level());
             session.clearSets().addAllSets(newest(reply.getSession().getSetsList()));
-            lockdHost.onSessionOpened(
+            afterReplacing(
                 reply.getSession(),
                 () -> responder.reply(reply.toBuilder().setSession(session).build()));
           } else {
             responder.reply(reply);
           }
+        });
+  }
+
+  /** If the session replaces another one, tells lockd before {@code then} runs. */
+  private void afterReplacing(SessionReply opened, Runnable then) {
+    if (opened.getReplaced() == 0) {
+      then.run();
+      return;
+    }
+    enter(
+        () -> {
+          lasting.lockd().onSessionReplaced(opened.getReplaced(), opened.getSession());
+          then.run();
         });
   }
 
@@ -460,6 +432,20 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
         .filter(grant -> grant.role() == peer.role() && !peer.holder().name().isEmpty())
         .map(Grant::message)
         .toList();
+  }
+
+  /** Runs a task on the master agent, even if its inbox is full. */
+  private void enter(Runnable task) {
+    agent.schedule(0, task);
+  }
+
+  /** Does nothing once the master is closed. */
+  private void withState(Consumer<KvReader> reader) {
+    try (KvStore.Snapshot pinned = raft.snapshot()) {
+      if (pinned != null) {
+        reader.accept(pinned);
+      }
+    }
   }
 
   // ---- the log
@@ -488,40 +474,17 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       switch (operation.getBodyCase()) {
         case OPEN_SESSION -> onSessionOpened(reply.getSession(), operation.getOpenSession());
         case END_SESSION -> onSessionEnded(operation.getEndSession().getSession());
-        case REVOKE_IDENTITY -> {
-          reply.getRevokeIdentity().getSessionsList().forEach(this::onSessionEnded);
-          enter(control::onRevoked);
-        }
-        case SET_HEAL_RATE -> enter(control::onHealRate);
+        case REVOKE_IDENTITY ->
+            reply.getRevokeIdentity().getSessionsList().forEach(this::onSessionEnded);
         case START_LOCKD -> lockdTerm = reply.getStartLockd().getTerm();
-        case CHANGE_SET -> enter(() -> onSetChanged(reply.getSetConfigs().getSets(0)));
-        case REGISTER_DAEMON -> enter(() -> control.onRegistered(operation.getRegisterDaemon()));
-        case RETIRE_DAEMON, FORGET_DAEMON -> enter(control::onDaemonsChanged);
-        case PUBLISH_VOLUME ->
-            enter(() -> control.onPublished(reply.getVolume().getVolume().getVolume()));
-        case PUBLISH_SET -> enter(() -> control.onSetAdded(operation.getPublishSet().getSet()));
-        case ADOPT_SET -> enter(() -> control.onSetAdded(operation.getAdoptSet().getSet()));
-        case ADVANCE_CLONE -> {
-          CloneRecord clone = reply.getClone().getClone();
-          if (clone.getPhase() == CloneRecord.Phase.DONE) {
-            enter(() -> control.onPublished(clone.getNewVolume()));
-          }
-        }
-        case CHANGE_VOLUME ->
-            reply
-                .getVolume()
-                .getVolume()
-                .getSetsList()
-                .forEach(set -> enter(() -> onSetChanged(set)));
-        case RETIRE_VOLUME -> {
-          VolumeRow volume = reply.getVolume().getVolume();
-          List<Long> sets = volume.getSetsList().stream().map(SetConfigMessage::getSet).toList();
-          enter(() -> control.onRetired(sets));
-        }
-        default -> {
-          // Only the proposer needs the result.
-        }
+        default -> {}
       }
+      enter(
+          () -> {
+            if (lead != null) {
+              withState(now -> lead.onApplied(operation, reply, now));
+            }
+          });
     }
 
     private void onSessionOpened(SessionReply opened, OpenSession open) {
@@ -548,15 +511,6 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       openTable.remove(session);
     }
 
-    private void onSetChanged(SetConfigMessage message) {
-      try {
-        SetConfig config = Convert.config(message);
-        control.onSetChanged(config);
-      } catch (Outcome e) {
-        throw Check.unreachable("the log holds a bad configuration: %s", e.getMessage());
-      }
-    }
-
     @Override
     public void onLeading() {
       try (KvStore.Snapshot snapshot = raft.snapshot()) {
@@ -575,16 +529,18 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
         }
       }
       long begun = leadershipChanges.incrementAndGet();
-      enter(() -> lead(begun));
+      enter(() -> withState(now -> beginLead(begun, now)));
     }
 
-    private void lead(long begun) {
+    private void beginLead(long begun, KvReader now) {
       // Ratis may tell the end of a lead before its beginning.
       if (begun != leadershipChanges.get() || !raft.leads()) {
         return;
       }
-      upgrades.begin(options.firstLevel());
-      control.begin();
+      endLead();
+      lead = new Leadership(lasting);
+      control = new Control(lead);
+      lead.start(now);
       leadLock.lock();
       try {
         leading = !closed;
@@ -593,30 +549,28 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
         leadLock.unlock();
       }
       LOG.info("this master leads cluster {}", Long.toHexString(raft.cluster()));
-      lockdHost.begin();
+    }
+
+    private void endLead() {
+      leading = false;
+      if (lead != null) {
+        lead.close();
+        lead = null;
+        control = null;
+      }
     }
 
     @Override
     public void onFollowing() {
       leadershipChanges.incrementAndGet();
       leading = false;
-      enter(
-          () -> {
-            leading = false;
-            control.end();
-            lockdHost.end();
-          });
+      enter(this::endLead);
     }
 
     @Override
     public void onFailure(String what, Throwable failure) {
       leading = false;
       failures.onFailure(what, failure);
-    }
-
-    /** Runs a task on the master agent, even if its inbox is full. */
-    private void enter(Runnable task) {
-      agent.schedule(0, task);
     }
   }
 }

@@ -56,7 +56,7 @@ final class Upgrades {
   }
 
   /** Called before a new leader serves. A cluster that has never served begins at {@code level}. */
-  void begin(int level) {
+  void raiseIfNew(int level) {
     boolean fresh = Objects.equals(context.catalogue(Catalogue::lockdTerm), 0L);
     if (fresh) {
       raise(level, reply -> {});

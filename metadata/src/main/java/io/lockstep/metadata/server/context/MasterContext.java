@@ -17,7 +17,10 @@ import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.Collection;
+import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Consumer;
@@ -25,8 +28,13 @@ import java.util.function.Function;
 
 /**
  * Gives the parts of the master that run on its agent access to the log, the stored state and the
- * storage daemons. No method waits for an answer. Each answer comes back exactly once, as a later
- * task of the agent. Immutable.
+ * storage daemons. No method waits for an answer. Each answer comes back once, as a later task of
+ * the agent.
+ *
+ * <p>Each lead has a context of its own. Once that is closed, none of its timers and answers runs,
+ * so the parts of a lead need no code for its end.
+ *
+ * <p>Confined to the master agent, but for what says otherwise.
  */
 public final class MasterContext {
   private final Agent agent;
@@ -36,6 +44,11 @@ public final class MasterContext {
   private final PeerDirectory peers;
   private final Function<UUID, String> addresses;
   private final Stalls stalls = new Stalls();
+
+  /** Each refuses one caller that still waits. */
+  private final Set<Runnable> refusals = new LinkedHashSet<>();
+
+  private boolean closed;
 
   /**
    * @param addresses returns the address of a daemon, or null if unknown; called on the agent
@@ -53,6 +66,43 @@ public final class MasterContext {
     this.commit = commit;
     this.peers = peers;
     this.addresses = addresses;
+  }
+
+  /** Another context on the same agent and log, which is closed on its own. */
+  public MasterContext forLead(Function<UUID, String> addresses) {
+    return new MasterContext(agent, times, state, commit, peers, addresses);
+  }
+
+  /** Drops all timers and answers from now on, and refuses the callers that wait. */
+  public void close() {
+    closed = true;
+    List.copyOf(refusals).forEach(Runnable::run);
+  }
+
+  /**
+   * Runs {@code work} for a caller that outlasts this context. The caller gets one answer: the
+   * first that the work gives, or {@code refusal} if this context is closed before.
+   */
+  public <T> void serve(Consumer<T> caller, T refusal, Consumer<Consumer<T>> work) {
+    if (closed) {
+      caller.accept(refusal);
+      return;
+    }
+    class Call implements Runnable {
+      void answer(T answer) {
+        if (refusals.remove(this)) {
+          caller.accept(answer);
+        }
+      }
+
+      @Override
+      public void run() {
+        answer(refusal);
+      }
+    }
+    Call call = new Call();
+    refusals.add(call);
+    work.accept(call::answer);
   }
 
   public Times times() {
@@ -73,15 +123,21 @@ public final class MasterContext {
   }
 
   public Agent.Timer after(long delayNs, Runnable task) {
-    return agent.schedule(delayNs, task);
+    return agent.schedule(
+        delayNs,
+        () -> {
+          if (!closed) {
+            task.run();
+          }
+        });
   }
 
-  /** Runs {@code task} on the agent, even if its inbox is full. */
+  /** By any thread. Runs {@code task} on the agent, even if its inbox is full. */
   public void enter(Runnable task) {
-    agent.schedule(0, task);
+    after(0, task);
   }
 
-  /** Submits an operation of the master itself to the log. */
+  /** By any thread. Submits an operation of the master itself to the log. */
   public void log(LogOperation.Builder operation, Consumer<Reply> then) {
     commit.submit(operation, reply -> enter(() -> then.accept(reply)));
   }
@@ -96,7 +152,7 @@ public final class MasterContext {
     return state.snapshot();
   }
 
-  /** Reads the current state. Returns null once the master is closed. */
+  /** By any thread. Reads the current state. Returns null once the master is closed. */
   public <T> T read(Function<KvReader, T> reader) {
     try (KvStore.Snapshot pinned = state.snapshot()) {
       return pinned == null ? null : reader.apply(pinned);

@@ -68,8 +68,7 @@ public final class Reaper {
   /** The sets whose members are deleting objects. */
   private final Set<Long> deleting = new HashSet<>();
 
-  private long run;
-  private long beganNs;
+  private final long beganNs;
   private long orphanCursor;
   private long deadFrom;
   private boolean collecting;
@@ -82,23 +81,12 @@ public final class Reaper {
       Daemons daemons,
       Lockd lockd) {
     this.ports = ports;
+    this.beganNs = ports.nowNs();
     this.namespace = namespace;
     this.openTable = openTable;
     this.board = board;
     this.daemons = daemons;
     this.lockd = lockd;
-  }
-
-  /** Called when this master begins or stops leading. Forgets the work that was under way. */
-  public void begin() {
-    run++;
-    beganNs = ports.nowNs();
-    orphanCursor = 0;
-    deadFrom = 0;
-    collecting = false;
-    deleting.clear();
-    wakes.clear();
-    board.configs().forEach(this::onConfig);
   }
 
   /** Resumes the deletions that waited for absent members, if no member is absent any more. */
@@ -148,7 +136,6 @@ public final class Reaper {
     collecting = true;
     CollectInodes.Builder collect = CollectInodes.newBuilder();
     int[] left = {taken.size()};
-    long started = run;
     for (long inode : taken) {
       condemn(
           inode,
@@ -160,7 +147,7 @@ public final class Reaper {
               openTable.absolve(inode);
             }
             left[0]--;
-            if (left[0] == 0 && started == run) {
+            if (left[0] == 0) {
               collect(collect.build());
             }
           });
@@ -168,15 +155,12 @@ public final class Reaper {
   }
 
   private void continueSoon() {
-    long started = run;
     collecting = true;
     ports.after(
         PAUSE_NS,
         () -> {
-          if (started == run) {
-            collecting = false;
-            tick();
-          }
+          collecting = false;
+          tick();
         });
   }
 
@@ -210,15 +194,12 @@ public final class Reaper {
       collecting = false;
       return;
     }
-    long started = run;
     ports.log(
         LogOperation.newBuilder().setCollectInodes(collect),
         reply -> {
           collect.getItemsList().forEach(item -> openTable.absolve(item.getInode()));
-          if (started == run) {
-            collecting = false;
-            tick();
-          }
+          collecting = false;
+          tick();
         });
   }
 
@@ -250,7 +231,6 @@ public final class Reaper {
       return;
     }
     deleting.add(set);
-    long started = run;
     Token newest =
         ofSet.stream()
             .map(record -> Convert.token(record.getToken()))
@@ -269,11 +249,7 @@ public final class Reaper {
         config.writers(),
         member -> request,
         ports.times().memberCallNs(),
-        replies -> {
-          if (started == run) {
-            onDeleted(config, inodes, ofSet, replies);
-          }
-        });
+        replies -> onDeleted(config, inodes, ofSet, replies));
   }
 
   private void onDeleted(
@@ -311,43 +287,34 @@ public final class Reaper {
             .setForgetTombstones(
                 ForgetTombstones.newBuilder().setSet(config.set()).addAllInodes(inodes))
             .build();
-    long started = run;
     ports.askAll(
         config.members(),
         member -> forget,
         ports.times().memberCallNs(),
-        forgotten -> {
-          if (started == run) {
-            confirm(config.set(), confirmed, inodes);
-          }
-        });
+        forgotten -> confirm(config.set(), confirmed, inodes));
   }
 
   private void confirm(long set, List<Integer> members, List<Long> inodes) {
-    long started = run;
     ports.log(
         LogOperation.newBuilder()
             .setConfirmDead(
                 ConfirmDead.newBuilder().setSet(set).addAllMembers(members).addAllInodes(inodes)),
         reply -> {
-          if (started == run) {
-            deleting.remove(set);
-            if (Replies.isOk(reply) && (deadFrom != 0 || inodes.size() == DEAD_AT_ONCE)) {
-              deleteDead();
-            }
+          deleting.remove(set);
+          if (Replies.isOk(reply) && (deadFrom != 0 || inodes.size() == DEAD_AT_ONCE)) {
+            deleteDead();
           }
         });
   }
 
   private void wake(long set) {
-    long started = run;
     boolean any = Boolean.TRUE.equals(ports.catalogue(catalogue -> catalogue.hasWaitingDead(set)));
     if (any) {
       ports.log(
           LogOperation.newBuilder()
               .setWakeDead(WakeDead.newBuilder().setSet(set).setRecordsMax(WAKE_AT_ONCE)),
           reply -> {
-            if (started == run && Replies.code(reply) == ErrorCode.BUSY) {
+            if (Replies.code(reply) == ErrorCode.BUSY) {
               wakes.add(set);
             }
           });

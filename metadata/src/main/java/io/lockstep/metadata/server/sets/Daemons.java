@@ -24,7 +24,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The storage daemons that the leader knows: their registrations, which are in the log, and their
- * latest heartbeats, which are not. Confined to the master agent.
+ * latest heartbeats, which are not. No daemon counts as alive before it reports. Confined to the
+ * master agent.
  */
 public final class Daemons {
   /** One daemon. Confined to the master agent. */
@@ -176,20 +177,14 @@ public final class Daemons {
   private final Map<UUID, Daemon> daemons = new HashMap<>();
   private final ForeignDaemons foreign;
 
-  public Daemons(long heardNs, long cluster) {
+  public Daemons(long heardNs, ForeignDaemons foreign) {
     this.heardNs = heardNs;
-    this.foreign = new ForeignDaemons(cluster);
+    this.foreign = foreign;
   }
 
   /** The refused daemons of other clusters. */
   public ForeignDaemons foreign() {
     return foreign;
-  }
-
-  /** Called when this master begins to lead. No daemon counts as alive before it reports. */
-  public void begin(List<DaemonRecord> records) {
-    daemons.clear();
-    records.forEach(this::onRegistered);
   }
 
   /** Called when the log has executed this registration. */

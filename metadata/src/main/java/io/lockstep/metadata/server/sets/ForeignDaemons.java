@@ -37,7 +37,7 @@ public final class ForeignDaemons {
   /**
    * @param cluster the id of this master's cluster
    */
-  ForeignDaemons(long cluster) {
+  public ForeignDaemons(long cluster) {
     this.cluster = cluster;
   }
 

@@ -42,7 +42,7 @@ public final class Growth {
   /** Since when each of these sets has taken no writes. */
   private final Map<Long, Long> unwritableNs = new HashMap<>();
 
-  private long beganNs;
+  private final long beganNs;
 
   public Growth(
       MasterContext ports,
@@ -52,19 +52,12 @@ public final class Growth {
       ReplicaSets board,
       Volumes volumes) {
     this.ports = ports;
+    this.beganNs = ports.nowNs();
     this.keeping = keeping;
     this.daemons = daemons;
     this.sessions = sessions;
     this.board = board;
     this.newSets = new NewSets(ports, volumes);
-  }
-
-  /** Called when this master begins to lead. */
-  public void begin() {
-    beganNs = ports.nowNs();
-    unwritableNs.clear();
-    newSets.begin();
-    tick();
   }
 
   /** Called about every half second. */

@@ -64,7 +64,7 @@ public final class MasterSettler {
   private ReplicaSets board;
   private LongConsumer onHalfCopy = copy -> {};
   private int running;
-  private long beginNs;
+  private final long beginNs;
   private boolean swept;
 
   /**
@@ -75,14 +75,9 @@ public final class MasterSettler {
     this.rules = rules;
     this.lockd = lockd;
     this.ports = ports;
+    this.beginNs = ports.nowNs();
     this.namespace = namespace;
     this.patienceNs = patienceNs;
-  }
-
-  /** Called when this master begins to lead. */
-  public void begin() {
-    beginNs = ports.nowNs();
-    swept = false;
   }
 
   /** Connects the replica sets, which call {@link #holdBackDirty} for closed sets. */

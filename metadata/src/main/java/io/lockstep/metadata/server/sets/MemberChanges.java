@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Carries out the steps that change the members of sets. A daemon that joins a set first deletes
  * what it has of it, then gets an empty replica, then becomes a member. A daemon that has left
- * deletes its replica. One instance serves one leader's term. Confined to the master agent.
+ * deletes its replica. Confined to the master agent.
  */
 final class MemberChanges {
   private static final Logger LOG = LoggerFactory.getLogger(MemberChanges.class);
@@ -52,17 +52,10 @@ final class MemberChanges {
   /** By set, the daemons that were asked for a replica and may not have become members. */
   private final Map<Long, Set<UUID>> invited = new HashMap<>();
 
-  private boolean ended;
-
   MemberChanges(MasterContext ports, Daemons daemons, ReplicaSets board) {
     this.ports = ports;
     this.daemons = daemons;
     this.board = board;
-  }
-
-  /** Answers that still arrive are ignored. */
-  void end() {
-    ended = true;
   }
 
   Map<Long, UUID> joining() {
@@ -195,9 +188,6 @@ final class MemberChanges {
         request,
         ports.times().memberCallNs(),
         reply -> {
-          if (ended) {
-            return;
-          }
           ErrorCode code = Replies.code(reply);
           boolean done =
               code.isOk() || (request.hasDeleteReplica() && code == ErrorCode.NO_REPLICA);

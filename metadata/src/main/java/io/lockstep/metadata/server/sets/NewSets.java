@@ -57,13 +57,6 @@ final class NewSets {
   }
 
   /**
-   * Called when this master begins to lead. The deletions of an earlier lead have ended with it.
-   */
-  void begin() {
-    dropping.clear();
-  }
-
-  /**
    * @param wanted the daemons among which the volume wants one more set
    */
   void tick(VolumeRecord volume, Set<UUID> wanted) {

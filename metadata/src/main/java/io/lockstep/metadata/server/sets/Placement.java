@@ -53,28 +53,21 @@ public final class Placement {
   private final ReplicaSets board;
   private final PlacementRules rules;
 
-  private Planner planner;
-  private MemberChanges changes;
-  private long beganNs;
+  private final Planner planner;
+  private final MemberChanges changes;
+  private final long beganNs;
   private long restEndNs;
   private String heldBecause = "";
 
   public Placement(MasterContext ports, Daemons daemons, ReplicaSets board, PlacementRules rules) {
     this.ports = ports;
+    this.beganNs = ports.nowNs();
     this.daemons = daemons;
     this.board = board;
     this.rules = rules;
-    this.planner = new Planner(rules, ports.nowNs());
+    this.restEndNs = beganNs;
+    this.planner = new Planner(rules, beganNs);
     this.changes = new MemberChanges(ports, daemons, board);
-  }
-
-  /** Called when this master begins or stops leading. */
-  public void begin() {
-    beganNs = ports.nowNs();
-    restEndNs = beganNs;
-    planner = new Planner(rules, beganNs);
-    changes.end();
-    changes = new MemberChanges(ports, daemons, board);
   }
 
   /** Called about every half second. */

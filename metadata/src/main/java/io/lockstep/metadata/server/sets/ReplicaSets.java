@@ -87,23 +87,8 @@ public final class ReplicaSets {
     this.daemons = daemons;
     this.sessions = sessions;
     this.settleAll = settleAll;
-  }
-
-  /** Called when this master begins or stops leading, with the sets to control from now on. */
-  public void begin(List<SetRecord> records) {
-    lastTickNs = ports.nowNs();
-    listeningNs = lastTickNs;
-    sets.clear();
-    byDaemon.clear();
-    byVolume.clear();
-    logged.clear();
-    tickets.values().forEach(ticket -> ticket.accept(notLeading()));
-    tickets.clear();
-    records.forEach(this::add);
-  }
-
-  private static Reply notLeading() {
-    return Replies.failure(ErrorCode.NOT_LEADER, "the lead of the masters moved");
+    this.lastTickNs = ports.nowNs();
+    this.listeningNs = lastTickNs;
   }
 
   /** Begins to control a set. */

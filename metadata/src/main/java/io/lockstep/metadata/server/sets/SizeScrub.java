@@ -50,23 +50,16 @@ public final class SizeScrub {
   /** By set, the end of the scrub that last made it due. */
   private final Map<Long, Long> scrubbedMs = new HashMap<>();
 
-  private long beganNs;
+  private final long beganNs;
   private int running;
 
   public SizeScrub(
       MasterContext ports, Namespace namespace, ReplicaSets board, Daemons daemons, Lockd lockd) {
     this.ports = ports;
+    this.beganNs = ports.nowNs();
     this.board = board;
     this.daemons = daemons;
     this.comparison = new SizeComparison(ports, namespace, board, lockd, new Findings());
-  }
-
-  /** Called when this master begins to lead. */
-  public void begin() {
-    beganNs = ports.nowNs();
-    found.clear();
-    due.clear();
-    scrubbedMs.clear();
   }
 
   /** A revert may bring back the wrong sizes that its snapshot has. */

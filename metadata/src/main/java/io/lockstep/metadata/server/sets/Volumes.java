@@ -67,19 +67,14 @@ public final class Volumes {
   /** The callers that wait for a volume that is being created. */
   private final Map<Long, List<Consumer<Reply>>> making = new HashMap<>();
 
-  private long run;
-
   public Volumes(MasterContext ports, Daemons daemons, Placement placement) {
     this.ports = ports;
     this.daemons = daemons;
     this.placement = placement;
   }
 
-  /** Called when this master begins or stops leading. Continues with volumes that are half done. */
-  public void begin(List<VolumeRecord> volumes) {
-    run++;
-    underWay.clear();
-    making.clear();
+  /** Continues with the volumes that a former leader left half done. */
+  public void resume(List<VolumeRecord> volumes) {
     for (VolumeRecord volume : volumes) {
       if (volume.getState() == VolumeRecord.State.CREATING) {
         make(volume, ports.nowNs() + CREATE_NS, reply -> {});
@@ -199,9 +194,7 @@ public final class Volumes {
     making.put(id, all);
     Consumer<Reply> answer =
         reply -> {
-          if (making.get(id) == all) {
-            making.remove(id);
-          }
+          making.remove(id);
           all.forEach(each -> each.accept(reply));
         };
     ensureAll(volume, () -> deadlineNs, ensured -> onEnsured(volume, ensured, answer));
@@ -243,7 +236,6 @@ public final class Volumes {
   private void ensure(
       VolumeRecord volume, SetConfig set, Member member, long deadlineNs, Consumer<Reply> then) {
     Request request = ensureRequest(volume.getVolume(), set);
-    long started = run;
     ports.ask(
         member.daemon(),
         request,
@@ -251,7 +243,7 @@ public final class Volumes {
         reply -> {
           ErrorCode code = Replies.code(reply);
           boolean again = code.advice() == ErrorCode.Advice.RETRY && ports.nowNs() - deadlineNs < 0;
-          if (again && started == run) {
+          if (again) {
             ports.after(RETRY_NS, () -> ensureIfWanted(volume, set, member, deadlineNs, then));
           } else if (code.isOk()) {
             then.accept(reply);
@@ -342,7 +334,7 @@ public final class Volumes {
     if (underWay.add(volume.getVolume())) {
       List<SetConfig> sets = configs(volume);
       volume.getUnpublishedList().forEach(set -> sets.add(Catalogue.config(set)));
-      deleteReplicas(sets, () -> removeInodes(volume, run));
+      deleteReplicas(sets, () -> removeInodes(volume));
     }
   }
 
@@ -354,13 +346,12 @@ public final class Volumes {
         byDaemon.computeIfAbsent(holder, daemon -> new ArrayList<>()).add(set.set());
       }
     }
-    long started = run;
     BiConsumer<UUID, Consumer<Reply>> empty =
         (daemon, emptied) ->
             FanOut.run(
                 byDaemon.get(daemon),
                 1,
-                (set, done) -> deleteReplica(set, daemon, started, () -> done.accept(Replies.OK)),
+                (set, done) -> deleteReplica(set, daemon, () -> done.accept(Replies.OK)),
                 emptied);
     FanOut.run(byDaemon.keySet(), byDaemon.size(), empty, deleted -> then.run());
   }
@@ -377,10 +368,7 @@ public final class Volumes {
   }
 
   /** Deletes a replica. Retries until the daemon confirms it, even after a long absence. */
-  private void deleteReplica(long set, UUID daemon, long started, Runnable then) {
-    if (started != run) {
-      return;
-    }
+  private void deleteReplica(long set, UUID daemon, Runnable then) {
     ports.ask(
         daemon,
         Request.newBuilder().setDeleteReplica(DeleteReplica.newBuilder().setSet(set)).build(),
@@ -391,15 +379,12 @@ public final class Volumes {
           if (code.isOk() || code == ErrorCode.NO_REPLICA || forgotten) {
             then.run();
           } else {
-            ports.after(DELETE_RETRY_NS, () -> deleteReplica(set, daemon, started, then));
+            ports.after(DELETE_RETRY_NS, () -> deleteReplica(set, daemon, then));
           }
         });
   }
 
-  private void removeInodes(VolumeRecord volume, long started) {
-    if (started != run) {
-      return;
-    }
+  private void removeInodes(VolumeRecord volume) {
     ports.log(
         LogOperation.newBuilder()
             .setRemoveVolume(
@@ -409,7 +394,7 @@ public final class Volumes {
             underWay.remove(volume.getVolume());
           } else {
             long pauseNs = Replies.code(reply) == ErrorCode.BUSY ? 0 : RETRY_NS;
-            ports.after(pauseNs, () -> removeInodes(volume, started));
+            ports.after(pauseNs, () -> removeInodes(volume));
           }
         });
   }

@@ -22,10 +22,11 @@ import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.VolumeRecord;
-import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -60,8 +61,8 @@ public final class Clones {
   private final MasterSettler settler;
   private final Daemons daemons;
 
-  /** By new volume. A run that is not here any more does nothing. */
-  private final Map<Long, Run> runs = new HashMap<>();
+  /** The new volumes that have a {@link Run}. */
+  private final Set<Long> running = new HashSet<>();
 
   public Clones(
       MasterContext ports,
@@ -76,14 +77,9 @@ public final class Clones {
     this.daemons = daemons;
   }
 
-  /** Called when this master begins or stops leading. */
-  public void begin() {
-    runs.clear();
-  }
-
   /** Called about every half second for each clone that is under way. */
   public void tick(CloneRecord clone) {
-    if (runs.containsKey(clone.getNewVolume())) {
+    if (running.contains(clone.getNewVolume())) {
       return;
     }
     VolumeRecord volume = ports.catalogue(catalogue -> catalogue.volume(clone.getNewVolume()));
@@ -94,7 +90,7 @@ public final class Clones {
     }
     LOG.info("volume {}: clone of '{}' is {}", volume.getName(), clone.getName(), clone.getPhase());
     Run run = new Run(volume, twins);
-    runs.put(volume.getVolume(), run);
+    running.add(volume.getVolume());
     if (clone.getPhase() == CloneRecord.Phase.PREPARING) {
       volumes.ensureReplicas(volume, run::onEnsured);
     } else if (clone.getPhase() == CloneRecord.Phase.COPYING) {
@@ -132,11 +128,7 @@ public final class Clones {
     }
 
     private void forgetFailures() {
-      rounds = new CopyRounds(ports, board, settler, twins::get, this::isCurrent);
-    }
-
-    private boolean isCurrent() {
-      return runs.get(volume.getVolume()) == this;
+      rounds = new CopyRounds(ports, board, settler, twins::get);
     }
 
     void onEnsured(Reply reply) {
@@ -144,24 +136,19 @@ public final class Clones {
     }
 
     void log(AdvanceClone.Builder step) {
-      if (isCurrent()) {
-        step.setVolume(volume.getVolume()).setRowsMax(ROWS_PER_ENTRY);
-        ports.log(LogOperation.newBuilder().setAdvanceClone(step), this::onLogged);
-      }
+      step.setVolume(volume.getVolume()).setRowsMax(ROWS_PER_ENTRY);
+      ports.log(LogOperation.newBuilder().setAdvanceClone(step), this::onLogged);
     }
 
     private void onLogged(Reply reply) {
-      if (!isCurrent()) {
-        return;
-      }
       CloneRecord clone = reply.getClone().getClone();
       if (!Replies.isOk(reply)) {
         // If the clone is still under way, the next tick begins another run.
-        runs.remove(volume.getVolume());
+        running.remove(volume.getVolume());
       } else if (!Cloning.isUnderWay(clone)) {
         LOG.info(
             "volume {}: clone is {} {}", volume.getName(), clone.getPhase(), clone.getFailure());
-        runs.remove(volume.getVolume());
+        running.remove(volume.getVolume());
       } else if (reply.getClone().getCopiesCount() == 0) {
         log(AdvanceClone.newBuilder());
       } else {
@@ -184,11 +171,8 @@ public final class Clones {
     void awaitMembers(AdvanceClone.Builder step) {
       VolumeRecord now = ports.catalogue(catalogue -> catalogue.volume(volume.getVolume()));
       VolumeRecord origin = ports.catalogue(catalogue -> catalogue.volume(volume.getOrigin()));
-      if (!isCurrent()
-          || now == null
-          || now.getState() != VolumeRecord.State.CLONING
-          || origin == null) {
-        runs.remove(volume.getVolume(), this);
+      if (now == null || now.getState() != VolumeRecord.State.CLONING || origin == null) {
+        running.remove(volume.getVolume());
         return;
       }
       boolean ready = twins.keySet().stream().allMatch(this::isReady);
@@ -211,7 +195,7 @@ public final class Clones {
       if (Replies.isOk(reply)) {
         log(step);
       } else {
-        runs.remove(volume.getVolume(), this);
+        running.remove(volume.getVolume());
       }
     }
 

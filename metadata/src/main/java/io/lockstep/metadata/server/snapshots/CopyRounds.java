@@ -39,7 +39,6 @@ final class CopyRounds {
   private final ReplicaSets board;
   private final MasterSettler settler;
   private final LongFunction<SetConfig> target;
-  private final BooleanSupplier wanted;
   private final CopyPatience patience = new CopyPatience();
 
   /** The copies that the present round has started. */
@@ -47,19 +46,16 @@ final class CopyRounds {
 
   /**
    * @param target by the set of a source, the set that gets its copy
-   * @param wanted false ends the copies under way
    */
   CopyRounds(
       MasterContext ports,
       ReplicaSets board,
       MasterSettler settler,
-      LongFunction<SetConfig> target,
-      BooleanSupplier wanted) {
+      LongFunction<SetConfig> target) {
     this.ports = ports;
     this.board = board;
     this.settler = settler;
     this.target = target;
-    this.wanted = wanted;
   }
 
   /** Tries each copy once. If one has failed, {@code then} is called after a pause. */
@@ -89,8 +85,7 @@ final class CopyRounds {
     ObjectCopy.Order order =
         new ObjectCopy.Order(origin, copy.getFrom(), copy.getTo(), copy.getSize(), COPYING, COPIED);
     // At another epoch, a heal may rewrite a source. The members check only the target's epoch.
-    BooleanSupplier valid =
-        () -> wanted.getAsBoolean() && board.epoch(origin.set()) == origin.epoch();
+    BooleanSupplier valid = () -> board.epoch(origin.set()) == origin.epoch();
     ObjectCopy next = new ObjectCopy(ports, settler, config, order, valid, then);
     started.add(next);
     next.start();

@@ -98,8 +98,8 @@ public final class ObjectKeeper {
         });
   }
 
-  /** Called when a term of lockd begins or ends. */
-  public void begin() {
+  /** Called when a term of lockd begins. One lead may have several. */
+  public void onNewTerm() {
     run++;
     List<Copying> dropped = new ArrayList<>();
     for (Line line : lines.values()) {

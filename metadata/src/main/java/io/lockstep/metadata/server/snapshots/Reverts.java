@@ -10,8 +10,8 @@ import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.RevertRecord;
 import io.lockstep.wire.message.VolumeRecord;
-import java.util.HashMap;
-import java.util.Map;
+import java.util.HashSet;
+import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,8 +28,8 @@ public final class Reverts {
   private final ReplicaSets board;
   private final MasterSettler settler;
 
-  /** By volume. A run that is not here any more does nothing. */
-  private final Map<Long, Run> runs = new HashMap<>();
+  /** The volumes that have a {@link Run}. */
+  private final Set<Long> running = new HashSet<>();
 
   public Reverts(MasterContext ports, ReplicaSets board, MasterSettler settler) {
     this.ports = ports;
@@ -37,19 +37,12 @@ public final class Reverts {
     this.settler = settler;
   }
 
-  /** Called when this master begins or stops leading. */
-  public void begin() {
-    runs.clear();
-  }
-
   /** Called about every half second for each revert that is under way. */
   public void tick(VolumeRecord volume, RevertRecord revert) {
-    if (!runs.containsKey(volume.getVolume())) {
+    if (running.add(volume.getVolume())) {
       LOG.info(
           "volume {}: revert to '{}' is {}", volume.getName(), revert.getName(), revert.getPhase());
-      Run run = new Run(volume, revert.getRequestId());
-      runs.put(volume.getVolume(), run);
-      run.log(AdvanceRevert.newBuilder());
+      new Run(volume, revert.getRequestId()).log(AdvanceRevert.newBuilder());
     }
   }
 
@@ -57,37 +50,27 @@ public final class Reverts {
   private final class Run {
     private final VolumeRecord volume;
     private final long requestId;
-    private final CopyRounds rounds =
-        new CopyRounds(ports, board, settler, board::config, this::isCurrent);
+    private final CopyRounds rounds = new CopyRounds(ports, board, settler, board::config);
 
     Run(VolumeRecord volume, long requestId) {
       this.volume = volume;
       this.requestId = requestId;
     }
 
-    private boolean isCurrent() {
-      return runs.get(volume.getVolume()) == this;
-    }
-
     void log(AdvanceRevert.Builder step) {
-      if (isCurrent()) {
-        step.setVolume(volume.getVolume()).setRequestId(requestId).setRowsMax(ROWS_PER_ENTRY);
-        ports.log(LogOperation.newBuilder().setAdvanceRevert(step), this::onLogged);
-      }
+      step.setVolume(volume.getVolume()).setRequestId(requestId).setRowsMax(ROWS_PER_ENTRY);
+      ports.log(LogOperation.newBuilder().setAdvanceRevert(step), this::onLogged);
     }
 
     private void onLogged(Reply reply) {
-      if (!isCurrent()) {
-        return;
-      }
       RevertRecord revert = reply.getRevert().getRevert();
       if (!Replies.isOk(reply)) {
         // If the revert is still under way, the next tick begins another run.
-        runs.remove(volume.getVolume());
+        running.remove(volume.getVolume());
       } else if (!Reverting.isUnderWay(revert)) {
         LOG.info(
             "volume {}: revert is {} {}", volume.getName(), revert.getPhase(), revert.getFailure());
-        runs.remove(volume.getVolume());
+        running.remove(volume.getVolume());
       } else if (reply.getRevert().getCopiesCount() == 0) {
         log(AdvanceRevert.newBuilder());
       } else {

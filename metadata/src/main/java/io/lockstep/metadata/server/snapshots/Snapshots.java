@@ -78,7 +78,6 @@ public final class Snapshots {
   private boolean clearing;
   private Creation current;
   private boolean pruning;
-  private long run;
 
   /**
    * @param newTerm begins another term of lockd
@@ -100,24 +99,8 @@ public final class Snapshots {
     this.newTerm = newTerm;
   }
 
-  /**
-   * Called when this master begins or stops leading. Deletes what the former one did not finish.
-   */
-  public void begin(List<VolumeRecord> volumes) {
-    run++;
-    List<Creation> dropped = new ArrayList<>(waiting);
-    if (current != null) {
-      dropped.add(current);
-    }
-    current = null;
-    waiting.clear();
-    // The clients ask the next leader, under the same request id.
-    Reply elsewhere = Replies.failure(ErrorCode.NOT_LEADER, "this master does not lead any more");
-    dropped.forEach(creation -> creation.callers.forEach(caller -> caller.accept(elsewhere)));
-    retired.clear();
-    unsure.clear();
-    clearing = false;
-    pruning = false;
+  /** Deletes what a former leader did not finish. */
+  public void resume(List<VolumeRecord> volumes) {
     for (VolumeRecord volume : volumes) {
       for (SnapshotRecord each : snapshots(volume.getVolume()).getSnapshotsList()) {
         if (each.getState() == State.CUT) {
@@ -147,7 +130,7 @@ public final class Snapshots {
   public void tick() {
     if (!pruning && !retired.isEmpty()) {
       pruning = true;
-      prune(retired.remove(), run);
+      prune(retired.remove());
     }
     if (!clearing && current == null) {
       unsure.forEach(this::retireUnknown);
@@ -158,14 +141,13 @@ public final class Snapshots {
   private void retireUnknown(long volume) {
     for (SnapshotRecord each : snapshots(volume).getSnapshotsList()) {
       if (each.getState() == State.CUT) {
-        long started = run;
         clearing = true;
         retire(
             volume,
             each.getSnapshot(),
             reply -> {
               // After a failure, it is repeated there.
-              if (started == run && Replies.isOk(reply)) {
+              if (Replies.isOk(reply)) {
                 clearing = false;
               }
             });
@@ -194,31 +176,22 @@ public final class Snapshots {
     }
   }
 
-  /**
-   * Tries until the log has it, a revert or clone needs the snapshot, or this master stops leading.
-   */
+  /** Tries until the log has it, or a revert or clone needs the snapshot. */
   void retire(long volume, long snapshot, Consumer<Reply> then) {
-    long started = run;
     ports.log(
         LogOperation.newBuilder()
             .setRetireSnapshot(RetireSnapshot.newBuilder().setVolume(volume).setSnapshot(snapshot)),
         reply -> {
-          if (started == run && Replies.isOk(reply)) {
+          if (Replies.isOk(reply)) {
             retired.add(new Retired(volume, snapshot));
-          } else if (started == run && Replies.code(reply) != ErrorCode.RESOURCE_BUSY) {
-            ports.after(PAUSE_NS, () -> retireAgain(volume, snapshot, started));
+          } else if (Replies.code(reply) != ErrorCode.RESOURCE_BUSY) {
+            ports.after(PAUSE_NS, () -> retire(volume, snapshot, again -> {}));
           }
           then.accept(reply);
         });
   }
 
-  private void retireAgain(long volume, long snapshot, long started) {
-    if (started == run) {
-      retire(volume, snapshot, reply -> {});
-    }
-  }
-
-  private void prune(Retired next, long started) {
+  private void prune(Retired next) {
     ports.log(
         LogOperation.newBuilder()
             .setPruneSnapshot(
@@ -227,11 +200,8 @@ public final class Snapshots {
                     .setSnapshot(next.snapshot())
                     .setRowsMax(ROWS_PER_ENTRY)),
         reply -> {
-          if (started != run) {
-            return;
-          }
           if (Replies.code(reply) == ErrorCode.BUSY) {
-            prune(next, started);
+            prune(next);
             return;
           }
           if (!Replies.isOk(reply)) {
@@ -322,7 +292,6 @@ public final class Snapshots {
     private final CreateSnapshot request;
     private final long everySeconds;
     private final List<Consumer<Reply>> callers = new ArrayList<>();
-    private final long started = run;
     private long deadlineNs;
 
     Creation(VolumeRecord volume, CreateSnapshot request, long everySeconds) {
@@ -347,7 +316,7 @@ public final class Snapshots {
      */
     private void freeze() {
       delegations.suspend(
-          volume.getVolume(), FREEZE_NS, code -> ifLeading(() -> onSuspended(code)));
+          volume.getVolume(), FREEZE_NS, code -> ports.enter(() -> onSuspended(code)));
     }
 
     private void onSuspended(ErrorCode code) {
@@ -359,15 +328,7 @@ public final class Snapshots {
       volume = now == null ? volume : now;
       long term = lockdTerm.getAsLong();
       lockd.freeze(
-          volume.getSetsList(),
-          FREEZE_NS,
-          frozen -> ports.enter(() -> ifLeading(() -> onFrozen(term, frozen))));
-    }
-
-    private void ifLeading(Runnable step) {
-      if (started == run) {
-        step.run();
-      }
+          volume.getSetsList(), FREEZE_NS, frozen -> ports.enter(() -> onFrozen(term, frozen)));
     }
 
     private void onFrozen(long term, Lockd.Frozen frozen) {
@@ -393,7 +354,7 @@ public final class Snapshots {
     private void tryAgain(ErrorCode code, String why) {
       delegations.resume();
       if (ports.nowNs() + PAUSE_NS - deadlineNs < 0) {
-        ports.after(PAUSE_NS, () -> ifLeading(this::freeze));
+        ports.after(PAUSE_NS, this::freeze);
       } else {
         end(Replies.failure(code, "no snapshot was made: " + why));
       }
@@ -412,8 +373,7 @@ public final class Snapshots {
               .setEverySeconds(everySeconds)
               .setRequestId(request.getRequestId())
               .build();
-      ports.log(
-          LogOperation.newBuilder().setCutSnapshot(cut), reply -> ifLeading(() -> onCut(reply)));
+      ports.log(LogOperation.newBuilder().setCutSnapshot(cut), this::onCut);
     }
 
     private void onCut(Reply reply) {
@@ -431,10 +391,7 @@ public final class Snapshots {
         long snapshot = reply.getSnapshot().getId();
         lockd.thaw(volume.getSetsList(), snapshot);
         LOG.info("volume {}: snapshot '{}' is cut", volume.getName(), request.getName());
-        sync.sync(
-            volume.getSetsList(),
-            ports.nowNs() + SYNC_NS,
-            done -> ifLeading(() -> onSynced(snapshot, done)));
+        sync.sync(volume.getSetsList(), ports.nowNs() + SYNC_NS, done -> onSynced(snapshot, done));
       } else {
         lockd.thaw(volume.getSetsList(), 0);
         end(reply);
@@ -450,15 +407,13 @@ public final class Snapshots {
           SnapshotReady.newBuilder().setVolume(volume.getVolume()).setSnapshot(snapshot).build();
       ports.log(
           LogOperation.newBuilder().setSnapshotReady(ready),
-          reply ->
-              ifLeading(
-                  () -> {
-                    if (Replies.isOk(reply)) {
-                      end(reply);
-                    } else {
-                      giveUp(snapshot, Replies.code(reply));
-                    }
-                  }));
+          reply -> {
+            if (Replies.isOk(reply)) {
+              end(reply);
+            } else {
+              giveUp(snapshot, Replies.code(reply));
+            }
+          });
     }
 
     private void giveUp(long snapshot, ErrorCode code) {

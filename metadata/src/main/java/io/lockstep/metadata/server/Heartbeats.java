@@ -1,0 +1,138 @@
+package io.lockstep.metadata.server;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.metadata.server.sets.CallBacks;
+import io.lockstep.metadata.server.sets.Daemons;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.DaemonHeartbeat;
+import io.lockstep.wire.message.DaemonHeartbeatReply;
+import io.lockstep.wire.message.DaemonRecord;
+import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.RegisterDaemon;
+import io.lockstep.wire.message.RegisterDaemonReply;
+import io.lockstep.wire.message.Reply;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Serves the registrations and heartbeats of storage daemons. Confined to the master agent. */
+final class Heartbeats {
+  private static final Logger LOG = LoggerFactory.getLogger(Heartbeats.class);
+
+  private final Leadership lead;
+  private final MasterContext context;
+  private final Daemons daemons;
+
+  Heartbeats(Leadership lead) {
+    this.lead = lead;
+    this.context = lead.context;
+    this.daemons = lead.daemons;
+  }
+
+  void register(RegisterDaemon said, Consumer<Reply> then) {
+    if (said.getDaemon().size() != 16
+        || said.getIncarnation() == 0
+        || said.getAddress().isEmpty()) {
+      then.accept(
+          Replies.failure(
+              ErrorCode.BAD_REQUEST, "a daemon registers with id, incarnation and address"));
+      return;
+    }
+    UUID id = Convert.uuid(said.getDaemon());
+    lead.callBacks.onRegister(
+        id,
+        said.getAddress(),
+        daemons.address(id),
+        refusal -> {
+          if (refusal == null) {
+            register(id, said, then);
+          } else {
+            LOG.warn("daemon {} is refused: {}", id, refusal.getMessage());
+            then.accept(refusal);
+          }
+        });
+  }
+
+  private void register(UUID id, RegisterDaemon said, Consumer<Reply> then) {
+    DaemonRecord record =
+        DaemonRecord.newBuilder()
+            .setDaemon(said.getDaemon())
+            .setIncarnation(said.getIncarnation())
+            .setAddress(said.getAddress())
+            .setVersion(said.getVersion())
+            .setMachine(said.getMachine())
+            .setName(daemons.uniqueName(id, said.getName()))
+            .build();
+    context.log(
+        LogOperation.newBuilder().setRegisterDaemon(record),
+        reply -> {
+          if (!Replies.isOk(reply)) {
+            then.accept(reply);
+            return;
+          }
+          LOG.info(
+              "{} registered: daemon {} at {} run {}",
+              record.getName(),
+              id,
+              said.getAddress(),
+              said.getIncarnation());
+          // A backup from before a raise has a lower level than the daemons, which cannot go back.
+          lead.upgrades.raise(said.getLevel(), raised -> {});
+          daemons.onRegister(said, context.nowNs());
+          lead.sets.onHeard(id, said.getIncarnation(), said.getReplicasList());
+          then.accept(
+              Reply.newBuilder()
+                  .setRegisterDaemon(
+                      RegisterDaemonReply.newBuilder()
+                          .setLevel(context.level())
+                          .setCluster(lead.lasting.name().cluster())
+                          .setHealBytesPerSecond(lead.healBytesPerSecond)
+                          .addAllSets(lead.sets.configsOf(id)))
+                  .build());
+        });
+  }
+
+  /**
+   * A heartbeat counts at once, unless calls to the daemon have failed for a while. It does not
+   * wait for the call that it begins: a busy daemon may answer late.
+   */
+  void heartbeat(DaemonHeartbeat said, Consumer<Reply> then) {
+    UUID id = Convert.uuid(said.getDaemon());
+    daemons.onClock(said, TimeUnit.NANOSECONDS.toMillis(context.wallTimeNs()));
+    if (daemons.tryCall(id)) {
+      lead.callBacks.call(
+          id, daemons.address(id), why -> daemons.onCalled(id, why, context.nowNs()));
+    }
+    String why = daemons.unreachable(id);
+    answer(
+        said, why.isEmpty() ? Replies.OK : CallBacks.unreachable(daemons.address(id), why), then);
+  }
+
+  private void answer(DaemonHeartbeat said, Reply outcome, Consumer<Reply> then) {
+    UUID id = Convert.uuid(said.getDaemon());
+    DaemonHeartbeatReply.Builder reply =
+        DaemonHeartbeatReply.newBuilder()
+            .setLevel(context.level())
+            .addAllMasters(lead.lasting.name().masters().get())
+            .addAllRevoked(lead.revoked)
+            .setHealBytesPerSecond(lead.healBytesPerSecond);
+    if (!daemons.isCurrent(said)) {
+      reply.setRegister(true);
+    } else if (Replies.isOk(outcome)) {
+      daemons.onHeartbeat(said, context.nowNs());
+      // A daemon that has run since before the backup does not register with a restored master.
+      lead.upgrades.raise(said.getLevel(), raised -> {});
+      lead.settler.maybeFetchMissing(said.getReplicasList());
+      said.getReplicasList().stream()
+          .filter(replica -> lead.sets.epoch(replica.getSet()) == 0)
+          .forEach(replica -> lead.restored.onFound(id, replica));
+      lead.sets.onHeard(id, said.getIncarnation(), said.getReplicasList());
+    }
+    reply.addAllEpochs(lead.sets.epochsOf(id));
+    then.accept(outcome.toBuilder().setDaemonHeartbeat(reply).build());
+  }
+}

@@ -1,0 +1,255 @@
+package io.lockstep.metadata.server;
+
+import io.lockstep.core.Build;
+import io.lockstep.core.SetConfig;
+import io.lockstep.lockd.server.Lockd;
+import io.lockstep.metadata.catalogue.BadPaths;
+import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.CloneRecords;
+import io.lockstep.metadata.catalogue.Identities;
+import io.lockstep.metadata.catalogue.KeeperRules;
+import io.lockstep.metadata.catalogue.KeeperTimes;
+import io.lockstep.metadata.kv.KvReader;
+import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.namespace.Reverting;
+import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.metadata.server.names.Reaper;
+import io.lockstep.metadata.server.sessions.Sessions;
+import io.lockstep.metadata.server.sets.CallBacks;
+import io.lockstep.metadata.server.sets.Daemons;
+import io.lockstep.metadata.server.sets.Growth;
+import io.lockstep.metadata.server.sets.MasterSettler;
+import io.lockstep.metadata.server.sets.MountReports;
+import io.lockstep.metadata.server.sets.Placement;
+import io.lockstep.metadata.server.sets.ReplicaSets;
+import io.lockstep.metadata.server.sets.RestoredSets;
+import io.lockstep.metadata.server.sets.SizeScrub;
+import io.lockstep.metadata.server.sets.Volumes;
+import io.lockstep.metadata.server.snapshots.Clones;
+import io.lockstep.metadata.server.snapshots.DirtySync;
+import io.lockstep.metadata.server.snapshots.Reverts;
+import io.lockstep.metadata.server.snapshots.SnapshotScheduler;
+import io.lockstep.metadata.server.snapshots.Snapshots;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.CloneRecord;
+import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.Push;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.SetConfigMessage;
+import io.lockstep.wire.message.SetRecord;
+import io.lockstep.wire.message.VolumeRecord;
+import io.lockstep.wire.message.VolumeRow;
+import io.lockstep.wire.message.VolumeSnapshotsRecord;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * One lead of a master: all that it builds when it begins to lead, and drops when that ends.
+ *
+ * <p>To add a background job, build it here with {@link #context}, and call it from {@link #tick}.
+ * Its timers and answers end with the lead. An answer from one of the {@link LastingParts}, such as
+ * lockd, must come back through {@link MasterContext#enter} for that.
+ *
+ * <p>Confined to the master agent.
+ */
+final class Leadership {
+  private static final Logger LOG = LoggerFactory.getLogger(Leadership.class);
+  private static final long TICK_NS = TimeUnit.MILLISECONDS.toNanos(500);
+
+  final LastingParts lasting;
+  final MasterContext context;
+  final Daemons daemons;
+  final MasterSettler settler;
+  final RestoredSets restored;
+  final ReplicaSets sets;
+  final Placement placement;
+  final Volumes volumes;
+  final Growth growth;
+  final SizeScrub sizes;
+  final Status status;
+  final Upgrades upgrades;
+  final LockdHost lockdHost;
+  final Snapshots snapshots;
+  final CallBacks callBacks;
+  final MountReports reports;
+  private final Sessions sessions;
+  private final Reaper reaper;
+  private final SnapshotScheduler scheduler;
+  private final Reverts reverts;
+  private final Clones clones;
+
+  // From the log, for the answers to heartbeats.
+  List<String> revoked = List.of();
+  long healBytesPerSecond;
+
+  Leadership(LastingParts lasting) {
+    this.lasting = lasting;
+    KeeperTimes times = lasting.options().keeperTimes();
+    KeeperRules rules = lasting.rules();
+    ReplicaSets.Keeping keeping = new ReplicaSets.Keeping(times, rules);
+    Namespace namespace = lasting.namespace();
+    Lockd lockd = lasting.lockd();
+    Build build = Build.current(lasting.options().version());
+    sessions = lasting.sessions();
+    daemons = new Daemons(times.heardNs(), lasting.foreign());
+    context = lasting.context().forLead(daemons::address);
+    settler = new MasterSettler(context, namespace, lockd, rules.sizes(), times.heardNs());
+    restored = new RestoredSets(context, namespace, settler::holdBackDirty, times.gatherNs());
+    sets = new ReplicaSets(context, keeping, daemons, sessions, restored);
+    settler.wire(sets);
+    placement = new Placement(context, daemons, sets, rules.placement());
+    volumes = new Volumes(context, daemons, placement);
+    growth = new Growth(context, keeping, daemons, sessions, sets, volumes);
+    sizes = new SizeScrub(context, namespace, sets, daemons, lockd);
+    status = new Status(context, namespace, daemons, sessions, lasting.openTable(), growth);
+    upgrades = new Upgrades(context, lasting.log()::otherMasters, lasting.peers(), build);
+    lockdHost = new LockdHost(context, lasting, sets, settler, status);
+    snapshots =
+        new Snapshots(
+            context,
+            sets,
+            lasting.delegations(),
+            new DirtySync(context, sets, settler),
+            lockd,
+            lasting.lockdTerm(),
+            lockdHost::beginTerm);
+    callBacks = new CallBacks(context);
+    reports = new MountReports(context, callBacks, sets, daemons, sessions, new BadPaths(rules));
+    reaper = new Reaper(context, namespace, lasting.openTable(), sets, daemons, lockd);
+    scheduler = new SnapshotScheduler(context, snapshots);
+    reverts = new Reverts(context, sets, settler);
+    clones = new Clones(context, volumes, sets, settler, daemons);
+  }
+
+  /** Loads the state that the log has built, and continues what a former leader left half done. */
+  void start(KvReader state) {
+    Catalogue catalogue = new Catalogue(state);
+    List<VolumeRecord> all = catalogue.volumes();
+    upgrades.raiseIfNew(lasting.options().firstLevel());
+    revoked = new Identities(state).revoked();
+    healBytesPerSecond = catalogue.healBytesPerSecond();
+    catalogue.daemons().forEach(daemons::onRegistered);
+    all.forEach(volume -> addSets(catalogue, volume.getVolume()));
+    volumes.resume(all);
+    growth.tick();
+    sets.configs().forEach(reaper::onConfig);
+    snapshots.resume(all);
+    context.after(TICK_NS, this::tick);
+    lockdHost.beginTerm();
+  }
+
+  /** Nothing of this lead runs afterwards. Callers that wait get NOT_LEADER. */
+  void close() {
+    lasting.lockd().end();
+    context.close();
+    lasting.delegations().end();
+  }
+
+  private void tick() {
+    sessions.expired(context.nowNs()).forEach(this::expire);
+    for (long session : lasting.delegations().stubborn()) {
+      lockdHost.dismiss(session, "a delegation was recalled in vain");
+    }
+    sets.tick();
+    growth.tick();
+    reaper.tick();
+    placement.tick();
+    sizes.tick();
+    tickSnapshots();
+    context.after(TICK_NS, this::tick);
+  }
+
+  private void expire(long session) {
+    LOG.info("session {} is not renewed: it ends", session);
+    lockdHost.endSession(
+        session,
+        false,
+        "not renewed in time",
+        reply -> {
+          if (!Replies.isOk(reply)) {
+            sessions.retry(session);
+          }
+        });
+  }
+
+  private void tickSnapshots() {
+    snapshots.tick();
+    List<VolumeRecord> all = context.catalogue(Catalogue::volumes);
+    if (all == null) {
+      return;
+    }
+    for (VolumeRecord volume : all) {
+      if (volume.getState() == VolumeRecord.State.DELETING) {
+        // A clone that fails leaves its volume so.
+        volumes.remove(volume);
+      }
+      if (volume.getState() != VolumeRecord.State.LIVE) {
+        continue;
+      }
+      VolumeSnapshotsRecord ofVolume = snapshots.snapshots(volume.getVolume());
+      CloneRecords.underWay(ofVolume).forEach(clones::tick);
+      if (Reverting.isUnderWay(ofVolume.getRevert())) {
+        reverts.tick(volume, ofVolume.getRevert());
+        sizes.onReverting(volume.getSetsList());
+      } else {
+        scheduler.tick(volume, ofVolume);
+      }
+    }
+  }
+
+  /**
+   * The log has executed an operation that is no mutation. {@link #start} may have seen its result.
+   *
+   * @param state after this operation, or a later one
+   */
+  void onApplied(LogOperation operation, Reply reply, KvReader state) {
+    Catalogue catalogue = new Catalogue(state);
+    VolumeRow volume = reply.getVolume().getVolume();
+    switch (operation.getBodyCase()) {
+      case REVOKE_IDENTITY -> revoked = new Identities(state).revoked();
+      case SET_HEAL_RATE -> healBytesPerSecond = catalogue.healBytesPerSecond();
+      case REGISTER_DAEMON -> daemons.onRegistered(operation.getRegisterDaemon());
+      case RETIRE_DAEMON, FORGET_DAEMON -> daemons.onChanged(catalogue.daemons());
+      case CHANGE_SET -> onSetChanged(reply.getSetConfigs().getSets(0));
+      case PUBLISH_SET -> onSetAdded(catalogue.set(operation.getPublishSet().getSet()));
+      case ADOPT_SET -> onSetAdded(catalogue.set(operation.getAdoptSet().getSet()));
+      case PUBLISH_VOLUME -> addSets(catalogue, volume.getVolume());
+      case CHANGE_VOLUME -> volume.getSetsList().forEach(this::onSetChanged);
+      case RETIRE_VOLUME -> volume.getSetsList().forEach(set -> sets.remove(set.getSet()));
+      case ADVANCE_CLONE -> {
+        CloneRecord clone = reply.getClone().getClone();
+        if (clone.getPhase() == CloneRecord.Phase.DONE) {
+          addSets(catalogue, clone.getNewVolume());
+        }
+      }
+      default -> {
+        // Only the proposer needs the result.
+      }
+    }
+  }
+
+  private void addSets(Catalogue catalogue, long volumeId) {
+    VolumeRecord volume = catalogue.volume(volumeId);
+    if (volume != null && volume.getState() == VolumeRecord.State.LIVE) {
+      volume.getSetsList().forEach(set -> sets.add(catalogue.set(set)));
+    }
+  }
+
+  private void onSetChanged(SetConfigMessage message) {
+    SetConfig config = Catalogue.config(message);
+    sets.onLogged(config);
+    reaper.onConfig(config);
+  }
+
+  private void onSetAdded(@Nullable SetRecord set) {
+    if (set != null) {
+      sets.add(set);
+      SetConfigMessage config = Convert.message(Catalogue.config(set), daemons.addresses());
+      sessions.push(set.getVolume(), Push.newBuilder().setSetConfig(config).build());
+    }
+  }
+}
