@@ -128,7 +128,8 @@ public class PlacementRules {
   public static final Step KEEP = new Step.Keep("");
 
   public static final Step.Keep NO_ROOM =
-      new Step.Keep("no storage daemon on another machine has room for it, so start one more");
+      new Step.Keep(
+          "no storage daemon on another machine has room for it, so add a disk: lockstep storage add DIR");
 
   /**
    * The next step if only retiring daemons are replaced, and no other set needs room.

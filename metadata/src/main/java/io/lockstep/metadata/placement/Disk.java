@@ -11,8 +11,14 @@ import java.util.UUID;
  * @param suspect it has failed lately or has few inodes left, so it gets a replica only if no other
  *     disk can
  * @param replicas by set
+ * @param failed its daemon has reported that the disk fails or hangs
  */
-public record Disk(Place place, long usedBytes, boolean suspect, Map<Long, Replica> replicas) {
+public record Disk(
+    Place place, long usedBytes, boolean suspect, Map<Long, Replica> replicas, boolean failed) {
+  public Disk(Place place, long usedBytes, boolean suspect, Map<Long, Replica> replicas) {
+    this(place, usedBytes, suspect, replicas, false);
+  }
+
   /**
    * One replica on the disk. Immutable.
    *

@@ -20,7 +20,10 @@ final class Failures {
 
   private record Key(long set, int member) {}
 
-  private record Spell(long firstNs, long lastNs) {}
+  /**
+   * @param certain the disk is known to have failed, so this is no reboot to wait for
+   */
+  private record Spell(long firstNs, long lastNs, boolean certain) {}
 
   private Map<Key, Spell> spells = Map.of();
   private long nowNs;
@@ -33,7 +36,11 @@ final class Failures {
         Key key = new Key(set.id(), member.id());
         Spell spell = spells.get(key);
         if (fails(layout, set, member)) {
-          next.put(key, new Spell(spell == null ? nowNs : spell.firstNs(), nowNs));
+          Disk disk = layout.disk(member.daemon());
+          next.put(
+              key,
+              new Spell(
+                  spell == null ? nowNs : spell.firstNs(), nowNs, disk != null && disk.failed()));
         } else if (spell != null
             && member.mode() != MemberMode.RW
             && nowNs - spell.lastNs() < RECOVERED_NS) {
@@ -57,14 +64,14 @@ final class Failures {
     spells = Map.of();
   }
 
-  /** The daemons of the members that fail now, and have done so for too long. */
+  /** The daemons of the members that fail now, and have done so for too long or for certain. */
   Set<UUID> overdue(PlacedSet set, PlacementRules rules, long repairAfterNs) {
     Set<UUID> overdue = new HashSet<>();
     for (Member member : set.config().members()) {
       Spell spell = spells.get(new Key(set.id(), member.id()));
       if (spell != null
           && spell.lastNs() == nowNs
-          && rules.isOverdue(nowNs - spell.firstNs(), repairAfterNs)) {
+          && (spell.certain() || rules.isOverdue(nowNs - spell.firstNs(), repairAfterNs))) {
         overdue.add(member.daemon());
       }
     }

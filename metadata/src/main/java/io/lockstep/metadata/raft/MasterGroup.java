@@ -11,6 +11,7 @@ import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.InstallRow;
 import io.lockstep.wire.message.JoinMasters;
 import io.lockstep.wire.message.ListMastersReply;
+import io.lockstep.wire.message.MasterHealth;
 import io.lockstep.wire.message.MasterRow;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -21,11 +22,14 @@ import java.util.Collection;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.RaftClientReply;
@@ -57,6 +61,7 @@ public final class MasterGroup implements RequestHandler {
             BodyCase.JOIN_MASTERS,
             BodyCase.REMOVE_MASTER,
             BodyCase.TRANSFER_LEAD,
+            BodyCase.REPORT_MASTER,
             BodyCase.LIST_MASTERS);
     kinds.addAll(CheckpointServer.KINDS);
     return Set.copyOf(kinds);
@@ -72,6 +77,7 @@ public final class MasterGroup implements RequestHandler {
   private final long cluster;
   private final ClientId client = ClientId.randomId();
   private final AtomicLong calls = new AtomicLong();
+  private final Map<String, MasterHealth> health = new ConcurrentHashMap<>();
   private volatile String address = "";
   private volatile boolean started;
 
@@ -173,6 +179,11 @@ public final class MasterGroup implements RequestHandler {
     try {
       switch (request.getBodyCase()) {
         case LIST_MASTERS -> responder.reply(list());
+        case REPORT_MASTER -> {
+          health.put(request.getReportMaster().getMaster(), request.getReportMaster().getHealth());
+          health.keySet().removeIf(Predicate.not(membership()::contains));
+          responder.reply(list());
+        }
         case JOIN_MASTERS -> join(request.getJoinMasters(), responder);
         case REMOVE_MASTER -> {
           checkLeads();
@@ -381,12 +392,13 @@ public final class MasterGroup implements RequestHandler {
             .setApplied(division.getInfo().getLastAppliedIndex())
             .setLogStart(division.getRaftLog().getStartIndex());
     for (Master master : membership().masters()) {
-      rows.addMasters(
-          MasterRow.newBuilder()
+      MasterRow.Builder row =
+          rows.addMastersBuilder()
               .setMaster(master.name())
               .setAddress(addressOf(master.name()))
               .setVotes(master.votes())
-              .setLeads(master.name().equals(leader)));
+              .setLeads(master.name().equals(leader));
+      Optional.ofNullable(health.get(master.name())).ifPresent(row::setHealth);
     }
     InstallRow underWay = install.view().row();
     if (underWay != null) {

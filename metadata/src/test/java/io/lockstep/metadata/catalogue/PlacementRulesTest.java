@@ -163,7 +163,7 @@ class PlacementRulesTest {
     assertThat(next())
         .isEqualTo(
             new Step.Keep(
-                "no storage daemon on another machine has room for it, so start one more"));
+                "no storage daemon on another machine has room for it, so add a disk: lockstep storage add DIR"));
   }
 
   @Test

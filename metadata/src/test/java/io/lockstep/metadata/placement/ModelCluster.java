@@ -39,6 +39,7 @@ final class ModelCluster {
     boolean heard = true;
     boolean lost;
     boolean suspect;
+    boolean failed;
     boolean incomplete;
     PlacementRules.Retired retired;
 
@@ -229,6 +230,6 @@ final class ModelCluster {
             node.machine,
             node.zone,
             node.retired);
-    return new Disk(place, used, node.suspect, replicas);
+    return new Disk(place, used, node.suspect, replicas, node.failed);
   }
 }

@@ -43,6 +43,20 @@ class PlannerTest {
   }
 
   @Test
+  void diskThatIsKnownToHaveFailedIsRebuiltAtOnceUnlessRepairsPause() {
+    sixMachines();
+    hear(false, 0);
+    cluster.nodes.get(0).failed = true;
+    cluster.paused = true;
+    cluster.pass(1);
+    assertThat(cluster.joins).isEmpty();
+    cluster.paused = false;
+    cluster.pass(1);
+    assertThat(cluster.joins).isNotEmpty();
+    assertWhole();
+  }
+
+  @Test
   void rebootsMoveNothing() {
     sixMachines();
     for (int reboot = 0; reboot < 3; reboot++) {

@@ -101,7 +101,7 @@ public final class Permissions {
           MASTER;
 
       // storage daemons to the master
-      case REGISTER_DAEMON, DAEMON_HEARTBEAT, REPORT_HEALED -> STORAGE;
+      case REGISTER_DAEMON, DAEMON_HEARTBEAT, REPORT_HEALED, REPORT_DOWN -> STORAGE;
 
       // commands to the master
       case CREATE_VOLUME,
@@ -135,7 +135,7 @@ public final class Permissions {
           ADMIN;
 
       // between masters
-      case RAFT_MESSAGE -> MASTER;
+      case RAFT_MESSAGE, REPORT_MASTER -> MASTER;
       case JOIN_MASTERS, LIST_MASTERS, OPEN_CHECKPOINT, READ_CHECKPOINT -> MASTER_OR_ADMIN;
 
       case ENROL -> GUEST;

@@ -8,8 +8,10 @@ import io.lockstep.wire.message.DaemonHeartbeat;
 import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.DiskInodes;
+import io.lockstep.wire.message.DownReason;
 import io.lockstep.wire.message.RegisterDaemon;
 import io.lockstep.wire.message.ReplicaRow;
+import io.lockstep.wire.message.ReportDown;
 import io.lockstep.wire.message.Retirement;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -241,7 +243,13 @@ public final class Daemons {
                     row.getMissingObjects() > 0)));
     boolean fewInodes = daemon.freeInodes() < FEW_INODES * daemon.inodes.getTotal();
     boolean failed = daemon.failedNs != null && nowNs - daemon.failedNs < SUSPECT_NS;
-    return new Disk(place(daemon, nowNs), daemon.usedBytes(), failed || fewInodes, replicas);
+    DownReason.Kind down = daemon.record.getDown().getKind();
+    return new Disk(
+        place(daemon, nowNs),
+        daemon.usedBytes(),
+        failed || fewInodes,
+        replicas,
+        down == DownReason.Kind.DISK_FAILED || down == DownReason.Kind.DISK_HANGS);
   }
 
   private PlacementRules.Place place(Daemon daemon, long nowNs) {
@@ -277,10 +285,31 @@ public final class Daemons {
     }
   }
 
-  /** Whether this run of a daemon is registered. If not, it has to register first. */
+  /**
+   * Whether this run of a daemon is registered, and was not down since. If not, it has to register
+   * first.
+   */
   public boolean isCurrent(DaemonHeartbeat said) {
     Daemon daemon = daemons.get(Convert.uuid(said.getDaemon()));
-    return daemon != null && daemon.incarnation() == said.getIncarnation();
+    return daemon != null
+        && daemon.incarnation() == said.getIncarnation()
+        && !daemon.record.hasDown();
+  }
+
+  /** The daemon's record with this report; null if the report is stale, or says nothing new. */
+  @Nullable DaemonRecord recordWith(ReportDown said, long nowNs) {
+    Daemon daemon = daemons.get(Convert.uuid(said.getDaemon()));
+    if (daemon == null || daemon.record.getDown().equals(said.getReason())) {
+      return null;
+    }
+    boolean current =
+        said.getIncarnation() == 0
+            ? !isAlive(daemon.id(), nowNs)
+            : said.getIncarnation() >= daemon.incarnation();
+    // The log keeps the order to retire that it has by then.
+    return current
+        ? daemon.record.toBuilder().clearRetirement().setDown(said.getReason()).build()
+        : null;
   }
 
   /** A heartbeat of the registered run of a daemon that this master can call. */
@@ -413,7 +442,7 @@ public final class Daemons {
             Comparator.comparing((Daemon each) -> each.record.getName()).thenComparing(Daemon::id))
         .map(
             each ->
-                DaemonRow.newBuilder()
+                withDownReason(each.record)
                     .setDaemon(each.record.getDaemon())
                     .setAddress(each.address())
                     .setIncarnation(each.incarnation())
@@ -425,6 +454,7 @@ public final class Daemons {
                     .setName(each.record.getName())
                     .setCapacityBytes(each.capacityBytes)
                     .setFreeBytes(each.freeBytes)
+                    .setUsedBytes(each.usedBytes)
                     .setInodes(each.inodes)
                     .setUnreachable(each.unreachable)
                     .setClockAheadMs(each.clockAheadMs)
@@ -434,5 +464,10 @@ public final class Daemons {
                     .addAllReplicas(each.replicas.values())
                     .build())
         .toList();
+  }
+
+  private static DaemonRow.Builder withDownReason(DaemonRecord record) {
+    DaemonRow.Builder row = DaemonRow.newBuilder();
+    return record.hasDown() ? row.setDown(record.getDown()) : row;
   }
 }

@@ -20,11 +20,17 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /** The processes and volumes of a cluster, as {@code cluster status} shows them. Immutable. */
 public final class ClusterViews {
   private ClusterViews() {}
 
+  /**
+   * @param freeBytes what volumes may still fill
+   * @param usedBytes by all users of the disk
+   * @param filesystem equal for the processes that share one
+   */
   public record DaemonView(
       String name,
       String daemon,
@@ -36,7 +42,10 @@ public final class ClusterViews {
       String machine,
       String zone,
       long capacityBytes,
-      long freeBytes) {
+      long freeBytes,
+      long usedBytes,
+      String filesystem,
+      @Nullable DownView down) {
     public static DaemonView of(DaemonRow row, ProcessState state) {
       return new DaemonView(
           Words.name(row.getName(), row.getDaemon()),
@@ -49,7 +58,12 @@ public final class ClusterViews {
           row.getMachine(),
           row.getZone(),
           row.getCapacityBytes(),
-          row.getFreeBytes());
+          row.getFreeBytes(),
+          row.getUsedBytes() > 0 ? row.getUsedBytes() : row.getCapacityBytes() - row.getFreeBytes(),
+          row.getInodes().getDisk().isEmpty()
+              ? Words.id(row.getDaemon())
+              : row.getInodes().getDisk(),
+          DownView.of(row.getDown()));
     }
   }
 

@@ -14,10 +14,12 @@ import io.lockstep.tools.cluster.MasterStates.MasterState;
 import io.lockstep.tools.records.ProcessState;
 import io.lockstep.wire.message.InstallRow;
 import io.lockstep.wire.message.ListMasters;
+import io.lockstep.wire.message.MasterHealth;
 import io.lockstep.wire.message.MasterRow;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The masters of a cluster. No master watches the others, so this class asks each of them. A dead
@@ -37,7 +39,27 @@ public final class MasterViews {
       String role,
       ProcessState state,
       String copies,
-      String version) {
+      String version,
+      MasterDisk disk,
+      @Nullable DownView down) {
+    public MasterView(
+        String master,
+        String address,
+        String role,
+        ProcessState state,
+        String copies,
+        String version) {
+      this(
+          master,
+          address,
+          role,
+          state,
+          copies,
+          version,
+          MasterDisk.of(MasterHealth.getDefaultInstance()),
+          null);
+    }
+
     static MasterView of(MasterRow row, MasterState now) {
       String role = row.getLeads() ? "leads" : row.getVotes() ? "follows" : "follows, no vote";
       String copies =
@@ -50,7 +72,9 @@ public final class MasterViews {
           role,
           now.state(),
           copies,
-          Build.parse(now.self().getVersion()).version());
+          Build.parse(now.self().getVersion()).version(),
+          MasterDisk.of(row.getHealth()),
+          DownView.of(row.getHealth().getDown()));
     }
 
     public boolean votes() {
@@ -67,6 +91,30 @@ public final class MasterViews {
 
     public String stateInWords() {
       return copies.isEmpty() ? state.toString() : copies;
+    }
+  }
+
+  /**
+   * The disk of a master; all empty if the master has not reported it. Immutable.
+   *
+   * @param low whether it is nearly full
+   * @param freeInodes null unless they are few
+   */
+  public record MasterDisk(
+      String directory,
+      String filesystem,
+      long capacityBytes,
+      long freeBytes,
+      @Nullable Long freeInodes,
+      boolean low) {
+    static MasterDisk of(MasterHealth health) {
+      return new MasterDisk(
+          health.getDirectory(),
+          health.getFilesystem(),
+          health.getCapacityBytes(),
+          health.getFreeBytes(),
+          health.hasFreeInodes() ? health.getFreeInodes() : null,
+          health.getLow());
     }
   }
 
