@@ -19,7 +19,15 @@ type OverviewPage = { machines: MachineView[]; repairs: RepairView };
 type MachineView = { name: string; zone: string; masters: MasterView[]; disks: DiskView[] };
 type MasterView = { master: string; role: string; state: string; copies: string };
 type DiskView = { daemon: DaemonView; replicas: number; state: string };
-type DaemonView = { name: string; daemon: string; state: string; capacityBytes: number; freeBytes: number };
+type DaemonView = {
+  name: string;
+  daemon: string;
+  state: string;
+  filesystem: string;
+  capacityBytes: number;
+  usedBytes: number;
+  freeBytes: number;
+};
 type Work = { disk: string; kind: string; done: number; total: number; leftMs: number };
 interface RepairView {
   paused: boolean;

@@ -79,7 +79,7 @@ async function linkWorksOnce() {
   await maybeShoot(page, "signed-out");
   await page.goto(link);
   await appears("h1", "has all its replicas");
-  await appears(".spare", /0 machines1 disk0 masters/);
+  await appears(".spare", /0 machines0 disks0 masters/);
   assert.equal((await redeem(link)).status, 401);
   await inspect("well");
 }

@@ -72,8 +72,11 @@ function machines(frame) {
   const rows = [...frame.page.machines].sort(
     (a, b) => Number(isWell(a)) - Number(isWell(b)) || b.masters.length - a.masters.length,
   );
-  const disks = rows.flatMap((row) => row.disks.map((each) => each.daemon));
-  const free = disks.reduce((sum, each) => sum + (each.state === "running" ? each.freeBytes : 0), 0);
+  const daemons = rows.flatMap((row) => row.disks.map((each) => each.daemon));
+  // Daemons that share a filesystem are one disk.
+  const disks = new Map(daemons.map((each) => [each.filesystem, 0]));
+  for (const each of daemons) if (each.state === "running") disks.set(each.filesystem, each.freeBytes);
+  const free = [...disks.values()].reduce((sum, each) => sum + each, 0);
   /** @param {MachineView} row */
   const card = (row) => {
     const head = el(
@@ -86,7 +89,7 @@ function machines(frame) {
   };
   return section(
     "Machines",
-    el("span.muted", `${count(rows.length, "machine")} · ${count(disks.length, "disk")} · ${bytes(free)} free`),
+    el("span.muted", `${count(rows.length, "machine")} · ${count(disks.size, "disk")} · ${bytes(free)} free`),
     paged({ noun: "machines", rows, size: 9, text: (row) => `${row.name} ${row.zone}` }, (shown) =>
       el(".machines", shown.map(card)),
     ),
@@ -107,7 +110,7 @@ function master(row) {
  */
 function disk(frame, { daemon, replicas, state }) {
   const runs = daemon.state === "running";
-  const used = 1 - daemon.freeBytes / daemon.capacityBytes;
+  const used = daemon.usedBytes / (daemon.usedBytes + daemon.freeBytes);
   const space = daemon.capacityBytes ? `${Math.round(100 * used)} % of ${bytes(daemon.capacityBytes)}` : "size unknown";
   const button = runs
     ? changeButton(frame, {

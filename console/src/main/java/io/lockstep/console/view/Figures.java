@@ -7,6 +7,7 @@ import io.lockstep.tools.records.ProcessState;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.ListMovesReply;
 import io.lockstep.wire.message.ReplicaRow;
+import io.lockstep.wire.message.ScrubRow;
 import io.lockstep.wire.message.VolumeRow;
 import java.util.HashMap;
 import java.util.List;
@@ -32,19 +33,23 @@ public record Figures(
       int findings) {
     HealViews.HealView heal = HealViews.view(status, null);
     List<MachineView> machines = MachineView.of(cluster, heal.members(), moves);
-    Map<String, String> running = new HashMap<>();
+    Map<String, Redundancy.Location> running = new HashMap<>();
     for (MachineView machine : machines) {
       machine.disks().stream()
           .map(MachineView.DiskView::daemon)
           .filter(daemon -> daemon.state() == ProcessState.RUNNING)
-          .forEach(daemon -> running.put(daemon.name(), machine.name()));
+          .forEach(
+              daemon ->
+                  running.put(
+                      daemon.name(), new Redundancy.Location(machine.name(), daemon.filesystem())));
     }
-    Map<Long, Long> scrubbedMs =
+    Map<Long, List<ScrubRow>> scrubs =
         status.getDaemonsList().stream()
             .flatMap(daemon -> daemon.getReplicasList().stream())
             .collect(
-                Collectors.toMap(
-                    ReplicaRow::getSet, row -> row.getScrub().getFinishedMs(), Math::min));
+                Collectors.groupingBy(
+                    ReplicaRow::getSet,
+                    Collectors.mapping(ReplicaRow::getScrub, Collectors.toList())));
     Map<Long, List<MemberView>> bySet =
         heal.members().stream().collect(Collectors.groupingBy(MemberView::set));
     Map<String, VolumeDetail> volumes = new TreeMap<>();
@@ -54,7 +59,7 @@ public record Figures(
           row.getSetsList().stream()
               .flatMap(set -> bySet.getOrDefault(set.getSet(), List.of()).stream())
               .toList();
-      VolumeDetail volume = VolumeDetail.of(row, members, running, scrubbedMs, cluster.mounts());
+      VolumeDetail volume = VolumeDetail.of(row, members, running, scrubs, cluster.mounts());
       // A volume that is being deleted may share its name with a new one.
       volumes.putIfAbsent(row.getName(), volume);
       if (row.getState().equals("LIVE")) {

@@ -19,6 +19,9 @@ import java.util.stream.Collectors;
  * @param spareMachines the same for machines
  */
 public record Redundancy(Condition condition, int inStep, int spareDisks, int spareMachines) {
+  /** What a daemon fails together with. Daemons on one filesystem have one disk. */
+  record Location(String machine, String disk) {}
+
   /** The worst first. */
   public enum Condition {
     DAMAGED,
@@ -31,28 +34,29 @@ public record Redundancy(Condition condition, int inStep, int spareDisks, int sp
 
   /**
    * @param members those of the volume
-   * @param running the machine of each daemon that answers, by the daemon's name
+   * @param running the location of each daemon that answers, by the daemon's name
    */
-  static Redundancy of(VolumeRow volume, List<MemberView> members, Map<String, String> running) {
+  static Redundancy of(VolumeRow volume, List<MemberView> members, Map<String, Location> running) {
     int inStep = volume.getReplicas();
     int spareMachines = inStep - volume.getMinReplicas();
+    int spareDisks = spareMachines;
     for (List<MemberView> set :
         members.stream().collect(Collectors.groupingBy(MemberView::set)).values()) {
-      List<String> machines =
+      List<Location> locations =
           set.stream()
               .filter(Redundancy::isInStep)
               .map(member -> running.get(member.name()))
               .filter(Objects::nonNull)
               .toList();
-      inStep = Math.min(inStep, machines.size());
+      List<String> machines = locations.stream().map(Location::machine).toList();
+      List<String> disks = locations.stream().map(Location::disk).toList();
+      inStep = Math.min(inStep, locations.size());
+      spareDisks = Math.min(spareDisks, spare(disks, volume.getMinReplicas()));
       spareMachines = Math.min(spareMachines, spare(machines, volume.getMinReplicas()));
     }
     boolean damaged = members.stream().anyMatch(member -> member.state().equals(HealViews.DAMAGED));
     return new Redundancy(
-        damaged ? Condition.DAMAGED : condition(volume, inStep),
-        inStep,
-        Math.max(0, inStep - volume.getMinReplicas()),
-        spareMachines);
+        damaged ? Condition.DAMAGED : condition(volume, inStep), inStep, spareDisks, spareMachines);
   }
 
   private static boolean isInStep(MemberView member) {
@@ -71,7 +75,7 @@ public record Redundancy(Condition condition, int inStep, int spareDisks, int sp
   }
 
   /**
-   * How many machines may fail if those with the most processes fail first.
+   * How many machines, or disks, may fail if those with the most processes fail first.
    *
    * @param machines the machine of each process
    */

@@ -7,6 +7,8 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
 
 /**
  * The answer to "is my data safe?". Immutable.
@@ -23,13 +25,18 @@ public record Safety(
    */
   static Safety of(Map<String, Redundancy> volumes, List<MachineView> all, int findings) {
     List<String> voting = new ArrayList<>();
+    List<String> votingDisks = new ArrayList<>();
     int voters = 0;
     for (MachineView machine : all) {
       for (MasterView master : machine.masters()) {
         if (master.votes()) {
           voters++;
-          if (master.state() == ProcessState.RUNNING && master.copies().isEmpty()) {
+          if (master.state() == ProcessState.RUNNING
+              && master.copies().isEmpty()
+              && master.down() == null) {
             voting.add(machine.name());
+            String disk = master.disk().filesystem();
+            votingDisks.add(disk.isEmpty() ? master.master() : disk);
           }
         }
       }
@@ -42,7 +49,16 @@ public record Safety(
             .orElse(Condition.COMPLETE);
     List<String> affected =
         volumes.keySet().stream().filter(name -> volumes.get(name).condition() == worst).toList();
-    String caveat = caveat(all.size(), voters);
+    Set<String> disks =
+        all.stream()
+            .flatMap(machine -> machine.disks().stream())
+            .map(disk -> disk.daemon().filesystem())
+            .collect(Collectors.toSet());
+    int spareDisks = volumes.values().stream().mapToInt(Redundancy::spareDisks).min().orElse(0);
+    if (votingDisks.stream().anyMatch(disks::contains)) {
+      spareDisks = Math.min(spareDisks, Redundancy.spare(votingDisks, majority));
+    }
+    String caveat = caveat(all.size(), disks.size(), voters);
     return new Safety(
         tone(worst, findings),
         affected.isEmpty()
@@ -52,7 +68,7 @@ public record Safety(
         volumes.values().stream()
             .mapToInt(Redundancy::spareMachines)
             .reduce(Redundancy.spare(voting, majority), Math::min),
-        volumes.values().stream().mapToInt(Redundancy::spareDisks).min().orElse(0),
+        spareDisks,
         Math.max(0, voting.size() - majority));
   }
 
@@ -85,9 +101,12 @@ public record Safety(
     };
   }
 
-  private static String caveat(int machines, int voters) {
+  private static String caveat(int machines, int disks, int voters) {
     if (machines == 1) {
       return "Everything runs on one machine, and would be lost with it.";
+    }
+    if (disks == 1) {
+      return "All replicas are on one disk, and would be lost with it.";
     }
     return voters == 1
         ? "The names of all files depend on one master. With three, one of them may fail."

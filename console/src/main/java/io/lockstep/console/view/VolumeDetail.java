@@ -4,6 +4,7 @@ import io.lockstep.tools.cli.views.BackupViews;
 import io.lockstep.tools.cli.views.HealViews;
 import io.lockstep.tools.cli.views.HealViews.MemberView;
 import io.lockstep.tools.cli.views.MountViews.MountView;
+import io.lockstep.wire.message.ScrubRow;
 import io.lockstep.wire.message.VolumeOptions;
 import io.lockstep.wire.message.VolumeRow;
 import java.util.List;
@@ -17,6 +18,9 @@ import java.util.TreeMap;
  */
 public record VolumeDetail(
     Summary summary, int sets, long scrubbedMs, List<Share> disks, List<MountView> mounts) {
+  /** So soon after the creation of a volume, its daemons have scrubbed their empty replicas. */
+  private static final long NEW_MS = 60_000;
+
   /** Its line in the list. Limits are 0 if there are none. */
   public record Summary(
       String name,
@@ -36,8 +40,8 @@ public record VolumeDetail(
   static VolumeDetail of(
       VolumeRow row,
       List<MemberView> members,
-      Map<String, String> running,
-      Map<Long, Long> scrubbedMs,
+      Map<String, Redundancy.Location> running,
+      Map<Long, List<ScrubRow>> scrubs,
       List<MountView> allMounts) {
     Map<String, Share> shares = new TreeMap<>();
     for (MemberView member : members) {
@@ -62,12 +66,21 @@ public record VolumeDetail(
             limits.getFilesMax(),
             mounts.size(),
             row.getBackupsList().stream().map(BackupViews.BackupView::of).toList());
-    long oldestMs =
-        members.stream()
-            .mapToLong(member -> scrubbedMs.getOrDefault(member.set(), 0L))
-            .min()
-            .orElse(0);
+
     return new VolumeDetail(
-        summary, row.getSetsCount(), oldestMs, List.copyOf(shares.values()), mounts);
+        summary, row.getSetsCount(), scrubbedMs(row, scrubs), List.copyOf(shares.values()), mounts);
+  }
+
+  /** The scrub with which a new volume begins has read no file, and does not count. */
+  private static long scrubbedMs(VolumeRow volume, Map<Long, List<ScrubRow>> bySet) {
+    List<ScrubRow> unknown = List.of(ScrubRow.getDefaultInstance());
+    List<ScrubRow> scrubs =
+        volume.getSetsList().stream()
+            .flatMap(set -> bySet.getOrDefault(set.getSet(), unknown).stream())
+            .toList();
+    long oldestMs = scrubs.stream().mapToLong(ScrubRow::getFinishedMs).min().orElse(0);
+    boolean readFiles =
+        scrubs.stream().allMatch(scrub -> !scrub.getRunning() && scrub.getObjectsDone() > 0);
+    return readFiles || oldestMs > volume.getCreatedMs() + NEW_MS ? oldestMs : 0;
   }
 }

@@ -10,11 +10,15 @@ import io.lockstep.tools.cli.views.MasterViews.MasterView;
 import io.lockstep.tools.records.ProcessState;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
+import io.lockstep.wire.message.DiskInodes;
 import io.lockstep.wire.message.ListMovesReply;
+import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRow;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -25,6 +29,11 @@ class SafetyTest {
    * @param sets those of the only volume
    */
   private static Safety safety(String sets, String masters, String dead) {
+    return figures(sets, masters, dead, daemon -> daemon).safety();
+  }
+
+  private static Figures figures(
+      String sets, String masters, String dead, UnaryOperator<DaemonRow.Builder> change) {
     ClusterStatusReply.Builder status = ClusterStatusReply.newBuilder();
     int replicas = sets.split(" ")[0].length();
     VolumeRow.Builder volume =
@@ -46,8 +55,8 @@ class SafetyTest {
     for (String name : "abcde".split("")) {
       // The master has not noticed a death yet.
       DaemonRow row =
-          status
-              .addDaemonsBuilder()
+          change
+              .apply(status.addDaemonsBuilder())
               .setName(name)
               .setMachine(name)
               .setDaemon(id(name))
@@ -63,8 +72,7 @@ class SafetyTest {
         new StatusView(
             "", "", 2, "", 0, 0, false, 0, voters, daemons, List.of(), List.of(), List.of());
     return Figures.of(
-            status.build(), view, ListMovesReply.getDefaultInstance(), null, dead.length())
-        .safety();
+        status.build(), view, ListMovesReply.getDefaultInstance(), null, dead.length());
   }
 
   private static ByteString id(String name) {
@@ -95,5 +103,24 @@ class SafetyTest {
         .extracting(Safety::machines, Safety::disks, Safety::tone)
         .containsExactly(machines, disks, tone);
     assertThat(safety.sentence()).contains(words);
+  }
+
+  @Test
+  void daemonsOnOneFilesystemAreOneDisk() {
+    Safety safety =
+        figures("abc", "abc", "", daemon -> daemon.setInodes(DiskInodes.newBuilder().setDisk("x")))
+            .safety();
+    assertThat(safety.disks()).isZero();
+    assertThat(safety.caveat()).contains("one disk");
+    assertThat(safety.sentence()).doesNotContain("safe");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"900, 0, 0", "900, 5, 900", "90000, 0, 90000"})
+  void scrubOfANewAndEmptyVolumeDoesNotCount(long finishedMs, long objects, long shownMs) {
+    ReplicaRow.Builder replica = ReplicaRow.newBuilder().setSet(1);
+    replica.getScrubBuilder().setFinishedMs(finishedMs).setObjectsDone(objects);
+    Figures figures = figures("abc", "a", "", daemon -> daemon.addReplicas(replica));
+    assertThat(figures.volumes().get("v").scrubbedMs()).isEqualTo(shownMs);
   }
 }
