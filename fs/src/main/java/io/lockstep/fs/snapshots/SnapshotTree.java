@@ -47,6 +47,12 @@ import org.jspecify.annotations.Nullable;
  * number as its root, and no {@code .snapshots}. Only that mount caches. Immutable.
  */
 public final class SnapshotTree {
+  /**
+   * An extended attribute of each directory in {@code .snapshots}: when that snapshot was made, in
+   * decimal milliseconds since 1970. It is not listed, so that no program copies it.
+   */
+  public static final String CREATED_XATTR = "system.lockstep.created_ms";
+
   static final ByteString NAME = ByteString.copyFromUtf8(".snapshots");
 
   private static final int SLOT_SHIFT = 48;
@@ -210,6 +216,19 @@ public final class SnapshotTree {
     return master.ask(list).getListSnapshots().getSnapshotsList().stream()
         .filter(snapshot -> snapshot.getState().equals(READY))
         .toList();
+  }
+
+  /** The value of {@link #CREATED_XATTR}; empty if this is not the top directory of a snapshot. */
+  public ByteString created(long inode) throws Outcome {
+    if (slot(inode) == 0 || plain(inode) != plain(root)) {
+      return ByteString.EMPTY;
+    }
+    for (SnapshotRow snapshot : snapshots()) {
+      if (snapshot.getSlot() == slot(inode)) {
+        return ByteString.copyFromUtf8(Long.toString(snapshot.getCreatedMs()));
+      }
+    }
+    throw new Outcome(ErrorCode.STALE_HANDLE, "the snapshot is not there any more");
   }
 
   private SnapshotRow find(ByteString name) throws Outcome {

@@ -30,6 +30,7 @@ final class XattrCalls {
   private static final ByteString TRUSTED = ByteString.copyFromUtf8("trusted.");
   private static final ByteString SECURITY = ByteString.copyFromUtf8("security.");
   private static final ByteString SELINUX = ByteString.copyFromUtf8("security.selinux");
+  private static final ByteString CREATED = ByteString.copyFromUtf8(SnapshotTree.CREATED_XATTR);
 
   /** As {@code Vfs.setAttributes}. */
   interface Setter {
@@ -59,6 +60,9 @@ final class XattrCalls {
   }
 
   ByteString get(long inode, ByteString name) throws Outcome {
+    if (name.equals(CREATED)) {
+      return present(lookups.snapshots().created(inode));
+    }
     InlineXattr inline = checkName(name);
     if (inline != null) {
       return present(value(inode, inline));

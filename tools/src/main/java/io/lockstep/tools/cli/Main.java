@@ -56,6 +56,7 @@ public final class Main implements Callable<Integer> {
     COMMANDS.put("umount", UmountCommand.class);
     COMMANDS.put("volume", VolumeCommand.class);
     COMMANDS.put("snapshot", SnapshotCommand.class);
+    COMMANDS.put("undelete", UndeleteCommand.class);
     COMMANDS.put("backup", BackupCommand.class);
     COMMANDS.put("cluster", ClusterCommand.class);
     COMMANDS.put("client", ClientCommand.class);
@@ -113,6 +114,8 @@ public final class Main implements Callable<Integer> {
     return lockstep
         .registerConverter(Path.class, new PathConverter())
         .setCaseInsensitiveEnumValuesAllowed(true)
+        // A file may be named @notes.
+        .setExpandAtFiles(!named.equals("undelete"))
         .setParameterExceptionHandler(new OnMisuse())
         .setExecutionExceptionHandler(new OnFailure());
   }
