@@ -1,6 +1,7 @@
 package io.lockstep.metadata.catalogue;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Shell;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.namespace.Namespace;
@@ -61,6 +62,17 @@ public final class SnapshotOperations {
     return fine
         ? null
         : "'" + name + "' is no name for a snapshot: it must be valid as a file name";
+  }
+
+  /**
+   * The same for a snapshot that is not in the log yet. Entries of earlier versions may have
+   * control characters, and must be executed as they were then.
+   */
+  public static @Nullable String badNewName(String name) {
+    return name.chars().anyMatch(Character::isISOControl)
+        ? Shell.quote(name)
+            + " has a control character: choose a name without tabs, line breaks and the like"
+        : badName(name);
   }
 
   /** The reason why the volume cannot have a further snapshot of this name, or null if it can. */

@@ -20,6 +20,7 @@ import io.lockstep.wire.message.Request.BodyCase;
 import io.lockstep.wire.message.ScheduleSnapshots;
 import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SnapshotRow;
+import io.lockstep.wire.message.VolumeSnapshotsRecord;
 import io.lockstep.wire.message.Walk;
 import java.nio.file.Path;
 import java.util.List;
@@ -158,6 +159,18 @@ class SnapshotsTest {
     GetAttributes get = GetAttributes.newBuilder().setInode(foreign.getInode()).build();
     Reply reply = master.call(in(slot, Request.newBuilder().setGetAttributes(get)));
     assertThat(Replies.code(reply)).isEqualTo(ErrorCode.STALE_HANDLE);
+  }
+
+  @Test
+  void controlCharactersAreRefusedInRequestsButNotInTheLog() {
+    for (String name : List.of("a\nb", "\033[2J", "a\177", "a\u009b")) {
+      assertThat(master.call(create(name, 1)).getMessage())
+          .contains("control character")
+          .doesNotContain(name);
+      assertThat(SnapshotOperations.refusal(VolumeSnapshotsRecord.getDefaultInstance(), name))
+          .isNull();
+    }
+    master.ok(create("früh um 8", 2));
   }
 
   @Test

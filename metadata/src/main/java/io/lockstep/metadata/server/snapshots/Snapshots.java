@@ -257,6 +257,10 @@ public final class Snapshots {
         return each.getState() == State.READY ? SnapshotOperations.reply(each) : notMade();
       }
     }
+    String bad = SnapshotOperations.badNewName(request.getName());
+    if (bad != null) {
+      return Replies.failure(ErrorCode.INVALID_ARGUMENT, bad);
+    }
     Reply refusal = SnapshotOperations.refusal(all, request.getName());
     if (refusal != null) {
       return refusal;
