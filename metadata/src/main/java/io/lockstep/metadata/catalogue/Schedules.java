@@ -2,7 +2,9 @@ package io.lockstep.metadata.catalogue;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.RevertRecord;
 import io.lockstep.wire.message.ScheduleSnapshots;
@@ -13,6 +15,7 @@ import io.lockstep.wire.message.VolumeSnapshotsRecord;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Keeps the snapshot schedules of volumes, and decides what a schedule makes and deletes.
@@ -80,6 +83,26 @@ public final class Schedules {
         .flatMap(each -> made.stream().limit(Math.max(0, made.size() - each.getKeep())))
         .filter(each -> !isWantedBy(all.getRevert(), each))
         .toList();
+  }
+
+  /**
+   * The snapshot that a volume gives up next for a nearly full disk: the oldest of the schedules
+   * that allow it, but never the newest of one. None while a deletion is under way, which may free
+   * enough.
+   */
+  public static Optional<SnapshotRecord> expendable(VolumeSnapshotsRecord all) {
+    if (Reverting.isUnderWay(all.getRevert())
+        || all.getSnapshotsList().stream()
+            .anyMatch(each -> each.getState() == SnapshotRecord.State.DELETING)) {
+      return Optional.empty();
+    }
+    List<Long> cloned = CloneRecords.underWay(all).stream().map(CloneRecord::getSnapshot).toList();
+    return all.getSchedulesList().stream()
+        .filter(SnapshotSchedule::getMakeRoom)
+        .map(schedule -> madeBy(all, schedule.getEverySeconds()))
+        .flatMap(made -> made.stream().limit(Math.max(0, made.size() - 1)))
+        .filter(each -> !isWantedBy(all.getRevert(), each) && !cloned.contains(each.getSnapshot()))
+        .min(Comparator.comparingLong(SnapshotRecord::getSnapshot));
   }
 
   private static boolean isWantedBy(RevertRecord revert, SnapshotRecord snapshot) {

@@ -6,6 +6,7 @@ import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sessions.OpenTable;
 import io.lockstep.metadata.server.sessions.Quotas;
 import io.lockstep.metadata.server.sessions.Sessions;
+import io.lockstep.metadata.server.snapshots.SnapshotScheduler;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.Responder;
@@ -73,8 +74,7 @@ final class Control {
       case CREATE_SNAPSHOT -> lead.snapshots.create(request.getCreateSnapshot(), 0, then);
       case DELETE_SNAPSHOT -> lead.snapshots.delete(request.getDeleteSnapshot(), then);
       case SCHEDULE_SNAPSHOTS ->
-          context.log(
-              LogOperation.newBuilder().setScheduleSnapshots(request.getScheduleSnapshots()), then);
+          SnapshotScheduler.change(context, request.getScheduleSnapshots(), then);
       case REVERT_SNAPSHOT ->
           context.log(
               LogOperation.newBuilder().setRevertSnapshot(request.getRevertSnapshot()), then);

@@ -28,6 +28,7 @@ import io.lockstep.metadata.server.sets.Volumes;
 import io.lockstep.metadata.server.snapshots.Clones;
 import io.lockstep.metadata.server.snapshots.DirtySync;
 import io.lockstep.metadata.server.snapshots.Reverts;
+import io.lockstep.metadata.server.snapshots.RoomMaker;
 import io.lockstep.metadata.server.snapshots.SnapshotScheduler;
 import io.lockstep.metadata.server.snapshots.Snapshots;
 import io.lockstep.wire.Convert;
@@ -79,6 +80,7 @@ final class Leadership {
   private final Sessions sessions;
   private final Reaper reaper;
   private final SnapshotScheduler scheduler;
+  private final RoomMaker roomMaker;
   private final Reverts reverts;
   private final Clones clones;
 
@@ -121,6 +123,7 @@ final class Leadership {
     reports = new MountReports(context, callBacks, sets, daemons, sessions, new BadPaths(rules));
     reaper = new Reaper(context, namespace, lasting.openTable(), sets, daemons, lockd);
     scheduler = new SnapshotScheduler(context, snapshots);
+    roomMaker = new RoomMaker(context, snapshots, sets, daemons);
     reverts = new Reverts(context, sets, settler);
     clones = new Clones(context, volumes, sets, settler, daemons);
   }
@@ -199,6 +202,7 @@ final class Leadership {
         scheduler.tick(volume, ofVolume);
       }
     }
+    roomMaker.tick(all);
   }
 
   /**

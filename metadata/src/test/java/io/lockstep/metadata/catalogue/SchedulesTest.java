@@ -81,4 +81,24 @@ class SchedulesTest {
     add(HOUR, 61, State.READY);
     assertThat(Schedules.surplus(all.build(), HOUR)).containsExactly(restored);
   }
+
+  @Test
+  void onlySchedulesThatAllowItGiveUpSnapshotsAndNeverTheirNewest() {
+    all.addSchedulesBuilder().setEverySeconds(HOUR).setKeep(9).setMakeRoom(true);
+    all.addSchedulesBuilder().setEverySeconds(24 * HOUR).setKeep(9);
+    add(0, 1, State.READY);
+    SnapshotRecord daily = add(24 * HOUR, 2, State.READY);
+    add(24 * HOUR, 3, State.READY);
+    SnapshotRecord hourly = add(HOUR, 60, State.READY);
+    add(HOUR, 120, State.CUT);
+    assertThat(Schedules.expendable(all.build())).isEmpty();
+    add(HOUR, 180, State.READY);
+    assertThat(Schedules.expendable(all.build())).contains(hourly);
+    all.getSchedulesBuilder(1).setMakeRoom(true);
+    assertThat(Schedules.expendable(all.build())).contains(daily);
+    all.getRevertBuilder().setSnapshot(daily.getSnapshot()).setPhase(RevertRecord.Phase.FAILED);
+    assertThat(Schedules.expendable(all.build())).contains(hourly);
+    add(0, 181, State.DELETING);
+    assertThat(Schedules.expendable(all.build())).isEmpty();
+  }
 }

@@ -1,5 +1,6 @@
 package io.lockstep.tools.cli;
 
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.metadata.catalogue.Schedules;
 import io.lockstep.metadata.catalogue.SnapshotOperations;
@@ -54,20 +55,28 @@ final class SnapshotScheduleCommand implements Callable<Integer> {
   @Option(names = "--keep", paramLabel = "N", description = "how many of its snapshots stay")
   private Integer keep;
 
+  @Option(
+      names = "--make-room",
+      description = "deletes its oldest snapshots early while a disk is over 90%% full")
+  private boolean makeRoom;
+
   @Option(names = "--off", description = "removes the schedule; its snapshots stay")
   private boolean off;
 
   /**
    * @param newestMs when its newest snapshot was made; 0 = it has none
    */
-  record View(long everySeconds, int keep, int snapshots, long newestMs) {}
+  record View(long everySeconds, int keep, int snapshots, long newestMs, boolean makeRoom) {}
 
   @Override
   public Integer call() throws UserError, Outcome {
-    SnapshotSchedule wanted = every == null && keep == null && !off ? null : wanted();
+    SnapshotSchedule wanted = every == null && keep == null && !off && !makeRoom ? null : wanted();
     try (AdminConnection connection =
         wanted == null ? cluster.connect() : cluster.connectToDestroy()) {
       VolumeSnapshots snapshots = new VolumeSnapshots(connection, volume);
+      if (makeRoom) {
+        connection.requireLevel(FeatureLevel.THIRD, "--make-room");
+      }
       if (wanted != null) {
         change(snapshots, wanted);
       }
@@ -80,6 +89,10 @@ final class SnapshotScheduleCommand implements Callable<Integer> {
     if (every == null || off == (keep != null)) {
       throw UserError.misuse("expected --every TIME with either --keep N or --off");
     }
+    if (off && makeRoom) {
+      throw UserError.misuse(
+          "--make-room goes with --keep N; to switch it off, set the schedule again without it");
+    }
     long everyMs =
         Quantity.millis("1s", Schedules.text(Schedules.EVERY_SECONDS_MAX)).parse("--every", every);
     if (everyMs % 1000 != 0) {
@@ -87,6 +100,7 @@ final class SnapshotScheduleCommand implements Callable<Integer> {
     }
     return SnapshotSchedule.newBuilder()
         .setEverySeconds(everyMs / 1000)
+        .setMakeRoom(makeRoom)
         .setKeep(off ? 0 : Bounds.within("--keep", keep, 1, SnapshotOperations.SNAPSHOTS_MAX - 1))
         .build();
   }
@@ -108,7 +122,7 @@ final class SnapshotScheduleCommand implements Callable<Integer> {
 
   private void print(ListSnapshotsReply all) {
     List<View> views = new ArrayList<>();
-    Table table = new Table("EVERY", "KEEP", "SNAPSHOTS", "NEWEST");
+    Table table = new Table("EVERY", "KEEP", "SNAPSHOTS", "NEWEST", "MAKES ROOM");
     for (SnapshotSchedule schedule : all.getSchedulesList()) {
       long seconds = schedule.getEverySeconds();
       List<SnapshotRow> made =
@@ -116,9 +130,15 @@ final class SnapshotScheduleCommand implements Callable<Integer> {
               .filter(row -> row.getEverySeconds() == seconds && row.getState().equals("READY"))
               .toList();
       long newestMs = made.isEmpty() ? 0 : made.get(made.size() - 1).getCreatedMs();
-      views.add(new View(seconds, schedule.getKeep(), made.size(), newestMs));
+      views.add(
+          new View(seconds, schedule.getKeep(), made.size(), newestMs, schedule.getMakeRoom()));
       String newest = made.isEmpty() ? "-" : Words.time(newestMs);
-      table.row(Schedules.text(seconds), schedule.getKeep(), made.size(), newest);
+      table.row(
+          Schedules.text(seconds),
+          schedule.getKeep(),
+          made.size(),
+          newest,
+          schedule.getMakeRoom() ? "yes" : "no");
     }
     output.print(views, table);
   }
