@@ -135,7 +135,7 @@ public final class IdentityOperations {
     if (token == null || !isSame(token.getSecretHash(), asked.getSecretHash())) {
       return refused(
           "this cluster does not know the join token: copy the whole line again, or make a new one"
-              + " with 'lockstep cluster token' or 'lockstep client add'");
+              + " with 'lockstep cluster token' on a machine of the cluster, or 'lockstep client add NAME' there");
     }
     IdentityRecord owner = identities.identity(name);
     if (owner != null && rules.isRefused(owner.getRevokedNs())) {
@@ -250,7 +250,7 @@ public final class IdentityOperations {
             : subject
                 + "not mount volume '"
                 + open.getVolume()
-                + "': join with a token for it, from 'lockstep client add'");
+                + "': join with a token for it, from 'lockstep client add NAME' on a machine of the cluster");
   }
 
   /** Returns OK unless the identity with this name was revoked. */

@@ -293,7 +293,7 @@ final class ReplicatedState extends BaseStateMachine {
       }
       return entry;
     } catch (InvalidProtocolBufferException e) {
-      throw new IOException("it is damaged; next step: lockstep master repair", e);
+      throw new IOException("it is damaged; next step: lockstep master repair --data DIR", e);
     }
   }
 

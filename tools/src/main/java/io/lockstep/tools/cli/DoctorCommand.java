@@ -58,6 +58,10 @@ final class DoctorCommand implements Callable<Integer> {
     return found.isEmpty() ? 0 : ExitCodes.FAILED;
   }
 
+  boolean printsProse() {
+    return !output.isJson();
+  }
+
   private void print(PrintWriter out) {
     for (Finding each : found) {
       each.lines().forEach(out::println);

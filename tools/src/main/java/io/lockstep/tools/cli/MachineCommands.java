@@ -1,6 +1,7 @@
 package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Shell;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.Bounds;
 import io.lockstep.tools.cli.options.MetricsOption;
@@ -27,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -47,24 +49,36 @@ final class MachineCommands {
     @Option(
         names = "--dir",
         paramLabel = "DIR",
-        description = "the directory of its processes (default: ~/.lockstep/machine)")
+        description =
+            "the directory of its processes (default: ~/.lockstep/machine, or where init or join put them)")
     private Path directory;
 
     ClusterDirectory directory() {
-      return new ClusterDirectory(
-          directory == null ? ClusterDirectory.state().resolve("machine") : directory);
+      return directory == null ? ClusterDirectory.usualMachine() : new ClusterDirectory(directory);
     }
 
     /** The directory of a machine that is part of a cluster. */
-    ClusterDirectory joined() throws UserError {
+    ClusterDirectory joined() throws UserError, IOException {
       ClusterDirectory found = directory();
-      if (!found.exists() || !found.isMachine()) {
+      if (found.hasJoined()) {
+        return found;
+      }
+      List<ClusterDirectory> known = ClusterDirectory.machines();
+      if (known.isEmpty()) {
         throw UserError.failed(
             "this machine is part of no cluster (%s is not its directory); lockstep cluster init"
-                + " begins one, lockstep join TOKEN joins one",
+                + " --listen ADDRESS begins one, lockstep join TOKEN joins one",
             found.top());
       }
-      return found;
+      if (directory == null && known.size() == 1) {
+        return known.get(0);
+      }
+      throw UserError.failed(
+          "%s is not the directory of this machine: give %s",
+          found.top(),
+          known.stream()
+              .map(each -> "--dir " + Shell.quote(each.top()))
+              .collect(Collectors.joining(" or ")));
     }
 
     Machine machine(ClusterDirectory of) throws UserError {
@@ -196,7 +210,7 @@ final class MachineCommands {
       description = {
         "Makes this machine part of a cluster.",
         "Starts storage here, and a master while the cluster has fewer than --masters. The first"
-            + " three machines get the volume demo."
+            + " three machines get the volume demo. It can be repeated if it has not finished."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep join TOKEN   (lockstep cluster token prints the line)"})

@@ -8,6 +8,7 @@ import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.config.HomePath;
 import io.lockstep.tools.process.Version;
 import java.io.IOException;
+import java.io.PrintWriter;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
@@ -15,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import picocli.AutoComplete;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -116,6 +118,7 @@ public final class Main implements Callable<Integer> {
         .setCaseInsensitiveEnumValuesAllowed(true)
         // A file may be named @notes.
         .setExpandAtFiles(!named.equals("undelete"))
+        .setExecutionStrategy(new WithAdvice())
         .setParameterExceptionHandler(new OnMisuse())
         .setExecutionExceptionHandler(new OnFailure());
   }
@@ -130,8 +133,39 @@ public final class Main implements Callable<Integer> {
   private static final class OnMisuse implements IParameterExceptionHandler {
     @Override
     public int handleParseException(ParameterException e, String[] arguments) {
-      return complain(e.getCommandLine(), Misuse.message(e), ExitCodes.MISUSE);
+      String message = Misuse.message(e, () -> commandLine(), AdviceWriter.program());
+      return complain(e.getCommandLine(), message, ExitCodes.MISUSE);
     }
+  }
+
+  /** Runs a command, and completes the commands that it advises. */
+  private static final class WithAdvice implements CommandLine.IExecutionStrategy {
+    @Override
+    public int execute(ParseResult parsed) {
+      CommandLine lockstep = parsed.commandSpec().commandLine();
+      if (parsed.hasSubcommand()) {
+        lockstep.setErr(advising(lockstep.getErr(), parsed));
+        // Other results are data, which must stay as it is.
+        if (parsed.subcommand().commandSpec().userObject() instanceof DoctorCommand doctor
+            && doctor.printsProse()) {
+          lockstep.setOut(advising(lockstep.getOut(), parsed));
+        }
+      }
+      return new CommandLine.RunLast().execute(parsed);
+    }
+
+    private static PrintWriter advising(PrintWriter out, ParseResult parsed) {
+      return new PrintWriter(
+          new AdviceWriter(out, parsed, AdviceWriter.program(), Main::named), true);
+    }
+  }
+
+  /** The top command for the first words of a line, or null. */
+  static @Nullable CommandLine named(String words) {
+    String[] split = words.split(" ", -1);
+    return COMMANDS.containsKey(split[0])
+        ? commandLine(split).getSubcommands().get(split[0])
+        : null;
   }
 
   private static final class PathConverter implements ITypeConverter<Path> {

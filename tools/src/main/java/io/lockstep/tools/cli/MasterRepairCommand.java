@@ -1,6 +1,7 @@
 package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Shell;
 import io.lockstep.metadata.raft.LogRepair;
 import io.lockstep.metadata.raft.LogRepair.Damage;
 import io.lockstep.metadata.store.MasterDirectory;
@@ -93,11 +94,17 @@ final class MasterRepairCommand implements Callable<Integer> {
     if (known.others().isEmpty() && !force) {
       throw UserError.failed(
           "entry %d of the log was never finished, but %d entries behind it can be read, and would be"
-              + " lost: nothing is changed; restore a backup (lockstep metadata restore), or cut them"
-              + " off with --force",
-          damage.index(), damage.following());
+              + " lost: nothing is changed; cut them off with --force, or %s",
+          damage.index(), damage.following(), restoreAdvice());
     }
     return known.others().isEmpty();
+  }
+
+  private String restoreAdvice() {
+    return "move "
+        + data
+        + " away and restore a backup: lockstep metadata restore BACKUP --data "
+        + Shell.quote(data);
   }
 
   /** A master that leads has every entry that was ever confirmed. */
@@ -109,9 +116,8 @@ final class MasterRepairCommand implements Callable<Integer> {
             : "entry " + damage.index() + " of the log cannot be read (" + damage.file() + ")";
     if (known.others().isEmpty()) {
       throw UserError.failed(
-          "%s, and there is no other master: nothing is changed; if the master does not start, move"
-              + " %s away and restore a backup: lockstep metadata restore",
-          found, data);
+          "%s, and there is no other master: nothing is changed; if the master does not start, %s",
+          found, restoreAdvice());
     }
     ClusterStatusReply status;
     try (AdminConnection connection = cluster.connect()) {

@@ -31,7 +31,7 @@ import picocli.CommandLine.Option;
     description = {
       "Compares every object on the disks of all members, and with the namespace.",
       "The volume may be in use. With --repair, wrong blocks are first replaced by right ones, as "
-          + "lockstep scrub does, and a file with a wrong size gets the length on which all members agree.",
+          + "scrub does, and a file with a wrong size gets the length on which all members agree.",
       "Exit code 1 on any difference, and if anything could not be compared or repaired."
     },
     mixinStandardHelpOptions = true,

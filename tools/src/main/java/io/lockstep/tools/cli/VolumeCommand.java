@@ -8,6 +8,7 @@ import io.lockstep.tools.cli.options.CommandGroup;
 import io.lockstep.tools.cli.options.VolumeName;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.Table;
+import io.lockstep.tools.cli.output.Terminal;
 import io.lockstep.tools.cli.output.WideOption;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cli.views.BackupViews;
@@ -115,6 +116,14 @@ final class VolumeCommand extends CommandGroup {
                 .getVolume()
                 .getVolume();
         output.print(VolumeView.of(row), VolumeViews.table(List.of(row), wide));
+        if (Terminal.isStderr()) {
+          output
+              .err()
+              .println(
+                  "to be able to undelete files: lockstep snapshot schedule "
+                      + row.getName()
+                      + " --every 1h --keep 24");
+        }
       }
       return 0;
     }

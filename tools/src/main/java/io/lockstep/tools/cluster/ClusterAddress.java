@@ -48,7 +48,7 @@ public record ClusterAddress(List<String> masters, Path secretFile) {
       Optional<ClusterDirectory> quickstart =
           hints.directory() != null
               ? Optional.of(new ClusterDirectory(hints.directory()))
-              : ClusterDirectory.latest();
+              : latestOrStopped();
       if (!isNamed(hints, environment) && quickstart.isEmpty()) {
         throw UserError.misuse(
             "which cluster? no quickstart runs: give --master HOST:PORT or --dir DIR, or run"
@@ -91,5 +91,12 @@ public record ClusterAddress(List<String> masters, Path secretFile) {
           "where is the cluster's secret? give --secret-file FILE or set LOCKSTEP_SECRET_FILE");
     }
     return quickstart.get().knownSecret();
+  }
+
+  /** A stopped machine is still part of its cluster, whose other machines go on. */
+  private static Optional<ClusterDirectory> latestOrStopped() throws IOException {
+    List<ClusterDirectory> machines = ClusterDirectory.machines();
+    return ClusterDirectory.latest()
+        .or(() -> machines.size() == 1 ? Optional.of(machines.get(0)) : Optional.empty());
   }
 }

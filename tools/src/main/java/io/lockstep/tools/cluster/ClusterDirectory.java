@@ -1,5 +1,6 @@
 package io.lockstep.tools.cluster;
 
+import io.lockstep.core.DurableFiles;
 import io.lockstep.core.Shell;
 import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.tools.UserError;
@@ -11,7 +12,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -40,11 +40,12 @@ import java.util.stream.Stream;
  *   machine           one of several machines: its name and address ({@link MachineFile})
  *   masters           one of several machines: the masters when it joined
  *   masters-wanted    one of several machines: how many masters the cluster should have
+ *   joining           one of several machines: exists until its join has finished
  *   storage/          one of several machines: data of its storage daemon, without --disk
  * </pre>
  *
  * {@code ~/.lockstep/latest} lists the clusters that were started here and not stopped, latest
- * last.
+ * last. {@code ~/.lockstep/machines} lists the directories of this machine, stopped or not.
  *
  * <p>Immutable.
  */
@@ -67,8 +68,26 @@ public record ClusterDirectory(Path top) {
 
   /** This user's clusters that were started here and not stopped, the latest last. */
   public static List<ClusterDirectory> started() throws IOException {
+    return listedIn(latestFile());
+  }
+
+  /** This user's directories by which this machine is part of a cluster, also stopped ones. */
+  public static List<ClusterDirectory> machines() throws IOException {
+    return Stream.of(List.of(usualMachine()), listedIn(machinesFile()), started())
+        .flatMap(List::stream)
+        .filter(ClusterDirectory::hasJoined)
+        .distinct()
+        .toList();
+  }
+
+  /** Where a machine begins without {@code --dir}. */
+  public static ClusterDirectory usualMachine() {
+    return new ClusterDirectory(state().resolve("machine"));
+  }
+
+  private static List<ClusterDirectory> listedIn(Path file) throws IOException {
     try {
-      return Files.readAllLines(latestFile()).stream()
+      return Files.readAllLines(file).stream()
           .map(line -> new ClusterDirectory(Path.of(line)))
           .filter(ClusterDirectory::exists)
           .toList();
@@ -92,19 +111,31 @@ public record ClusterDirectory(Path top) {
   }
 
   private void keepStarted(boolean runs) throws IOException {
+    if (isMachine()) {
+      keepIn(machinesFile(), true);
+    }
+    keepIn(latestFile(), runs);
+  }
+
+  private void keepIn(Path file, boolean listed) throws IOException {
     List<String> lines = new ArrayList<>();
-    for (ClusterDirectory other : started()) {
+    for (ClusterDirectory other : listedIn(file)) {
       if (!other.equals(this)) {
         lines.add(other.top().toString());
       }
     }
-    if (runs) {
+    if (listed) {
       lines.add(top.toString());
     }
     Files.createDirectories(state());
     Path fresh = Files.createTempFile(state(), "latest", ".new");
     Files.write(fresh, lines);
-    Files.move(fresh, latestFile(), StandardCopyOption.ATOMIC_MOVE);
+    DurableFiles.sync(fresh);
+    DurableFiles.move(fresh, file);
+  }
+
+  private static Path machinesFile() {
+    return state().resolve("machines");
   }
 
   private static Path latestFile() {
@@ -199,6 +230,16 @@ public record ClusterDirectory(Path top) {
   /** Whether this is the directory of one of several machines, not of a quickstart. */
   public boolean isMachine() {
     return Files.exists(machineFile());
+  }
+
+  /** Whether this is the directory of a machine that has its certificate. */
+  public boolean hasJoined() {
+    return isMachine() && exists();
+  }
+
+  /** Exists from the beginning of a join until its last step is done. */
+  public Path joiningFile() {
+    return top.resolve("joining");
   }
 
   /** Name and address of this machine. */

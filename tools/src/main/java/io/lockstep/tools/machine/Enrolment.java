@@ -9,7 +9,6 @@ import io.lockstep.tools.process.MasterProcess;
 import io.lockstep.wire.identity.Authority;
 import io.lockstep.wire.identity.CertifiedKey;
 import io.lockstep.wire.identity.Grant;
-import io.lockstep.wire.identity.Holder;
 import io.lockstep.wire.identity.KeyRequest;
 import io.lockstep.wire.identity.Validity;
 import io.lockstep.wire.message.CertificateReply;
@@ -57,8 +56,8 @@ final class Enrolment {
     Files.deleteIfExists(pending(directory));
   }
 
-  /** Asks the masters of the token for a certificate. Returns what it allows. */
-  static Holder join(JoinToken token, String machine, ClusterDirectory directory)
+  /** Asks the masters of the token for a certificate. */
+  static void join(JoinToken token, String machine, ClusterDirectory directory)
       throws IOException, Outcome {
     Path pending = pending(directory);
     KeyRequest key;
@@ -86,7 +85,6 @@ final class Enrolment {
               CertifiedKey.certificate(reply.getAuthority().toByteArray()));
       SecretFile.write(directory.secretFile(), certified);
       end(directory);
-      return certified.holder();
     }
   }
 }

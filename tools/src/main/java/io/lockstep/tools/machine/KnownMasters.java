@@ -63,8 +63,7 @@ public record KnownMasters(ClusterDirectory directory) {
     return "if other masters have their directories, start them; if all are lost, restore a backup on one machine:"
         + " lockstep metadata restore BACKUP --data "
         + Shell.quote(own())
-        + "; then, on each machine that had a master: lockstep cluster start --dir "
-        + Shell.quote(directory.top());
+        + "; then, on each machine that had a master: lockstep cluster start";
   }
 
   /**

@@ -24,6 +24,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -60,6 +61,7 @@ public final class Machine {
   public void init(MachineFile self, List<Path> disks) throws IOException, UserError, Outcome {
     prepare(self, List.of(self.masterAddress()), disks);
     PrivateDirectory.make(directory.data(ClusterDirectory.MASTER));
+    Files.deleteIfExists(directory.joiningFile());
     Enrolment.first(self.name(), directory);
     start();
   }
@@ -85,22 +87,66 @@ public final class Machine {
     if (!token.getName().isEmpty() && !self.zone().isEmpty()) {
       throw UserError.misuse("this token is for a client, which has no zone; leave --zone out");
     }
-    prepare(self, token.getMastersList(), disks);
-    progress.accept("asking " + String.join(", ", token.getMastersList()) + " for a certificate");
-    if (!Enrolment.join(token, self.name(), directory).may(Role.STORAGE)) {
-      directory.becomeLatest();
-      return;
+    if (isJoining()
+        && Arrays.equals(
+            SecretFile.read(directory.secretFile()).proofKey(),
+            token.getAuthority().toByteArray())) {
+      resume(self, disks);
+    } else {
+      prepare(self, token.getMastersList(), disks);
+      DurableFiles.replace(directory.joiningFile(), new byte[0]);
+      progress.accept("asking " + String.join(", ", token.getMastersList()) + " for a certificate");
+      Enrolment.join(token, self.name(), directory);
     }
-    known.want(masters);
-    startWithMasterIfFewerThan(masters);
-    try (AdminConnection connection = connect()) {
-      DemoVolume.maybeCreate(connection, progress);
+    directory.becomeLatest();
+    if (!isClient()) {
+      known.want(masters);
     }
+    finishJoining();
+  }
+
+  private boolean isJoining() {
+    return directory.hasJoined() && Files.exists(directory.joiningFile());
+  }
+
+  /** The options may differ from those of the first try, whose port was perhaps taken. */
+  private void resume(MachineFile self, List<Path> disks) throws IOException, UserError {
+    MachineFile before = MachineFile.read(directory.machineFile());
+    if (!self.name().equals(before.name())) {
+      throw UserError.failed(
+          "this machine has begun to join under another name: repeat the command with --machine %s",
+          before.name());
+    }
+    progress.accept("going on with the unfinished join");
+    if (!self.equals(before)) {
+      cluster.stop(directory.roles());
+      self.write(directory.machineFile());
+    }
+    for (Path disk : disks) {
+      new LocalDisks(directory, progress).add(disk);
+    }
+  }
+
+  /** The steps after the certificate. Each can be repeated. */
+  private void finishJoining() throws IOException, UserError {
+    if (!isClient()) {
+      try {
+        startWithMasterIfFewerThan(known.wanted());
+        try (AdminConnection connection = connect()) {
+          DemoVolume.maybeCreate(connection, progress);
+        }
+      } catch (UserError | Outcome e) {
+        throw UserError.failed(
+            "%s; the join has not finished, and the processes that run go on with it; to finish it, repeat this command",
+            e.getMessage());
+      }
+    }
+    Files.deleteIfExists(directory.joiningFile());
   }
 
   private void startWithMasterIfFewerThan(int wanted) throws IOException, UserError, Outcome {
     String self = MachineFile.read(directory.machineFile()).name();
-    if (masters().size() < wanted) {
+    if (Files.notExists(known.own()) && masters().size() < wanted) {
       PrivateDirectory.make(known.own());
     }
     try {
@@ -149,9 +195,17 @@ public final class Machine {
 
   /**
    * Starts the processes that do not run, and waits until they are ready. The machine gets a new
-   * master if it has lost its own, or if the cluster has too few.
+   * master if it has lost its own, or if the cluster has too few. An unfinished join is finished.
    */
   public void start() throws IOException, UserError {
+    // First without asking a master: the others may have no majority before this one runs.
+    startAsBefore();
+    if (isJoining()) {
+      finishJoining();
+    }
+  }
+
+  private void startAsBefore() throws IOException, UserError {
     known.keepWanted();
     if (!known.hasOnlyStorage()) {
       start(0);
@@ -373,6 +427,7 @@ public final class Machine {
     List<Path> data = directory.roles().stream().map(directory::data).toList();
     Enrolment.end(directory);
     Files.deleteIfExists(directory.secretFile());
+    Files.deleteIfExists(directory.joiningFile());
     Files.deleteIfExists(directory.machineFile());
     Files.deleteIfExists(directory.mastersFile());
     Files.deleteIfExists(directory.wantedMastersFile());

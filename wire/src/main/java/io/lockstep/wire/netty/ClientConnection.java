@@ -145,7 +145,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter implements Pen
           new Outcome(
               ErrorCode.UNAUTHENTICATED,
               peer.address()
-                  + ": other machines need a certificate, not a secret: lockstep join gets one"));
+                  + ": other machines need a certificate, not a secret: lockstep join TOKEN gets one"));
     } else {
       connect(new InetSocketAddress(host, target.port()));
     }

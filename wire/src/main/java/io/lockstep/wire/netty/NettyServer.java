@@ -72,7 +72,7 @@ public final class NettyServer implements AutoCloseable {
       throw new IOException(
           "listening on "
               + options.host()
-              + " needs a certificate, which lockstep cluster init makes; with a secret, use"
+              + " needs a certificate, which lockstep cluster init --listen ADDRESS makes; with a secret, use"
               + " 127.0.0.1");
     }
     ServerLimits limits = options.limits();

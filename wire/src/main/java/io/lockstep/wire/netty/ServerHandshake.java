@@ -110,7 +110,7 @@ final class ServerHandshake {
       return refuse(
           ErrorCode.UNAUTHENTICATED,
           holder.grants().isEmpty()
-              ? "the client has no certificate: lockstep join gets one"
+              ? "the client has no certificate: lockstep join TOKEN gets one"
               : "the certificate of the client ("
                   + holder.name()
                   + ") is for "

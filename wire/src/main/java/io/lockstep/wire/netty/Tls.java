@@ -120,7 +120,7 @@ final class Tls {
     if (tls == null) {
       throw new Outcome(
           ErrorCode.UNAUTHENTICATED,
-          "this cluster needs a certificate, not a secret: lockstep join gets one");
+          "this cluster needs a certificate, not a secret: lockstep join TOKEN gets one");
     }
     X509Certificate shown;
     try {

@@ -100,6 +100,7 @@ public final class NextStep {
   public static Optional<ClusterDirectory> local(String master, Path directory) throws UserError {
     try {
       List<ClusterDirectory> quickstarts = new ArrayList<>(ClusterDirectory.started());
+      quickstarts.addAll(ClusterDirectory.machines());
       if (directory != null) {
         quickstarts.add(0, new ClusterDirectory(directory));
       }
