@@ -2,6 +2,7 @@ package io.lockstep.metadata.backup;
 
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.FeatureLevel;
+import io.lockstep.metadata.catalogue.Identities;
 import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.raft.CheckpointFiles;
@@ -9,12 +10,16 @@ import io.lockstep.metadata.raft.RestoredState;
 import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.wire.message.BackupHeader;
 import io.lockstep.wire.message.CheckpointFile;
+import io.lockstep.wire.message.IdentityRecord;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
 import java.util.zip.CRC32C;
@@ -28,6 +33,8 @@ public final class Restore {
 
   private final InputStream in;
   private final BackupHeader header;
+  private final List<String> revoked = new ArrayList<>();
+  private Optional<List<IdentityRecord>> identities = Optional.empty();
 
   private Restore(InputStream in, BackupHeader header) {
     this.in = in;
@@ -42,6 +49,19 @@ public final class Restore {
   /** When the backup was taken. */
   public Instant taken() {
     return Instant.ofEpochSecond(0, header.getTakenNs());
+  }
+
+  /** Has {@link #run} revoke this name, so that the restored master never lets it in. */
+  public void revoke(String name) {
+    revoked.add(name);
+  }
+
+  /**
+   * After {@link #run}: the clients and machines of the restored master, if its cluster has
+   * certificates.
+   */
+  public Optional<List<IdentityRecord>> identities() {
+    return identities;
   }
 
   public long sizeBytes() {
@@ -90,7 +110,14 @@ public final class Restore {
               state,
               store,
               header.getIndex() + restoring.distance(),
-              batch -> restoring.apply(batch, new Namespace()));
+              batch -> {
+                restoring.apply(batch, new Namespace());
+                Identities known = new Identities(batch);
+                if (known.authority() != null) {
+                  revoked.forEach(name -> Restoring.revoke(batch, name, nowNs));
+                  identities = Optional.of(known.all());
+                }
+              });
           DurableFiles.deleteTree(store);
         });
   }

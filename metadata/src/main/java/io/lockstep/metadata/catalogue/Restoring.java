@@ -7,6 +7,7 @@ import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.RevertRecord;
+import io.lockstep.wire.message.RevokeIdentity;
 import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.SetRecord;
@@ -79,6 +80,12 @@ public final class Restoring {
         Catalogue.put(state, close(set));
       }
     }
+  }
+
+  /** Shuts out a client or machine, also one that has joined after the backup. */
+  public static void revoke(KvTransaction state, String name, long nowNs) {
+    new IdentityOperations(IdentityRules.PRODUCTION)
+        .revoke(state, RevokeIdentity.newBuilder().setName(name).setUnknownOk(true).build(), nowNs);
   }
 
   private void maybeEndRevert(KvTransaction state, Namespace namespace, VolumeRecord volume) {

@@ -334,6 +334,17 @@ class IdentityOperationsTest {
   }
 
   @Test
+  void restoreRevokesNamesThatTheBackupKnowsOrNot() {
+    cluster.addToken(1, 1, "", MACHINE);
+    cluster.enrol(1, "m2", "key");
+    try (KvStore.Batch batch = cluster.store.begin()) {
+      Restoring.revoke(batch, "m2", cluster.nowNs);
+      Restoring.revoke(batch, "newer", cluster.nowNs);
+      assertThat(new Identities(batch).revoked()).containsExactly("m2", "newer");
+    }
+  }
+
+  @Test
   void tokensOfABackupAreGone() {
     cluster.addToken(1, 1, "", MACHINE);
     try (KvStore.Batch batch = cluster.store.begin()) {

@@ -2,6 +2,7 @@ package io.lockstep.tools.cli;
 
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Shell;
 import io.lockstep.core.SystemClock;
 import io.lockstep.metadata.backup.Backup;
 import io.lockstep.metadata.backup.Restore;
@@ -14,6 +15,8 @@ import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.machine.MachineFile;
 import io.lockstep.wire.Calls;
 import io.lockstep.wire.Peer;
+import io.lockstep.wire.identity.Authority;
+import io.lockstep.wire.message.IdentityRecord;
 import io.lockstep.wire.message.ListMasters;
 import io.lockstep.wire.message.ListMastersReply;
 import io.lockstep.wire.message.MasterRow;
@@ -30,6 +33,8 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.Callable;
@@ -169,17 +174,31 @@ final class MetadataCommand extends CommandGroup {
         description = "a cluster of its own, which the storage daemons of the old one do not join")
     private boolean newCluster;
 
+    @Option(
+        names = "--revoke",
+        paramLabel = "NAME",
+        split = ",",
+        description = "a client or machine that was revoked after the backup, and must stay out")
+    private List<String> revoked = new ArrayList<>();
+
     @Override
     public Integer call() throws IOException, UserError {
       // The master of a machine has the name of that machine.
       ClusterDirectory around = new ClusterDirectory(data.resolve(".."));
       boolean ofMachine = around.exists() && around.isMachine();
       String master = ofMachine ? MachineFile.read(around.machineFile()).name() : "";
+      for (String name : revoked) {
+        if (!Authority.isName(name) || name.equals(master)) {
+          throw UserError.misuse(
+              "--revoke is \"%s\", expected the name of a client or of another machine", name);
+        }
+      }
       try (InputStream in =
           file.equals(STREAM)
               ? System.in
               : new BufferedInputStream(Files.newInputStream(Path.of(file)))) {
         Restore restore = Restore.open(in);
+        revoked.forEach(restore::revoke);
         long cluster;
         try (Progress progress = new Progress("restore", restore.sizeBytes())) {
           cluster = restore.run(data, master, newCluster, Instant.now(), progress);
@@ -188,15 +207,53 @@ final class MetadataCommand extends CommandGroup {
         out.printf(
             Locale.ROOT,
             "%s has the names of %s, for cluster %016x: now start the master%n"
-                + "(lockstep quickstart or lockstep cluster start, if one of them ran it before).%n"
+                + "(%s).%n"
                 + "Then start the other masters in the same way, without a restore: they join this one.%n"
                 + "Files that were created since then will be in lost+found of their volume.%n",
             data,
             restore.taken(),
-            cluster);
+            cluster,
+            startCommand(around));
         out.flush();
+        PrintWriter err = command.commandLine().getErr();
+        if (restore.identities().isPresent()) {
+          whoMayEnter(
+                  restore.identities().get(),
+                  ofMachine ? " --dir " + Shell.quote(around.top()) : "")
+              .forEach(err::println);
+        } else if (!revoked.isEmpty()) {
+          err.println("lockstep: this cluster has no certificates, so --revoke has done nothing");
+        }
+        err.flush();
       }
       return 0;
+    }
+
+    private String startCommand(ClusterDirectory around) {
+      return AdviceWriter.program()
+          + (around.exists()
+              ? (around.isMachine() ? " cluster start" : " quickstart")
+                  + " --dir "
+                  + Shell.quote(around.top())
+              : " master --data " + Shell.quote(data) + ", with its former options");
+    }
+
+    private List<String> whoMayEnter(List<IdentityRecord> all, String cluster) {
+      List<String> valid = new ArrayList<>();
+      List<String> out = new ArrayList<>();
+      for (IdentityRecord each : all) {
+        (each.getRevokedNs() == 0 ? valid : out)
+            .add(each.getName() + (each.getGrantsCount() == 0 ? " (unknown to the backup)" : ""));
+      }
+      valid.add("all that joined after the backup");
+      return List.of(
+          "lockstep: warning: certificates that were revoked or replaced after the backup are valid again",
+          "  let in:   " + String.join(", ", valid),
+          "  shut out: " + (out.isEmpty() ? "nobody" : String.join(", ", out)),
+          "  to keep one out from the start: delete "
+              + Shell.quote(data)
+              + ", and restore again with --revoke NAME",
+          "  or, when the master runs: lockstep client revoke NAME --force" + cluster);
     }
   }
 
