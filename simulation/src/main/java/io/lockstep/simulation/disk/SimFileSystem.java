@@ -19,42 +19,44 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.TreeSet;
+import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
- * A filesystem in memory: files and directories by their absolute path. Changes of names form one
- * log, like the journal of a filesystem. A sync of any directory makes all earlier changes durable.
- * Confined to the thread of the simulation.
+ * A filesystem in memory: a tree of directories and files. Changes of names form one log, like the
+ * journal of a filesystem. A sync of any directory makes all earlier changes durable. Confined to
+ * the thread of the simulation.
  */
 final class SimFileSystem extends FileSystem {
   /** A file or a directory. */
   sealed interface Node permits Directory, SimFile {}
 
-  /** A directory has no content: the paths of its entries begin with its own path. */
-  enum Directory implements Node {
-    DIRECTORY
+  /** Its entries as they are now, and as they surely are after a loss of power. */
+  static final class Directory implements Node {
+    private final TreeMap<String, Node> durable = new TreeMap<>();
+    private TreeMap<String, Node> entries = new TreeMap<>();
   }
 
-  /** A change of names, which leaves the files themselves as they are. */
-  private record Rename(Map<String, Node> put, Set<String> gone) {
-    void apply(Map<String, Node> names) {
-      gone.forEach(names::remove);
-      names.putAll(put);
+  /** Puts a node under a name. Without a node, it removes the name. */
+  private record Entry(Directory directory, String name, @Nullable Node node) {
+    void applyTo(Map<String, Node> entries) {
+      entries.compute(name, (same, before) -> node);
     }
   }
 
   private final SimDisk disk;
   private final SimProvider provider = new SimProvider(this);
-  private TreeMap<String, Node> names = new TreeMap<>();
-  private final TreeMap<String, Node> durableNames = new TreeMap<>();
-  private final List<Rename> unsynced = new ArrayList<>();
+  private final Directory root = new Directory();
+
+  /** Each change is atomic. */
+  private final List<List<Entry>> unsynced = new ArrayList<>();
+
   private final SimStore store;
+  private int inodes = 1;
 
   SimFileSystem(SimDisk disk) {
     this.disk = disk;
     this.store = new SimStore(disk);
-    names.put("/", Directory.DIRECTORY);
-    durableNames.put("/", Directory.DIRECTORY);
   }
 
   SimDisk disk() {
@@ -69,152 +71,171 @@ final class SimFileSystem extends FileSystem {
     return new SimPath(this, text);
   }
 
-  Node node(SimPath path) {
-    return names.get(path.toAbsolutePath().toString());
-  }
-
-  private void change(Map<String, Node> put, Set<String> gone) {
-    disk.onOperation();
-    Rename rename = new Rename(put, gone);
-    rename.apply(names);
-    unsynced.add(rename);
-  }
-
-  void makeDirectory(SimPath path) throws IOException {
-    requireParent(path);
-    if (node(path) != null) {
-      throw new FileAlreadyExistsException(path.toString());
+  @Nullable Node node(Path path) {
+    Node node = root;
+    for (String name : path.toAbsolutePath().toString().split("/", -1)) {
+      if (!name.isEmpty()) {
+        node = node instanceof Directory directory ? directory.entries.get(name) : null;
+      }
     }
-    disk.takeInode();
-    change(Map.of(path.toAbsolutePath().toString(), Directory.DIRECTORY), Set.of());
+    return node;
   }
 
-  SimFile makeFile(SimPath path) throws IOException {
-    requireParent(path);
-    disk.takeInode();
-    SimFile file = new SimFile(disk);
-    change(Map.of(path.toAbsolutePath().toString(), file), Set.of());
-    return file;
-  }
-
-  void link(SimPath link, SimPath existing) throws IOException {
-    requireParent(link);
-    if (node(existing) == null) {
-      throw new NoSuchFileException(existing.toString());
-    }
-    if (node(link) != null) {
-      throw new FileAlreadyExistsException(link.toString());
-    }
-    change(Map.of(link.toAbsolutePath().toString(), node(existing)), Set.of());
-  }
-
-  /** The inodes in use. A hard link counts as one more. */
-  int inodes() {
-    return names.size();
-  }
-
-  /** How many names the file has. */
-  int links(Node file) {
-    return Collections.frequency(names.values(), file);
-  }
-
-  private void requireParent(SimPath path) throws IOException {
-    Path parent = path.toAbsolutePath().getParent();
-    if (parent != null && !(node((SimPath) parent) instanceof Directory)) {
+  private Entry entry(SimPath path, @Nullable Node node) throws IOException {
+    if (!(node(path.toAbsolutePath().getParent()) instanceof Directory parent)) {
       throw new NoSuchFileException(path.toString());
     }
+    return new Entry(parent, path.getFileName().toString(), node);
   }
 
-  void delete(SimPath path) throws IOException {
+  private Node existing(SimPath path) throws IOException {
     Node node = node(path);
     if (node == null) {
       throw new NoSuchFileException(path.toString());
     }
-    if (node instanceof Directory && !list(path).isEmpty()) {
+    return node;
+  }
+
+  private Entry newEntry(SimPath path, Node node) throws IOException {
+    if (node(path) != null) {
+      throw new FileAlreadyExistsException(path.toString());
+    }
+    return entry(path, node);
+  }
+
+  private void change(Entry... entries) {
+    disk.onOperation();
+    for (Entry entry : entries) {
+      int before = entry.directory.entries.size();
+      entry.applyTo(entry.directory.entries);
+      inodes += entry.directory.entries.size() - before;
+    }
+    unsynced.add(List.of(entries));
+  }
+
+  void makeDirectory(SimPath path) throws IOException {
+    Entry entry = newEntry(path, new Directory());
+    disk.takeInode();
+    change(entry);
+  }
+
+  SimFile makeFile(SimPath path) throws IOException {
+    SimFile file = new SimFile(disk);
+    Entry entry = entry(path, file);
+    disk.takeInode();
+    change(entry);
+    return file;
+  }
+
+  void link(SimPath link, SimPath existing) throws IOException {
+    change(newEntry(link, existing(existing)));
+  }
+
+  /** The inodes in use. A hard link counts as one more. */
+  int inodes() {
+    return inodes;
+  }
+
+  /** How many names the file has. */
+  int links(Node file) {
+    return Collections.frequency(files(), file);
+  }
+
+  void delete(SimPath path) throws IOException {
+    Node node = existing(path);
+    if (node instanceof Directory directory && !directory.entries.isEmpty()) {
       throw new DirectoryNotEmptyException(path.toString());
     }
-    change(Map.of(), Set.of(path.toAbsolutePath().toString()));
+    change(entry(path, null));
     if (node instanceof SimFile file && links(file) == 0) {
       file.onDeleted();
     }
   }
 
   void move(SimPath from, SimPath to) throws IOException {
-    Node node = node(from);
-    if (node == null) {
-      throw new NoSuchFileException(from.toString());
+    if (node(to) instanceof Directory target && !target.entries.isEmpty()) {
+      throw new DirectoryNotEmptyException(to.toString());
     }
-    requireParent(to);
-    String source = from.toAbsolutePath().toString();
-    String target = to.toAbsolutePath().toString();
-    Map<String, Node> put = new TreeMap<>();
-    Set<String> gone = new TreeSet<>();
-    for (Map.Entry<String, Node> each : names.tailMap(source, true).entrySet()) {
-      if (each.getKey().equals(source) || each.getKey().startsWith(source + "/")) {
-        put.put(target + each.getKey().substring(source.length()), each.getValue());
-        gone.add(each.getKey());
-      } else if (!each.getKey().startsWith(source)) {
-        break;
-      }
-    }
-    change(put, gone);
+    change(entry(from, null), entry(to, existing(from)));
   }
 
-  List<SimPath> list(SimPath directory) throws IOException {
-    if (!(node(directory) instanceof Directory)) {
-      throw new NotDirectoryException(directory.toString());
+  List<SimPath> list(SimPath path) throws IOException {
+    if (!(node(path) instanceof Directory directory)) {
+      throw new NotDirectoryException(path.toString());
     }
-    String prefix = directory.toAbsolutePath() + "/";
-    List<SimPath> found = new ArrayList<>();
-    for (String name : names.tailMap(prefix, false).keySet()) {
-      if (!name.startsWith(prefix)) {
-        break;
-      }
-      String rest = name.substring(prefix.length());
-      if (rest.indexOf('/') < 0) {
-        found.add((SimPath) directory.resolve(rest));
-      }
-    }
-    return found;
+    return directory.entries.keySet().stream().map(name -> (SimPath) path.resolve(name)).toList();
   }
 
   /** Makes all changes of names so far durable. */
   void syncNames() throws IOException {
     disk.onSync();
-    unsynced.forEach(rename -> rename.apply(durableNames));
+    keep(unsynced.size());
+  }
+
+  private void keep(int changes) {
+    for (List<Entry> change : unsynced.subList(0, changes)) {
+      change.forEach(entry -> entry.applyTo(entry.directory.durable));
+    }
     unsynced.clear();
   }
 
   void onProcessEnded() {
-    for (Node node : names.values()) {
-      if (node instanceof SimFile file) {
-        file.unlock();
-      }
-    }
+    files().forEach(SimFile::unlock);
   }
 
   void onPowerLost(Random random) {
-    int kept = unsynced.isEmpty() ? 0 : random.nextInt(unsynced.size() + 1);
-    unsynced.subList(0, kept).forEach(rename -> rename.apply(durableNames));
-    unsynced.clear();
-    names = new TreeMap<>(durableNames);
-    for (Node node : names.values()) {
-      if (node instanceof SimFile file) {
-        file.onPowerLost(random);
-      }
-    }
+    keep(unsynced.isEmpty() ? 0 : random.nextInt(unsynced.size() + 1));
+    inodes = 0;
+    walk(
+        "",
+        root,
+        (name, node) -> {
+          inodes++;
+          if (node instanceof Directory directory) {
+            directory.entries = new TreeMap<>(directory.durable);
+          }
+        });
+    files().forEach(file -> file.onPowerLost(random));
   }
 
   boolean flipBit(Random random) {
     List<SimFile> objects = new ArrayList<>();
-    for (Map.Entry<String, Node> each : names.entrySet()) {
-      if ((each.getKey().contains("/objects/") || each.getKey().contains("/layers/"))
-          && each.getValue() instanceof SimFile file
-          && file.size() > 0) {
-        objects.add(file);
-      }
-    }
+    walk(
+        "",
+        root,
+        (name, node) -> {
+          if (name.equals("objects") || name.equals("layers")) {
+            objects.addAll(files(node));
+          }
+        });
+    objects.removeIf(file -> file.size() == 0);
     return !objects.isEmpty() && objects.get(random.nextInt(objects.size())).flipBit(random);
+  }
+
+  private List<SimFile> files() {
+    return files(root);
+  }
+
+  /** Each as often as it has names below {@code top}. */
+  private static List<SimFile> files(Node top) {
+    List<SimFile> files = new ArrayList<>();
+    walk(
+        "",
+        top,
+        (name, node) -> {
+          if (node instanceof SimFile file) {
+            files.add(file);
+          }
+        });
+    return files;
+  }
+
+  /** Visits a directory before its entries. */
+  private static void walk(String name, Node node, BiConsumer<String, Node> visitor) {
+    visitor.accept(name, node);
+    if (node instanceof Directory directory) {
+      directory.entries.forEach((each, entry) -> walk(each, entry, visitor));
+    }
   }
 
   // ---- FileSystem

@@ -148,7 +148,7 @@ final class SimProvider extends FileSystemProvider {
 
   @Override
   public void checkAccess(Path path, AccessMode... modes) throws IOException {
-    if (system.node((SimPath) path) == null) {
+    if (system.node(path) == null) {
       throw new NoSuchFileException(path.toString());
     }
   }
@@ -162,7 +162,7 @@ final class SimProvider extends FileSystemProvider {
   @Override
   public <A extends BasicFileAttributes> A readAttributes(
       Path path, Class<A> type, LinkOption... options) throws IOException {
-    SimFileSystem.Node node = system.node((SimPath) path);
+    SimFileSystem.Node node = system.node(path);
     if (node == null) {
       throw new NoSuchFileException(path.toString());
     }
@@ -174,7 +174,7 @@ final class SimProvider extends FileSystemProvider {
     if (!names.equals("unix:nlink")) {
       throw new UnsupportedOperationException();
     }
-    return Map.of("nlink", system.links(system.node((SimPath) path)));
+    return Map.of("nlink", system.links(system.node(path)));
   }
 
   @Override

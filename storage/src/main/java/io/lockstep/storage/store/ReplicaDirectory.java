@@ -12,7 +12,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.Locale;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
@@ -102,7 +101,7 @@ public final class ReplicaDirectory {
     Path objects = fresh.resolve("objects");
     Files.createDirectories(objects);
     for (int i = 0; i < 256; i++) {
-      Files.createDirectory(objects.resolve(String.format(Locale.ROOT, "%02x", i)));
+      Files.createDirectory(objects.resolve(HexFormat.of().toHexDigits((byte) i)));
     }
     DurableFiles.replace(fresh.resolve("replica"), replicaFile(set, volume));
     DurableFiles.sync(objects);
