@@ -90,7 +90,7 @@ final class AimedFaults implements SimNetwork.Stalls {
   private List<Plot> plots = List.of();
   private @Nullable Aim aim;
   private Hold hold = new Hold(Set.of(), 0, 0, false);
-  private long stalledUntilNs;
+
   private int hits;
 
   AimedFaults(Cluster cluster, Random random, Outages faults, Runnable onHit) {
@@ -107,16 +107,8 @@ final class AimedFaults implements SimNetwork.Stalls {
 
   void start(List<Plot> possible) {
     plots = possible;
-    cluster.network().stalls(this);
-    aimAfter(0);
-  }
 
-  /** Returns when all stalled messages have arrived. */
-  void stop() {
-    cluster.network().stalls(SimNetwork.Stalls.NONE);
-    if (stalledUntilNs > time.nowNs()) {
-      time.runUntil(stalledUntilNs);
-    }
+    aimAfter(0);
   }
 
   /** Aims at the recovery that begins after the delay, or at the work that follows it. */
@@ -165,7 +157,7 @@ final class AimedFaults implements SimNetwork.Stalls {
       return SimNetwork.Stall.NONE;
     }
     long stallNs = random.nextInt(10) == 0 ? betweenNs(0, 40) : hold.arrivalNs() - time.nowNs();
-    stalledUntilNs = Math.max(stalledUntilNs, time.nowNs() + stallNs);
+
     String way = (hold.answers() ? "from " : "to ") + to.name();
     time.note(from.name(), "its connection " + way + " stalls for " + stallNs / 1_000_000 + " ms");
     return hold.answers() ? new SimNetwork.Stall(0, stallNs) : new SimNetwork.Stall(stallNs, 0);

@@ -44,10 +44,16 @@ public enum Fault {
    */
   ELECTIONS,
   /** Connections stall and several processes die, just when a chosen kind of request is sent. */
-  AIMED;
+  AIMED,
+  /** Requests of any kind are held for up to 40 s, or their senders or receivers die. */
+  TRAPS,
+  /** A machine with a mount, a master and a storage daemon loses power or its network. */
+  MACHINE,
+  /** Single kills and failed syncs do not spare the last member in step. */
+  LAST_MEMBER;
 
   /** The default faults of a simulation. */
   public static Set<Fault> usual() {
-    return EnumSet.complementOf(EnumSet.of(BIT_FLIP, AIMED));
+    return EnumSet.complementOf(EnumSet.of(BIT_FLIP, AIMED, TRAPS, MACHINE, LAST_MEMBER));
   }
 }

@@ -7,8 +7,11 @@ import io.lockstep.simulation.cluster.MasterNode;
 import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.simulation.world.SimHost;
+import io.lockstep.simulation.world.SimNetwork;
+import io.lockstep.simulation.world.SimNetwork.Stall;
 import io.lockstep.simulation.world.VirtualTime;
 import io.lockstep.simulation.world.Weather;
+import io.lockstep.wire.message.Request.BodyCase;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
@@ -35,6 +38,7 @@ final class Faults implements AimedFaults.Outages {
   private final Set<Fault> kinds;
   private final List<Fault> sudden = new ArrayList<>();
   private final AimedFaults aimed;
+  private final Traps traps;
 
   /** Between two sudden faults. Aimed faults need a cluster that works most of the time. */
   private final int gapSecondsMax;
@@ -42,6 +46,7 @@ final class Faults implements AimedFaults.Outages {
   private boolean stopped;
   private Set<Long> fallen = Set.of();
   private long calmUntilNs;
+  private long stalledUntilNs;
   private int happened;
 
   Faults(Cluster cluster, Random random, History history, Workload workload, Set<Fault> kinds) {
@@ -52,11 +57,12 @@ final class Faults implements AimedFaults.Outages {
     this.workload = workload;
     this.kinds = kinds;
     this.aimed = new AimedFaults(cluster, random, this, workload::onAimedFault);
+    this.traps = new Traps(time, random, this, this::kill);
     this.gapSecondsMax = kinds.contains(Fault.AIMED) ? 8 << random.nextInt(6) : 4;
     Set<Fault> steady =
         EnumSet.of(Fault.LOSS, Fault.DUPLICATION, Fault.BREAKAGE, Fault.DELAY, Fault.CLOCKS);
     kinds.stream().filter(kind -> !steady.contains(kind)).forEach(sudden::add);
-    sudden.remove(Fault.AIMED);
+    sudden.removeAll(EnumSet.of(Fault.AIMED, Fault.TRAPS, Fault.LAST_MEMBER));
   }
 
   /** Chooses some of {@code possible} at random. */
@@ -72,7 +78,7 @@ final class Faults implements AimedFaults.Outages {
 
   /** The number of sudden faults so far, such as kills and cuts. */
   int happened() {
-    return happened + aimed.hits();
+    return happened + aimed.hits() + traps.sprung();
   }
 
   void start(List<AimedFaults.Plot> plots) {
@@ -95,6 +101,17 @@ final class Faults implements AimedFaults.Outages {
     if (kinds.contains(Fault.AIMED)) {
       aimed.start(plots);
     }
+    cluster.network().stalls(this::onSend);
+  }
+
+  private Stall onSend(SimHost from, SimHost to, BodyCase kind) {
+    Stall stall = aimed.onSend(from, to, kind);
+    if (kinds.contains(Fault.TRAPS) && stall.equals(Stall.NONE)) {
+      stall = traps.onSend(from, to, kind);
+    }
+    long stallNs = Math.max(stall.requestsNs(), stall.answersNs());
+    stalledUntilNs = Math.max(stalledUntilNs, time.nowNs() + stallNs);
+    return stall;
   }
 
   /**
@@ -169,6 +186,7 @@ final class Faults implements AimedFaults.Outages {
       case MASTER_KILL -> killMaster(pick(cluster.masters().nodes()));
       case ELECTIONS -> disturbLeader();
       case SYNC_FAILURE -> failSync();
+      case MACHINE -> failMachine();
       case SLOW_DISK -> slowDisk();
       case FULL_DISK -> fullDisk();
       case BIT_FLIP -> {
@@ -237,9 +255,46 @@ final class Faults implements AimedFaults.Outages {
         .orElse(Long.MAX_VALUE);
   }
 
+  private boolean isSpared(StorageNode node) {
+    return !kinds.contains(Fault.LAST_MEMBER) && standing(node) == 0;
+  }
+
+  private void kill(SimHost host) {
+    cluster.mounts().stream().filter(node -> node.host() == host).forEach(this::killMount);
+    cluster.masters().nodes().stream()
+        .filter(node -> node.host() == host)
+        .forEach(this::killMaster);
+    for (StorageNode node : cluster.storages()) {
+      if (node.host() == host && host.isUp()) {
+        time.note(host.name(), "loses power");
+        node.kill(true);
+      }
+    }
+  }
+
+  private void failMachine() {
+    List<SimHost> machine =
+        List.of(
+            pick(cluster.mounts()).host(),
+            pick(cluster.masters().nodes()).host(),
+            pick(cluster.storages()).host());
+    if (random.nextBoolean()) {
+      machine.forEach(this::kill);
+      return;
+    }
+    List<SimHost> others = hosts();
+    others.removeAll(machine);
+    long cutNs = uptoNs(25);
+    for (SimHost host : machine) {
+      time.note(host.name(), "its machine is cut off for " + cutNs / 1_000_000 + " ms");
+      cutOff(host, others);
+      later(cutNs, () -> rejoin(host, others));
+    }
+  }
+
   private void killStorage(boolean power) {
     StorageNode node = pick(cluster.storages());
-    if (!node.host().isUp() || standing(node) == 0) {
+    if (!node.host().isUp() || isSpared(node)) {
       return;
     }
     if (power && random.nextBoolean()) {
@@ -447,7 +502,7 @@ final class Faults implements AimedFaults.Outages {
 
   private void failSync() {
     StorageNode node = pick(cluster.storages());
-    if (standing(node) > 0) {
+    if (!isSpared(node)) {
       boolean rows = random.nextInt(3) == 0;
       time.note(node.host().name(), rows ? "a sync of rows will fail" : "a sync will fail");
       if (rows) {
@@ -497,7 +552,7 @@ final class Faults implements AimedFaults.Outages {
     }
   }
 
-  /** Ends all faults and starts every process that is down. */
+  /** Ends all faults, starts every process that is down, and waits for stalled messages. */
   void stop() {
     stopped = true;
     time.note("world", "the faults are over");
@@ -512,6 +567,9 @@ final class Faults implements AimedFaults.Outages {
       }
     }
     cluster.mounts().forEach(this::startMount);
-    aimed.stop();
+    cluster.network().stalls(SimNetwork.Stalls.NONE);
+    if (stalledUntilNs > time.nowNs()) {
+      time.runUntil(stalledUntilNs);
+    }
   }
 }

@@ -3,12 +3,17 @@ package io.lockstep.simulation;
 import io.lockstep.metadata.catalogue.PlacementRules;
 import io.lockstep.simulation.cluster.Variants;
 import java.io.PrintStream;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The command {@code lockstep simulate}: runs seeds and prints their results. The exit code is 0
@@ -21,7 +26,9 @@ public final class Simulate {
   private static final String USAGE =
       String.join(
           "\n",
-          "usage: lockstep simulate [--seeds N] [--seed S] [--operations N] [--faults A,B,...]",
+          "usage: lockstep simulate --hunt TIME [--seed S] [--keep-going]",
+          "       lockstep simulate --replay S [--trace]",
+          "       lockstep simulate [--seeds N] [--seed S] [--operations N] [--faults A,B,...]",
           "                         [--all] [--minutes M] [--keep-going] [--trace]",
           "",
           "Runs whole clusters of production classes (masters, three storage daemons, two or three",
@@ -30,8 +37,11 @@ public final class Simulate {
           "has it. Then the faults stop, everything must come to rest, and checkers look at what",
           "applications saw and at what is on the disks. A seed replays exactly.",
           "",
+          "  --hunt TIME     run new, short seeds on all cores, for example for 90s, 20min or 2h;",
+          "                  each seed chooses its own cluster, features, work and faults",
+          "  --replay S      run one seed of a hunt again",
           "  --seeds N       run N seeds (default 20)",
-          "  --seed S        the first one (default 1)",
+          "  --seed S        the first one (default 1; a hunt takes one from the clock)",
           "  --minutes M     instead of a count: as many seeds as fit",
           "  --operations N  of applications, per seed (default 1000, with --bursts 250)",
           "  --faults LIST   some of these kinds happen, as chance has it; \"\" for none, of:",
@@ -51,6 +61,7 @@ public final class Simulate {
           "  --trace         tell everything that happens",
           "",
           "examples:",
+          "  lockstep simulate --hunt 20min",
           "  lockstep simulate --seeds 100             a hundred clusters, a few minutes",
           "  lockstep simulate --seed 7 --seeds 1 --trace | less",
           "  lockstep simulate --faults STORAGE_POWER,CUT --all --operations 300",
@@ -58,6 +69,8 @@ public final class Simulate {
           "Exit code: 0 nothing was violated, 1 something was, 2 wrong usage. On a violation the",
           "seed is printed with a smaller run that still fails, and the story of its last events.");
 
+  private static final Pattern DURATION =
+      Pattern.compile("([0-9]{1,5}) *(s|sec|seconds?|m|min|minutes?|h|hours?)");
   private static final int PROBLEMS_MAX = 12;
   private static final long SHRINK_NS = 45_000_000_000L;
 
@@ -76,6 +89,8 @@ public final class Simulate {
   private boolean bursts;
   private boolean moves;
   private long minutes;
+  private @Nullable Duration hunt;
+  private boolean replay;
   private final List<Long> violated = new ArrayList<>();
   private Set<Fault> possible = Fault.usual();
 
@@ -98,7 +113,20 @@ public final class Simulate {
       System.err.println(USAGE);
       return 2;
     }
-    return runSeeds();
+    if (hunt != null) {
+      return new Hunt(out, Variants::production, first, keepGoing).run(hunt).isEmpty() ? 0 : 1;
+    }
+    return replay ? replay(Recipe.of(first)) : runSeeds();
+  }
+
+  private int replay(Recipe recipe) {
+    Simulation.Result result =
+        recipe.simulation(Variants.production()).run(trace ? out::println : note -> {});
+    if (!result.isOk()) {
+      result.story().forEach(out::println);
+    }
+    out.println(Hunt.verdict(recipe, result));
+    return result.isOk() ? 0 : 1;
   }
 
   private int runSeeds() {
@@ -259,6 +287,11 @@ public final class Simulate {
         case "--help", "-h" -> {
           return false;
         }
+        case "--hunt" -> hunt = duration(value(args, ++i));
+        case "--replay" -> {
+          replay = true;
+          first = number(args, ++i);
+        }
         case "--trace" -> trace = true;
         case "--all" -> all = true;
         case "--snapshots" -> snapshots = true;
@@ -280,7 +313,30 @@ public final class Simulate {
     if (bursts && !args.contains("--operations")) {
       operations = BurstWork.OPERATIONS;
     }
+    if (hunt != null) {
+      allowOnly(args, List.of("--hunt", "--seed", "--keep-going"));
+      first = args.contains("--seed") ? first : Instant.now().toEpochMilli();
+    } else if (replay) {
+      allowOnly(args, List.of("--replay", "--trace"));
+    }
     return true;
+  }
+
+  private static void allowOnly(List<String> args, List<String> options) {
+    for (String word : args) {
+      if (word.startsWith("--") && !options.contains(word)) {
+        throw new IllegalArgumentException(word + " does not go with " + options.get(0));
+      }
+    }
+  }
+
+  private static Duration duration(String text) {
+    Matcher parts = DURATION.matcher(text.strip().toLowerCase(Locale.ROOT));
+    if (!parts.matches()) {
+      throw new IllegalArgumentException(
+          "--hunt is \"" + text + "\", expected a time such as 90s, 20min or 2h");
+    }
+    return Duration.parse("PT" + parts.group(1) + parts.group(2).charAt(0));
   }
 
   private static long number(List<String> args, int index) {

@@ -5,10 +5,12 @@ import io.lockstep.simulation.check.Violation;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.Variants;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs one seed, which determines the cluster, the applications and the faults. After the faults
@@ -45,6 +47,9 @@ public final class Simulation {
     }
   }
 
+  /** How many there are of each. Immutable. */
+  record Shape(int masters, int daemons, int mounts, int replicas) {}
+
   private final long seed;
   private final int operations;
   private final Random random;
@@ -55,13 +60,14 @@ public final class Simulation {
   private final Cluster cluster;
   private final Variants variants;
   private final DelegationWatch delegations = new DelegationWatch();
+  private final Set<Operator.Chore> chores = EnumSet.noneOf(Operator.Chore.class);
   private boolean snapshots;
   private boolean trees;
   private boolean images;
   private boolean scans;
   private boolean bursts;
   private List<AimedFaults.Plot> plots = List.of(AimedFaults.Plot.values());
-  private int replicas = REPLICAS;
+  private int replicas;
   private Workload workload;
   private Faults faults;
   private DiskChurn churn;
@@ -76,6 +82,21 @@ public final class Simulation {
    */
   public Simulation(
       long seed, int operations, Variants variants, Set<Fault> possible, Set<Fault> surely) {
+    this(seed, operations, variants, possible, surely, null);
+  }
+
+  /** Runs with exactly these faults. */
+  Simulation(long seed, int operations, Variants variants, Set<Fault> faults, Shape shape) {
+    this(seed, operations, variants, Set.of(), faults, shape);
+  }
+
+  private Simulation(
+      long seed,
+      int operations,
+      Variants variants,
+      Set<Fault> possible,
+      Set<Fault> surely,
+      @Nullable Shape given) {
     this.seed = seed;
     this.operations = operations;
     this.variants = variants;
@@ -84,14 +105,17 @@ public final class Simulation {
     this.kinds.addAll(surely);
     this.watch = new InvariantWatch(history.locks());
     variants.withHandlers(watch::watching).withLog(watch::watching).withLeases(watch::watching);
+    long clusterSeed = random.nextLong();
+    Shape shape = given == null ? usualShape() : given;
+    this.replicas = shape.replicas();
     this.cluster =
-        new Cluster(
-            random.nextLong(),
-            kinds.contains(Fault.ELECTIONS) ? 3 : 1,
-            daemons(),
-            2 + random.nextInt(2),
-            variants);
+        new Cluster(clusterSeed, shape.masters(), shape.daemons(), shape.mounts(), variants);
     watch.begin(cluster);
+  }
+
+  private Shape usualShape() {
+    int masters = kinds.contains(Fault.ELECTIONS) ? 3 : 1;
+    return new Shape(masters, daemons(), 2 + random.nextInt(2), REPLICAS);
   }
 
   private int daemons() {
@@ -141,7 +165,7 @@ public final class Simulation {
    * number of replicas, and whether the mounts write names behind.
    */
   public Simulation withBursts() {
-    bursts = true;
+
     replicas = 1 + random.nextInt(REPLICAS);
     if (variants.hasMoves()) {
       // A disk will be lost.
@@ -150,6 +174,17 @@ public final class Simulation {
     if (random.nextInt(3) == 0) {
       variants.withNamesBehind();
     }
+    return withBurstWork();
+  }
+
+  /** The same work, on the cluster as it is. */
+  Simulation withBurstWork() {
+    bursts = true;
+    return this;
+  }
+
+  Simulation with(Operator.Chore chore) {
+    chores.add(chore);
     return this;
   }
 
@@ -246,6 +281,7 @@ public final class Simulation {
     faults = new Faults(cluster, new Random(random.nextLong()), history, workload, kinds);
     cluster.mounts().forEach(workload::begin);
     faults.start(plots);
+    chores.forEach(new Operator(cluster, random, workload.progress())::repeat);
     long endNs = cluster.time().nowNs() + SAFETY_NS;
     while (!workload.progress().isDone()
         && cluster.time().nowNs() < endNs

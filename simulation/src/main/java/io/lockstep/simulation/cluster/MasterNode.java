@@ -102,7 +102,8 @@ public final class MasterNode {
             Times.DEFAULT,
             KeeperTimes.DEFAULT,
             1,
-            1);
+            1,
+            variants.firstLevel);
     LockdServer lockd = variants.lockd.make(host.newAgent("lockd"), Times.DEFAULT);
     try {
       metadata =

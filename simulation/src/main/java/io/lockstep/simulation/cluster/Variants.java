@@ -2,6 +2,7 @@ package io.lockstep.simulation.cluster;
 
 import io.lockstep.core.Agent;
 import io.lockstep.core.Clock;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Times;
 import io.lockstep.fs.behind.BehindRules;
 import io.lockstep.fs.behind.ChangeQueue;
@@ -41,6 +42,7 @@ public final class Variants {
   KeeperRules keeperRules = KeeperRules.PRODUCTION;
   LockdMaker lockd = LockdServer::new;
   Supplier<SessionConnectionTable> lines = SessionConnectionTable::new;
+  int firstLevel = FeatureLevel.HIGHEST;
   Times mountTimes = Times.DEFAULT;
   LockDelegationRules locks = LockDelegationRules.PRODUCTION;
   NamesMaker names = Names::new;
@@ -170,6 +172,12 @@ public final class Variants {
 
   public Variants withLines(Supplier<SessionConnectionTable> maker) {
     lines = maker;
+    return this;
+  }
+
+  /** The cluster begins at this feature level (P19). */
+  public Variants withFirstLevel(int level) {
+    firstLevel = level;
     return this;
   }
 

@@ -1,0 +1,150 @@
+package io.lockstep.simulation;
+
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.metadata.catalogue.PlacementRules;
+import io.lockstep.simulation.cluster.Variants;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.SplittableRandom;
+
+/**
+ * What one seed of a {@link Hunt} runs. A seed leaves most features and faults out: with all of
+ * them at once, they would keep each other from reaching rare states. Immutable.
+ *
+ * @param level the feature level at which the cluster begins
+ */
+record Recipe(
+    long seed,
+    Simulation.Shape shape,
+    int level,
+    Work work,
+    int operations,
+    Set<Feature> features,
+    Set<Fault> faults) {
+
+  /** What the applications do. */
+  enum Work {
+    BURSTS,
+    SHARED_FILES,
+    TREES,
+    SCANS,
+    IMAGES
+  }
+
+  /** What else goes on. */
+  enum Feature {
+    NAMES_BEHIND,
+    SNAPSHOTS,
+    SETS,
+    MOVES,
+    UPGRADE,
+    SCRUBS
+  }
+
+  static Recipe of(long seed) {
+    // Unlike Random, it gives neighbouring seeds unrelated first numbers.
+    SplittableRandom random = new SplittableRandom(seed);
+    Work work =
+        switch (random.nextInt(12)) {
+          case 0 -> Work.TREES;
+          case 1 -> Work.SCANS;
+          case 2 -> Work.IMAGES;
+          case 3, 4, 5 -> Work.SHARED_FILES;
+          default -> Work.BURSTS;
+        };
+    Set<Feature> features = features(random, work);
+    Set<Fault> faults = faults(random);
+    int level = FeatureLevel.HIGHEST;
+    if (features.contains(Feature.UPGRADE)) {
+      // Sets and moves need the second level.
+      int lowest = features.contains(Feature.SETS) ? FeatureLevel.SECOND : FeatureLevel.FIRST;
+      level = random.nextInt(lowest, FeatureLevel.HIGHEST);
+    }
+    int operations = random.nextInt(30, work == Work.SHARED_FILES ? 300 : 120);
+    return new Recipe(
+        seed, shape(random, features, faults), level, work, operations, features, faults);
+  }
+
+  private static EnumSet<Feature> features(SplittableRandom random, Work work) {
+    EnumSet<Feature> features = some(random, EnumSet.range(Feature.SNAPSHOTS, Feature.SCRUBS), 7);
+    if (features.contains(Feature.MOVES)) {
+      features.add(Feature.SETS);
+    }
+    // The other works count on each change of a directory as soon as its call returns.
+    if (work == Work.TREES || (work == Work.BURSTS && random.nextBoolean())) {
+      features.add(Feature.NAMES_BEHIND);
+    }
+    return features;
+  }
+
+  private static EnumSet<Fault> faults(SplittableRandom random) {
+    EnumSet<Fault> faults = some(random, Fault.usual(), pick(random, List.of(3, 6, 12)));
+    faults.addAll(some(random, EnumSet.of(Fault.AIMED, Fault.TRAPS), 2));
+    faults.addAll(some(random, EnumSet.of(Fault.MACHINE, Fault.LAST_MEMBER), 4));
+    return faults;
+  }
+
+  private static Simulation.Shape shape(
+      SplittableRandom random, Set<Feature> features, Set<Fault> faults) {
+    int replicas = pick(random, List.of(1, 2, 2, 3, 3, 3, 3, 3, 4, 5));
+    int spare = features.contains(Feature.SETS) ? random.nextInt(3) : 0;
+    if (features.contains(Feature.MOVES)) {
+      // One disk will be lost.
+      replicas = 3;
+      spare = 2;
+    }
+    int masters = faults.contains(Fault.ELECTIONS) || random.nextInt(8) == 0 ? 3 : 1;
+    return new Simulation.Shape(masters, replicas + spare, random.nextInt(2, 4), replicas);
+  }
+
+  private static <T extends Enum<T>> EnumSet<T> some(
+      SplittableRandom random, Set<T> all, int oneIn) {
+    EnumSet<T> some = EnumSet.copyOf(all);
+    some.removeIf(each -> random.nextInt(oneIn) > 0);
+    return some;
+  }
+
+  private static int pick(SplittableRandom random, List<Integer> all) {
+    return all.get(random.nextInt(all.size()));
+  }
+
+  /**
+   * @param variants those of production, or with a planted bug
+   */
+  Simulation simulation(Variants variants) {
+    variants.withFirstLevel(level);
+    Simulation simulation = new Simulation(seed, operations, variants, faults, shape);
+    for (Feature feature : features) {
+      switch (feature) {
+        case NAMES_BEHIND -> variants.withNamesBehind();
+        case SNAPSHOTS -> simulation.withSnapshots();
+        case SETS -> variants.withTinySets();
+        case MOVES -> variants.withMoves(PlacementRules.PRODUCTION);
+        case UPGRADE -> simulation.with(Operator.Chore.UPGRADE);
+        case SCRUBS -> simulation.with(Operator.Chore.SCRUB);
+      }
+    }
+    return switch (work) {
+      case BURSTS -> simulation.withBurstWork();
+      case SHARED_FILES -> simulation;
+      case TREES -> simulation.withTrees();
+      case SCANS -> simulation.withScans();
+      case IMAGES -> simulation.withImages();
+    };
+  }
+
+  @Override
+  public String toString() {
+    return String.format(
+        Locale.ROOT,
+        "%s with %s; masters %d, replicas %d, level %d; faults %s",
+        work,
+        features,
+        shape.masters(),
+        shape.replicas(),
+        level,
+        faults);
+  }
+}

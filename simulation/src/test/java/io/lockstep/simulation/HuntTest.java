@@ -1,0 +1,82 @@
+package io.lockstep.simulation;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.simulation.cluster.Variants;
+import java.io.ByteArrayOutputStream;
+import java.io.PrintStream;
+import java.time.Duration;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+@Timeout(1_800)
+class HuntTest {
+  private static Simulation.Result run(long seed) {
+    return Recipe.of(seed).simulation(Variants.production()).run(note -> {});
+  }
+
+  @Test
+  void twoHundredSeedsMakeEveryChoice() {
+    List<Recipe> recipes = LongStream.range(0, 200).mapToObj(Recipe::of).toList();
+
+    assertThat(recipes).map(Recipe::work).contains(Recipe.Work.values());
+    assertThat(recipes).flatMap(Recipe::features).contains(Recipe.Feature.values());
+    assertThat(recipes)
+        .flatMap(Recipe::faults)
+        .containsAll(EnumSet.complementOf(EnumSet.of(Fault.BIT_FLIP)));
+    assertThat(recipes).map(Recipe::level).contains(1, 2, 3);
+    assertThat(recipes).map(recipe -> recipe.shape().replicas()).contains(1, 2, 3, 4, 5);
+    assertThat(recipes).map(recipe -> recipe.shape().masters()).contains(1, 3);
+  }
+
+  @Test
+  void fixedSeedsPassAndReplayAlsoBesideEachOther() {
+    int faults = 0;
+    for (long seed : LongStream.rangeClosed(1, 6).toArray()) {
+      CompletableFuture<Simulation.Result> beside = CompletableFuture.supplyAsync(() -> run(seed));
+      Simulation.Result result = run(seed);
+
+      assertThat(result.problems()).as("simulate --replay %d", seed).isEmpty();
+      assertThat(beside.join().traceHash()).as("seed %d", seed).isEqualTo(result.traceHash());
+      faults += result.faultsHappened();
+    }
+    assertThat(faults).isGreaterThan(20);
+  }
+
+  @Test
+  void failureEndsTheHuntWithTheCommandThatReplaysIt() {
+    ByteArrayOutputStream printed = new ByteArrayOutputStream();
+    PrintStream out = new PrintStream(printed, true, UTF_8);
+
+    List<Long> failed =
+        new Hunt(out, HuntTest::misplacingWrites, 1, false).run(Duration.ofMinutes(5));
+
+    assertThat(failed).isNotEmpty();
+    assertThat(printed.toString(UTF_8)).contains("lockstep simulate --replay " + failed.get(0));
+  }
+
+  private static Variants misplacingWrites() {
+    return Tamper.sends(
+        "mount",
+        request ->
+            request.hasWriteObject()
+                ? request.toBuilder()
+                    .setWriteObject(request.getWriteObject().toBuilder().setOffset(0))
+                    .build()
+                : request);
+  }
+
+  @Test
+  @Tag("soak")
+  void newSeedsPass() {
+    Hunt hunt = new Hunt(System.out, Variants::production, Long.getLong("chance", 1), true);
+
+    assertThat(hunt.run(Duration.ofMinutes(20))).isEmpty();
+  }
+}
