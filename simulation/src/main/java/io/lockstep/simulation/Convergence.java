@@ -2,6 +2,7 @@ package io.lockstep.simulation;
 
 import io.lockstep.core.Member;
 import io.lockstep.core.SetConfig;
+import io.lockstep.metadata.server.sets.OrphanMarks;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.simulation.cluster.StorageNode;
@@ -35,6 +36,7 @@ final class Convergence {
   /** A lost call times out and fails its member, which may then wait for a minute. */
   private static final long REST_SECONDS = 120;
 
+  private static final String MARK_LEFT = "mark left on ";
   private static final int BLOCKS = 4096;
   private static final int PAGE = 1000;
   private static final long SCRUB_POLL_NS = 100_000_000;
@@ -66,7 +68,29 @@ final class Convergence {
           }
           return false;
         });
+    if (mayHaveOrphanMarks()) {
+      cluster
+          .time()
+          .runUntil(
+              cluster.time().nowNs() + 2 * OrphanMarks.PAUSE_NS + REST_SECONDS * 1_000_000_000L);
+      problems.clear();
+      look();
+    }
     return problems;
+  }
+
+  /**
+   * Only a crash may leave them, and only on equal copies: settling them would hide a difference.
+   */
+  private boolean mayHaveOrphanMarks() {
+    boolean crashed =
+        cluster.mounts().stream().anyMatch(mount -> mount.run() > 1)
+            || cluster.storages().stream()
+                .map(StorageNode::daemon)
+                .anyMatch(daemon -> daemon == null || daemon.incarnation() > 1);
+    return crashed
+        && !problems.isEmpty()
+        && problems.stream().allMatch(it -> it.startsWith(MARK_LEFT));
   }
 
   /** Scrubs all replicas. Unless a bit has flipped, no daemon may have found a wrong checksum. */
@@ -138,7 +162,8 @@ final class Convergence {
         ListMarksReply reply =
             ask(node.address(), Request.newBuilder().setListMarks(list).build()).getListMarks();
         for (ObjectState state : reply.getObjectsList()) {
-          problems.add("mark left on " + node.host().name() + ": " + state);
+          problems.add(
+              MARK_LEFT + node.host().name() + ": " + state.toString().replaceAll("\\s+", " "));
         }
       }
     }

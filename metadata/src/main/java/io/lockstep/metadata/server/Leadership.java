@@ -20,6 +20,7 @@ import io.lockstep.metadata.server.sets.Daemons;
 import io.lockstep.metadata.server.sets.Growth;
 import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.metadata.server.sets.MountReports;
+import io.lockstep.metadata.server.sets.OrphanMarks;
 import io.lockstep.metadata.server.sets.Placement;
 import io.lockstep.metadata.server.sets.ReplicaSets;
 import io.lockstep.metadata.server.sets.RestoredSets;
@@ -79,6 +80,7 @@ final class Leadership {
   final MountReports reports;
   private final Sessions sessions;
   private final Reaper reaper;
+  private final OrphanMarks orphans;
   private final SnapshotScheduler scheduler;
   private final RoomMaker roomMaker;
   private final Reverts reverts;
@@ -122,6 +124,7 @@ final class Leadership {
     callBacks = new CallBacks(context);
     reports = new MountReports(context, callBacks, sets, daemons, sessions, new BadPaths(rules));
     reaper = new Reaper(context, namespace, lasting.openTable(), sets, daemons, lockd);
+    orphans = new OrphanMarks(context, namespace, sets, settler, lockd);
     scheduler = new SnapshotScheduler(context, snapshots);
     roomMaker = new RoomMaker(context, snapshots, sets, daemons);
     reverts = new Reverts(context, sets, settler);
@@ -141,6 +144,7 @@ final class Leadership {
     growth.tick();
     sets.configs().forEach(reaper::onConfig);
     snapshots.resume(all);
+    orphans.scheduleRound();
     context.after(TICK_NS, this::tick);
     lockdHost.beginTerm();
   }
@@ -198,6 +202,7 @@ final class Leadership {
       if (Reverting.isUnderWay(ofVolume.getRevert())) {
         reverts.tick(volume, ofVolume.getRevert());
         sizes.onReverting(volume.getSetsList());
+        orphans.onReverting(volume.getSetsList());
       } else {
         scheduler.tick(volume, ofVolume);
       }

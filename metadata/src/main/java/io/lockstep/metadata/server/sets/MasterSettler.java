@@ -420,14 +420,20 @@ public final class MasterSettler {
     int[] left = {members.size()};
     Listed[] failure = {null};
     for (Member member : members) {
-      listDirty(
+      listMarks(
           config,
           member,
           term,
           0,
-          dirty,
-          code -> {
+          state -> dirty.add(state.getInode()),
+          reply -> {
+            ErrorCode code = Replies.code(reply);
             if (!code.isOk()) {
+              String cause =
+                  String.format(
+                      "member %d lists no marks: %s %s", member.id(), code, reply.getMessage());
+              info("set " + config.set() + ": " + cause);
+              ports.stalls().onFailed(config.set(), 0, cause, ports.nowNs());
               failure[0] = new Listed(dirty, member, code);
             }
             left[0]--;
@@ -441,13 +447,14 @@ public final class MasterSettler {
     }
   }
 
-  private void listDirty(
+  /** Passes on each unsettled object of a member, page by page, and then the last reply. */
+  void listMarks(
       SetConfig config,
       Member member,
       long term,
       long cursor,
-      Set<Long> dirty,
-      Consumer<ErrorCode> then) {
+      Consumer<ObjectState> dirty,
+      Consumer<Reply> then) {
     Request request =
         Request.newBuilder()
             .setListMarks(
@@ -463,27 +470,17 @@ public final class MasterSettler {
         request,
         ports.times().memberCallNs(),
         reply -> {
-          if (!Replies.isOk(reply)) {
-            String cause =
-                String.format(
-                    "member %d lists no marks: %s %s",
-                    member.id(), Replies.code(reply), reply.getMessage());
-            info("set " + config.set() + ": " + cause);
-            ports.stalls().onFailed(config.set(), 0, cause, ports.nowNs());
-            then.accept(Replies.code(reply));
-            return;
-          }
           ListMarksReply marks = reply.getListMarks();
           for (ObjectState state : marks.getObjectsList()) {
             if (state.getDirty() || ObjectSettling.isHalfSettled(member, state)) {
-              dirty.add(state.getInode());
+              dirty.accept(state);
             }
           }
           if (marks.getEnd() || marks.getObjectsCount() == 0) {
-            then.accept(ErrorCode.OK);
+            then.accept(reply);
           } else {
             long last = marks.getObjects(marks.getObjectsCount() - 1).getInode();
-            listDirty(config, member, term, last, dirty, then);
+            listMarks(config, member, term, last, dirty, then);
           }
         });
   }
