@@ -3,6 +3,7 @@ package io.lockstep.fs.calls;
 import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.RetryPause;
 import io.lockstep.fs.behind.Backlog;
 import io.lockstep.fs.behind.ChangeQueue;
 import io.lockstep.fs.vfs.MasterPort;
@@ -129,8 +130,9 @@ public final class MasterCalls {
     OperationLog.phase("master");
     long leftNs = leftNs();
     long deadlineNs = clock().nowNs() + leftNs;
-    long pauseNs = PAUSE_MIN_NS;
+    RetryPause pauses = new RetryPause(PAUSE_MIN_NS, PAUSE_MAX_NS);
     while (true) {
+      long pauseNs = pauses.nextNs();
       try {
         Reply reply = call.within(leftNs);
         OperationLog.phase("vfs");
@@ -142,7 +144,6 @@ public final class MasterCalls {
         }
       }
       threads.pause(pauseNs);
-      pauseNs = Math.min(2 * pauseNs, PAUSE_MAX_NS);
     }
   }
 

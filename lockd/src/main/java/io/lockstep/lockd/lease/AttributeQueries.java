@@ -1,6 +1,7 @@
 package io.lockstep.lockd.lease;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.RetryPause;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -24,7 +25,7 @@ final class AttributeQueries {
   /** The query under way, or 0. */
   private long query;
 
-  private Repeat repeat;
+  private RetryPause repeat;
 
   AttributeQueries(long inode, LeaseLedger book) {
     this.inode = inode;
@@ -52,7 +53,7 @@ final class AttributeQueries {
     asked = next;
     next = new ArrayList<>();
     query = book.nextQuery();
-    repeat = new Repeat(book.limits.recallPauseNs(), book.limits.recallPauseMaxNs(), nowNs);
+    repeat = RetryPause.begun(book.limits.recallPauseNs(), book.limits.recallPauseMaxNs(), nowNs);
     book.emit(new LeaseEffect.Query(holder.session, inode, holder.id, query));
   }
 
@@ -96,7 +97,7 @@ final class AttributeQueries {
     if (holder == null) {
       return;
     }
-    if (query != 0 && repeat.isDue(nowNs)) {
+    if (query != 0 && repeat.tryRepeat(nowNs)) {
       book.emit(new LeaseEffect.Query(holder.session, inode, holder.id, query));
     }
     maybeAsk(holder, nowNs);

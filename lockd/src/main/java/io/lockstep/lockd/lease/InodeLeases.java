@@ -2,6 +2,7 @@ package io.lockstep.lockd.lease;
 
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.RetryPause;
 import io.lockstep.core.Token;
 import io.lockstep.wire.message.LeaseMode;
 import java.util.ArrayDeque;
@@ -57,7 +58,7 @@ final class InodeLeases {
   /** A settle that the master was asked for. Each failed try is repeated with a newer token. */
   private static final class Settle {
     final long set;
-    final Repeat repeat;
+    final RetryPause repeat;
     final long beganNs;
     Token token;
     boolean asked = true;
@@ -67,7 +68,7 @@ final class InodeLeases {
       this.set = set;
       this.token = token;
       this.beganNs = nowNs;
-      this.repeat = new Repeat(limits.settlePauseNs(), limits.settlePauseMaxNs(), nowNs);
+      this.repeat = RetryPause.begun(limits.settlePauseNs(), limits.settlePauseMaxNs(), nowNs);
     }
   }
 
@@ -420,7 +421,7 @@ final class InodeLeases {
     expired.forEach(w -> dequeue(w, ErrorCode.LEASE_TIMEOUT, "others hold or await it"));
     queries.onTick(sizeOwner(), nowNs);
     untold.onTick(nowNs);
-    if (settle != null && !settle.asked && settle.repeat.isDue(nowNs)) {
+    if (settle != null && !settle.asked && settle.repeat.tryRepeat(nowNs)) {
       // A newer token each time: the failed try may have sealed some members with the last one.
       settle.token = book.nextToken();
       settle.asked = true;

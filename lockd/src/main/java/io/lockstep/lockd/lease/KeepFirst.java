@@ -1,5 +1,6 @@
 package io.lockstep.lockd.lease;
 
+import io.lockstep.core.RetryPause;
 import io.lockstep.core.Token;
 
 /**
@@ -20,7 +21,7 @@ final class KeepFirst {
   private long set;
   private Token token = Token.NONE;
   private boolean asked;
-  private Repeat repeat;
+  private RetryPause repeat;
 
   KeepFirst(long inode, LeaseLedger book) {
     this.inode = inode;
@@ -42,7 +43,7 @@ final class KeepFirst {
     if (wanted == 0) {
       wanted = book.cuts.newestOf(writtenSet);
       set = writtenSet;
-      repeat = new Repeat(book.limits.settlePauseNs(), book.limits.settlePauseMaxNs(), nowNs);
+      repeat = RetryPause.begun(book.limits.settlePauseNs(), book.limits.settlePauseMaxNs(), nowNs);
       ask();
     }
   }
@@ -86,7 +87,7 @@ final class KeepFirst {
     }
     if (!writers) {
       giveUp();
-    } else if (repeat.isDue(nowNs)) {
+    } else if (repeat.tryRepeat(nowNs)) {
       ask();
     }
   }

@@ -1,5 +1,6 @@
 package io.lockstep.lockd.lease;
 
+import io.lockstep.core.RetryPause;
 import io.lockstep.core.Token;
 import io.lockstep.wire.message.LeaseMode;
 
@@ -21,7 +22,7 @@ final class Lease {
   private long epoch;
   private LeaseMode wanted;
   private long recalledNs;
-  private Repeat repeat;
+  private RetryPause repeat;
 
   Lease(Waiter waiter, Token token, long grantedNs) {
     this.session = waiter.session;
@@ -53,7 +54,7 @@ final class Lease {
       recalledNs = nowNs;
     }
     wanted = mode;
-    repeat = new Repeat(limits.recallPauseNs(), limits.recallPauseMaxNs(), nowNs);
+    repeat = RetryPause.begun(limits.recallPauseNs(), limits.recallPauseMaxNs(), nowNs);
   }
 
   /** Ends the recall: no request waits for this lease any more. */
@@ -63,7 +64,7 @@ final class Lease {
   }
 
   boolean isRecallDue(long nowNs) {
-    return wanted != null && repeat.isDue(nowNs);
+    return wanted != null && repeat.tryRepeat(nowNs);
   }
 
   @Override

@@ -2,6 +2,7 @@ package io.lockstep.lockd.lease;
 
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.RetryPause;
 import io.lockstep.core.Token;
 import io.lockstep.wire.message.LeaseMode;
 import java.util.ArrayDeque;
@@ -53,7 +54,7 @@ public final class LeaseTable {
 
   private boolean sweepWanted;
   private Token sweepSeal;
-  private Repeat sweepRepeat;
+  private RetryPause sweepRepeat;
 
   public LeaseTable(LeaseLimits limits) {
     this(limits, LeaseRules.PRODUCTION);
@@ -602,8 +603,9 @@ public final class LeaseTable {
       }
     }
     if (sweepRepeat == null) {
-      sweepRepeat = new Repeat(book.limits.settlePauseNs(), book.limits.settlePauseMaxNs(), nowNs);
-    } else if (!sweepRepeat.isDue(nowNs)) {
+      sweepRepeat =
+          RetryPause.begun(book.limits.settlePauseNs(), book.limits.settlePauseMaxNs(), nowNs);
+    } else if (!sweepRepeat.tryRepeat(nowNs)) {
       return;
     }
     sweepWanted = false;

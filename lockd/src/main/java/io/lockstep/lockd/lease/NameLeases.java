@@ -2,6 +2,7 @@ package io.lockstep.lockd.lease;
 
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.RetryPause;
 import io.lockstep.wire.message.ChangedEntries;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -65,7 +66,7 @@ public final class NameLeases {
     long lease;
     long grantedNs;
     long recalledNs;
-    Repeat repeat;
+    RetryPause repeat;
 
     /** Recalled by force: the session gets no newer lease here until it has released this one. */
     boolean cleared;
@@ -327,7 +328,7 @@ public final class NameLeases {
 
   private void beginRepeats(Held held, long nowNs) {
     held.recalledNs = held.repeat == null ? nowNs : held.recalledNs;
-    held.repeat = new Repeat(limits.recallPauseNs(), limits.recallPauseMaxNs(), nowNs);
+    held.repeat = RetryPause.begun(limits.recallPauseNs(), limits.recallPauseMaxNs(), nowNs);
   }
 
   private void recall(long holder, long directory, Held held) {
@@ -461,7 +462,7 @@ public final class NameLeases {
         .getOrDefault(directory, Map.of())
         .forEach(
             (holder, held) -> {
-              if (held.repeat != null && held.repeat.isDue(nowNs)) {
+              if (held.repeat != null && held.repeat.tryRepeat(nowNs)) {
                 recall(holder, directory, held);
                 if (nowNs - held.recalledNs >= limits.recallLimitNs()) {
                   effects.add(

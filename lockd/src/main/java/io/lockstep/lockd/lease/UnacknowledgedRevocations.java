@@ -1,5 +1,6 @@
 package io.lockstep.lockd.lease;
 
+import io.lockstep.core.RetryPause;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
@@ -9,7 +10,7 @@ import java.util.Map;
  * loses its session. Confined to the agent of its table.
  */
 final class UnacknowledgedRevocations {
-  private record Clear(long lease, long sinceNs, Repeat repeat) {}
+  private record Clear(long lease, long sinceNs, RetryPause repeat) {}
 
   private final long inode;
   private final LeaseLedger book;
@@ -26,7 +27,7 @@ final class UnacknowledgedRevocations {
 
   void add(long session, long lease, long nowNs) {
     LeaseLimits limits = book.limits;
-    Repeat repeat = new Repeat(limits.recallPauseNs(), limits.recallPauseMaxNs(), nowNs);
+    RetryPause repeat = RetryPause.begun(limits.recallPauseNs(), limits.recallPauseMaxNs(), nowNs);
     bySession.put(session, new Clear(lease, nowNs, repeat));
     book.link(session, inode);
     book.emit(new LeaseEffect.TellCleared(session, inode, lease));
@@ -51,7 +52,7 @@ final class UnacknowledgedRevocations {
   void onTick(long nowNs) {
     bySession.forEach(
         (session, clear) -> {
-          if (!clear.repeat.isDue(nowNs)) {
+          if (!clear.repeat.tryRepeat(nowNs)) {
             return;
           }
           book.emit(new LeaseEffect.TellCleared(session, inode, clear.lease));

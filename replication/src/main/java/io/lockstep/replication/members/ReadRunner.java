@@ -3,6 +3,7 @@ package io.lockstep.replication.members;
 import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Member;
+import io.lockstep.core.RetryPause;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Replies;
@@ -45,7 +46,7 @@ public final class ReadRunner {
   private Agent.Timer hedge;
   private int outstanding;
   private int rounds;
-  private long pauseNs = PAUSE_NS;
+  private final RetryPause pauses = new RetryPause(PAUSE_NS, PAUSE_MAX_NS);
   private boolean refused;
   private boolean done;
   private ErrorCode lastFailure = ErrorCode.IO_ERROR;
@@ -156,8 +157,7 @@ public final class ReadRunner {
     refused = false;
     tried.clear();
     long leftNs = deadlineNs - session.nowNs();
-    long nextNs = Math.min(pauseNs, leftNs);
-    pauseNs = Math.min(2 * pauseNs, PAUSE_MAX_NS);
+    long nextNs = Math.min(pauses.nextNs(), leftNs);
     configs.fetch(file.set(), () -> session.schedule(nextNs, this::start));
   }
 

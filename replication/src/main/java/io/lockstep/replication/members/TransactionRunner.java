@@ -1,6 +1,7 @@
 package io.lockstep.replication.members;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.RetryPause;
 import io.lockstep.core.SetConfig;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
@@ -55,7 +56,7 @@ public final class TransactionRunner {
   private final long deadlineNs;
   private final ArrayDeque<List<TransactionEffect>> effects = new ArrayDeque<>();
   private boolean running;
-  private long pauseNs = PAUSE_MIN_NS;
+  private final RetryPause pauses = new RetryPause(PAUSE_MIN_NS, PAUSE_MAX_NS);
 
   TransactionRunner(
       MountSession session,
@@ -187,7 +188,6 @@ public final class TransactionRunner {
       run(transaction.onDeadline());
       return;
     }
-    session.schedule(Math.min(pauseNs, leftNs), () -> run(transaction.onPause(pause)));
-    pauseNs = Math.min(2 * pauseNs, PAUSE_MAX_NS);
+    session.schedule(Math.min(pauses.nextNs(), leftNs), () -> run(transaction.onPause(pause)));
   }
 }

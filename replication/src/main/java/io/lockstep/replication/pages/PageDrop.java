@@ -1,6 +1,7 @@
 package io.lockstep.replication.pages;
 
 import io.lockstep.core.Agent;
+import io.lockstep.core.RetryPause;
 import io.lockstep.replication.session.MountSession;
 import java.util.concurrent.TimeUnit;
 
@@ -39,7 +40,7 @@ final class PageDrop {
   private final Attempt kernel;
   private final Runnable dropped;
   private final Runnable late;
-  private long patienceNs = PATIENCE_NS;
+  private final RetryPause patience = new RetryPause(PATIENCE_NS, PATIENCE_MAX_NS);
   private WaitingRequests spared = WaitingRequests.NONE;
 
   /** The requests that waited at the last look. */
@@ -81,8 +82,7 @@ final class PageDrop {
     spared = waiting;
     seen = waiting;
     toldNs = session.nowNs();
-    retry = session.schedule(patienceNs, this::retry);
-    patienceNs = Math.min(2 * patienceNs, PATIENCE_MAX_NS);
+    retry = session.schedule(patience.nextNs(), this::retry);
     WaitingRequests told = rules.spared(waiting);
     kernel.drop(told, () -> session.run(() -> end(dropped)));
   }

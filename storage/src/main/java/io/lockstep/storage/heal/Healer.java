@@ -2,6 +2,7 @@ package io.lockstep.storage.heal;
 
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.RetryPause;
 import io.lockstep.storage.marks.DirtyMark;
 import io.lockstep.storage.marks.Regions;
 import java.util.ArrayDeque;
@@ -116,7 +117,7 @@ public final class Healer {
   private boolean moreToList;
   private long windowEnd;
   private long nextTask = 1;
-  private long pauseNs = PAUSE_MIN_NS;
+  private final RetryPause pauses = new RetryPause(PAUSE_MIN_NS, PAUSE_MAX_NS);
   private long objectsDone;
   private long objectsFound;
 
@@ -386,7 +387,7 @@ public final class Healer {
       objectsDone++;
       failuresInARow = 0;
       failed.remove(repair.inode());
-      pauseNs = PAUSE_MIN_NS;
+      pauses.onDone();
     } else {
       failedInSweep = true;
       failuresInARow++;
@@ -438,8 +439,6 @@ public final class Healer {
   private List<HealEffect> pause() {
     state = State.PAUSED;
     sweep++;
-    long delayNs = pauseNs;
-    pauseNs = Math.min(PAUSE_MAX_NS, 2 * pauseNs);
-    return List.of(new HealEffect.Pause(sweep, delayNs));
+    return List.of(new HealEffect.Pause(sweep, pauses.nextNs()));
   }
 }

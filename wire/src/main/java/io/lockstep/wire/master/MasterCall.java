@@ -2,6 +2,7 @@ package io.lockstep.wire.master;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.RetryPause;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
@@ -34,7 +35,7 @@ final class MasterCall {
   private final Object lock = new Object();
 
   @GuardedBy("lock")
-  private final Backoff backoff;
+  private final RetryPause backoff;
 
   @GuardedBy("lock")
   private int tries;

@@ -2,6 +2,7 @@ package io.lockstep.wire.master;
 
 import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.RetryPause;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.message.Reply;
@@ -34,8 +35,8 @@ record MasterRoute(PeerDirectory peers, Leader leader, Agent agent, Random rando
     return peers.peer(address);
   }
 
-  Backoff newBackoff() {
-    return new Backoff(random, PAUSE_NS, PAUSE_MAX_NS);
+  RetryPause newBackoff() {
+    return new RetryPause(PAUSE_NS, PAUSE_MAX_NS, random::nextDouble);
   }
 
   /** Whether the same request may get another answer later, or from another master. */

@@ -1,6 +1,7 @@
 package io.lockstep.wire.master;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.RetryPause;
 import io.lockstep.core.Times;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.RenewSession;
@@ -47,7 +48,7 @@ final class SessionRenewal {
   private final Consumer<RenewSession.Builder> describe;
 
   private final Listener listener;
-  private final Backoff backoff;
+  private final RetryPause backoff;
 
   /** The list of open inodes that the leader asked for, in parts. The first part is sent next. */
   private final Deque<RenewSession> toTell = new ArrayDeque<>();
@@ -122,7 +123,7 @@ final class SessionRenewal {
   }
 
   private void onRenewed(long sentNs, RenewSession told, RenewSessionReply reply) {
-    backoff.reset();
+    backoff.onDone();
     // Tries overlap: this part may have been answered and removed before.
     if (told.equals(toTell.peek())) {
       toTell.poll();

@@ -2,6 +2,7 @@ package io.lockstep.storage.server.replicas;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.RetryPause;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.EpochBarrier;
 import io.lockstep.storage.server.disk.Replica;
@@ -161,17 +162,17 @@ public final class ConfigKeeper {
 
   private void fetch(long set) {
     if (fetching.add(set)) {
-      ask(set, REFETCH_NS);
+      ask(set, new RetryPause(REFETCH_NS, REFETCH_MAX_NS));
     }
   }
 
-  private void ask(long set, long pauseNs) {
+  private void ask(long set, RetryPause pauses) {
     master.ask(
         Request.newBuilder().setGetSetConfigs(GetSetConfigs.newBuilder().addSets(set)).build(),
-        reply -> onFetched(set, pauseNs, reply));
+        reply -> onFetched(set, pauses, reply));
   }
 
-  private void onFetched(long set, long pauseNs, Reply reply) {
+  private void onFetched(long set, RetryPause pauses, Reply reply) {
     if (Replies.isOk(reply)) {
       for (SetConfigMessage config : reply.getSetConfigs().getSetsList()) {
         adopt(config, (code, message) -> {});
@@ -180,16 +181,16 @@ public final class ConfigKeeper {
     dropLate(set);
     if (waiting.containsKey(set)) {
       // The master has not logged the epoch yet that the peer knows, or does not answer.
-      context.control().schedule(pauseNs, () -> refetch(set, pauseNs));
+      context.control().schedule(pauses.nextNs(), () -> refetch(set, pauses));
     } else {
       fetching.remove(set);
     }
   }
 
-  private void refetch(long set, long pausedNs) {
+  private void refetch(long set, RetryPause pauses) {
     dropLate(set);
     if (waiting.containsKey(set)) {
-      ask(set, Math.min(2 * pausedNs, REFETCH_MAX_NS));
+      ask(set, pauses);
     } else {
       fetching.remove(set);
     }

@@ -4,6 +4,7 @@ import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.RetryPause;
 import io.lockstep.storage.server.StorageDaemonOptions;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskLog;
@@ -43,7 +44,7 @@ public final class Registration {
   private final Runnable onRegistered;
   private final Consumer<List<String>> onRevoked;
   private final Consumer<Outcome> onFatal;
-  private long retryNs = RETRY_MIN_NS;
+  private final RetryPause pauses;
   private boolean known;
 
   /** How often in a row the master could not call this daemon. */
@@ -76,6 +77,8 @@ public final class Registration {
     this.onRegistered = onRegistered;
     this.onRevoked = onRevoked;
     this.onFatal = onFatal;
+    long heartbeatNs = context.options().heartbeatNs();
+    this.pauses = new RetryPause(Math.min(RETRY_MIN_NS, heartbeatNs), heartbeatNs);
   }
 
   /** Logs the first refusal in a row, and at its end their count. Confined to the control agent. */
@@ -169,7 +172,7 @@ public final class Registration {
           address);
     }
     adoptLevel(reply.getRegisterDaemon().getLevel());
-    retryNs = RETRY_MIN_NS;
+    pauses.onDone();
     context.healRate().set(reply.getRegisterDaemon().getHealBytesPerSecond());
     for (SetConfigMessage config : reply.getRegisterDaemon().getSetsList()) {
       configs.adopt(config, (ignored, message) -> {});
@@ -211,12 +214,11 @@ public final class Registration {
     context
         .control()
         .schedule(
-            retryNs,
+            pauses.nextNs(),
             () -> {
               registering = false;
               register();
             });
-    retryNs = Math.min(context.options().heartbeatNs(), 2 * retryNs);
   }
 
   private void heartbeat() {
