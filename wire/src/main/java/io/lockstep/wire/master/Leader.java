@@ -9,7 +9,7 @@ import java.util.List;
  * the next master in the list. A master that has just let a request time out loses its turn: it may
  * hang, and each try there would cost the whole time again. Guarded by its own lock.
  */
-final class Leader {
+public final class Leader {
   private final Object lock = new Object();
 
   @GuardedBy("lock")
@@ -28,22 +28,26 @@ final class Leader {
   @GuardedBy("lock")
   private long silentUntilNs;
 
-  Leader(List<String> addresses) {
+  public Leader(List<String> addresses) {
     Check.that(!addresses.isEmpty(), "no master address is given");
     this.addresses = List.copyOf(addresses);
     this.current = this.addresses.get(0);
   }
 
-  /** Learns the addresses of all masters from one of them; none = it knows only itself. */
-  void onMasters(List<String> all) {
+  /**
+   * Learns the addresses of all masters from one of them; none = it knows only itself.
+   *
+   * @return whether they have changed
+   */
+  public boolean onMasters(List<String> all) {
     synchronized (lock) {
-      if (!all.isEmpty()) {
-        addresses = List.copyOf(all);
-      }
+      boolean changed = !all.isEmpty() && !all.equals(addresses);
+      addresses = changed ? List.copyOf(all) : addresses;
+      return changed;
     }
   }
 
-  String current() {
+  public String current() {
     synchronized (lock) {
       return current;
     }
@@ -64,7 +68,7 @@ final class Leader {
    * @param hint the address of the leader, if the refusal named it; else empty
    * @return false if the new master is only the next in the list, so that a pause is needed
    */
-  boolean onFailure(String tried, String hint, long nowNs) {
+  public boolean onFailure(String tried, String hint, long nowNs) {
     synchronized (lock) {
       if (!current.equals(tried)) {
         return true;

@@ -5,6 +5,7 @@ import io.lockstep.core.IoReason;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.master.Leader;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
@@ -17,8 +18,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends requests to the leading master. Tries the master that answered last, then the one that it
- * names as leader, or else the next of the list. Confined to the control agent.
+ * Sends requests to the master that {@link Leader} names, and keeps the addresses of the masters
+ * for the next run. Confined to the control agent.
  */
 public final class MasterLink {
   private static final Logger LOG = LoggerFactory.getLogger(MasterLink.class);
@@ -31,14 +32,11 @@ public final class MasterLink {
   private static final long ANSWER_NS = TimeUnit.MILLISECONDS.toNanos(1_500);
 
   private final DaemonContext context;
-  private List<String> addresses;
-  private String current;
-  private int next;
+  private final Leader leader;
 
   public MasterLink(DaemonContext context) {
     this.context = context;
-    this.addresses = known(context);
-    this.current = addresses.get(0);
+    this.leader = new Leader(known(context));
   }
 
   /** Those that this run was told, and those that the last run knew: masters come and go. */
@@ -54,12 +52,10 @@ public final class MasterLink {
 
   /** Learns the addresses of all masters from one of them; none = it knows only itself. */
   void onMasters(List<String> all) {
-    if (all.isEmpty() || all.equals(addresses)) {
-      return;
-    }
-    addresses = List.copyOf(all);
     try {
-      context.data().keepMasters(addresses);
+      if (leader.onMasters(all)) {
+        context.data().keepMasters(List.copyOf(all));
+      }
     } catch (IOException e) {
       LOG.warn("the addresses of the masters cannot be stored: {}", IoReason.withFile(e));
     }
@@ -71,7 +67,7 @@ public final class MasterLink {
   }
 
   private void ask(Request request, int hops, Consumer<Reply> onReply) {
-    String asked = current;
+    String asked = leader.current();
     context
         .peers()
         .peer(asked)
@@ -91,23 +87,13 @@ public final class MasterLink {
         code == ErrorCode.NOT_LEADER
             || code == ErrorCode.TIMED_OUT
             || code == ErrorCode.DISCONNECTED;
-    if (!elsewhere) {
-      onReply.accept(reply);
-      return;
+    if (elsewhere) {
+      leader.onFailure(asked, reply.getLeader(), context.control().clock().nowNs());
     }
-    boolean named = code == ErrorCode.NOT_LEADER && !reply.getLeader().isEmpty();
-    if (asked.equals(current)) {
-      current = named ? reply.getLeader() : following();
-    }
-    if (hops > 0 && !current.equals(asked)) {
+    if (elsewhere && hops > 0 && !leader.current().equals(asked)) {
       ask(request, hops - 1, onReply);
     } else {
       onReply.accept(reply);
     }
-  }
-
-  private String following() {
-    next = (next + 1) % addresses.size();
-    return addresses.get(next);
   }
 }
