@@ -1,17 +1,12 @@
 package io.lockstep.console.http;
 
-import io.netty.bootstrap.ServerBootstrap;
+import io.lockstep.tools.http.HttpPort;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
-import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
-import io.netty.channel.EventLoopGroup;
-import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.SimpleChannelInboundHandler;
-import io.netty.channel.nio.NioIoHandler;
-import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.handler.codec.CodecException;
 import io.netty.handler.codec.http.DefaultHttpResponse;
 import io.netty.handler.codec.http.FullHttpRequest;
@@ -25,20 +20,12 @@ import io.netty.handler.codec.http.HttpVersion;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.stream.ChunkedStream;
 import io.netty.handler.stream.ChunkedWriteHandler;
-import io.netty.util.concurrent.DefaultThreadFactory;
-import io.netty.util.concurrent.Future;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.util.LinkedHashSet;
-import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The port. Each connection has one request and a deadline, and a new one takes the place of the
- * oldest, so idle ones keep nobody out. Confined to its own thread.
- */
+/** The port of the console. Each connection has one request. Confined to its own thread. */
 public final class WebServer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(WebServer.class);
   private static final int CONNECTIONS_MAX = 128;
@@ -51,10 +38,7 @@ public final class WebServer implements AutoCloseable {
       "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none';"
           + " object-src 'none'; require-trusted-types-for 'script'";
 
-  private final EventLoopGroup loop =
-      new MultiThreadIoEventLoopGroup(
-          1, new DefaultThreadFactory("http", true), NioIoHandler.newFactory());
-  private final Set<Channel> oldestFirst = new LinkedHashSet<>();
+  private final HttpPort http = new HttpPort("http", CONNECTIONS_MAX, CONNECTION_S);
   private final SslContext tls;
   private Channel port;
   private volatile Site site;
@@ -69,17 +53,8 @@ public final class WebServer implements AutoCloseable {
   /** Returns the number of the port. Connections wait until {@link #serve}. */
   public int bind(InetSocketAddress address) throws IOException {
     ChannelFuture bound =
-        new ServerBootstrap()
-            .group(loop)
-            .channel(NioServerSocketChannel.class)
+        http.bootstrap(this::accept)
             .option(ChannelOption.AUTO_READ, false)
-            .childHandler(
-                new ChannelInitializer<>() {
-                  @Override
-                  protected void initChannel(Channel connection) {
-                    accept(connection);
-                  }
-                })
             .bind(address)
             .awaitUninterruptibly();
     if (!bound.isSuccess()) {
@@ -95,18 +70,6 @@ public final class WebServer implements AutoCloseable {
   }
 
   private void accept(Channel connection) {
-    if (oldestFirst.size() >= CONNECTIONS_MAX) {
-      oldestFirst.iterator().next().close();
-    }
-    oldestFirst.add(connection);
-    Future<?> deadline = loop.schedule(() -> connection.close(), CONNECTION_S, TimeUnit.SECONDS);
-    connection
-        .closeFuture()
-        .addListener(
-            closed -> {
-              deadline.cancel(false);
-              oldestFirst.remove(connection);
-            });
     if (tls != null) {
       connection.pipeline().addLast(tls.newHandler(connection.alloc()));
     }
@@ -137,7 +100,7 @@ public final class WebServer implements AutoCloseable {
 
   @Override
   public void close() {
-    loop.shutdownGracefully(0, 1, TimeUnit.SECONDS).awaitUninterruptibly(2, TimeUnit.SECONDS);
+    http.close();
   }
 
   private final class Exchange extends SimpleChannelInboundHandler<FullHttpRequest> {
