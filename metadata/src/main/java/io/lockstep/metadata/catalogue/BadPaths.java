@@ -38,8 +38,9 @@ public final class BadPaths {
     if (code != ErrorCode.TIMED_OUT && code != ErrorCode.DISCONNECTED) {
       return false;
     }
+    complaints.values().removeIf(old -> nowNs - old.atNs > RECENT_NS);
     Complaint last = complaints.put(daemon, new Complaint(machine, nowNs));
-    boolean alone = last == null || last.machine.equals(machine) || nowNs - last.atNs > RECENT_NS;
+    boolean alone = last == null || last.machine.equals(machine);
     return rules.doubtsMount(others && alone);
   }
 }

@@ -7,10 +7,6 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.ManualAgent;
 import io.lockstep.core.Token;
 import io.lockstep.metadata.catalogue.KeeperRules;
-import io.lockstep.metadata.kv.KvStore;
-import io.lockstep.metadata.kv.MemoryKvStore;
-import io.lockstep.metadata.raft.RaftEvents;
-import io.lockstep.metadata.raft.ReplicatedLog;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
@@ -20,7 +16,6 @@ import io.lockstep.wire.Responder;
 import io.lockstep.wire.identity.Holder;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.CreateVolume;
-import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.RegisterDaemon;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -44,56 +39,12 @@ class LeadershipTest {
 
   private final ManualAgent agent = new ManualAgent();
   private final FakeLockd lockd = new FakeLockd();
-  private final List<LogEntry> entries = new ArrayList<>();
 
   /** The requests for a replica, which the daemon answers only when a test says so. */
   private final List<Consumer<Reply>> ensures = new ArrayList<>();
 
-  private RaftEvents events;
+  private InstantLog log;
   private MetadataServer master;
-
-  /** Executes each entry at once, also of a master that does not lead. */
-  private final class Log implements ReplicatedLog {
-    private final MemoryKvStore store = new MemoryKvStore();
-
-    Log(RaftEvents opener) {
-      events = opener;
-    }
-
-    @Override
-    public void propose(LogEntry entry, Handler handler) {
-      entries.add(entry);
-      try (KvStore.Batch batch = store.begin()) {
-        List<Reply> replies = events.apply(batch, entry, entries.size());
-        batch.commit();
-        events.onApplied(entry, replies, entries.size());
-        handler.onExecuted(replies);
-      }
-    }
-
-    @Override
-    public KvStore.Snapshot snapshot() {
-      return store.snapshot();
-    }
-
-    @Override
-    public long appliedIndex() {
-      return entries.size();
-    }
-
-    @Override
-    public long cluster() {
-      return 1;
-    }
-
-    @Override
-    public void start() {
-      events.onLeading();
-    }
-
-    @Override
-    public void close() {}
-  }
 
   @BeforeEach
   void leadWithOneDaemon() throws IOException {
@@ -111,7 +62,7 @@ class LeadershipTest {
             address -> daemon,
             lockd,
             new MasterAgents(agent, agent, (session, task) -> task.run(), () -> {}, () -> {}),
-            Log::new,
+            events -> log = new InstantLog(events),
             KeeperRules.PRODUCTION,
             (what, failure) -> {
               throw new AssertionError(what, failure);
@@ -156,14 +107,14 @@ class LeadershipTest {
   void waitingCallerGetsNotLeaderAndALateAnswerLogsNothing() {
     List<ErrorCode> answers = call(CREATE);
     assertThat(answers).isEmpty();
-    events.onFollowing();
+    log.events.onFollowing();
     agent.settle();
     assertThat(answers).containsExactly(ErrorCode.NOT_LEADER);
 
-    int logged = entries.size();
+    int logged = log.entries.size();
     ensures.get(0).accept(Replies.OK);
     agent.advance(60_000);
-    assertThat(entries).hasSize(logged);
+    assertThat(log.entries).hasSize(logged);
     assertThat(answers).hasSize(1);
   }
 
@@ -172,7 +123,7 @@ class LeadershipTest {
     call(CREATE);
     ensures.remove(0).accept(Replies.failure(ErrorCode.BUSY, "try again"));
     agent.settle();
-    events.onFollowing();
+    log.events.onFollowing();
     agent.advance(60_000);
     assertThat(ensures).isEmpty();
   }
@@ -182,9 +133,9 @@ class LeadershipTest {
   void lateFailureDoesNotDeleteTheVolumeThatTheNextLeadMakes(boolean followsBetween) {
     call(CREATE);
     if (followsBetween) {
-      events.onFollowing();
+      log.events.onFollowing();
     }
-    events.onLeading();
+    log.events.onLeading();
     agent.settle();
     List<ErrorCode> repeated = call(CREATE);
     ensures.get(0).accept(Replies.failure(ErrorCode.TIMED_OUT, "silent"));
@@ -197,7 +148,7 @@ class LeadershipTest {
   @Test
   void formerLeadDoesNotTellLockdThatAFileIsSettled() throws InterruptedException {
     List<ErrorCode> answers = new ArrayList<>();
-    events.onFollowing();
+    log.events.onFollowing();
     lockd.awaitTerm().master().settle(5, 1, new Token(1, 1), answers::add);
     agent.settle();
     assertThat(answers).containsExactly(ErrorCode.NOT_LEADER);

@@ -149,7 +149,7 @@ public final class Members {
   }
 
   private ReadLoad readsAt(SetView view, int member) {
-    return reads.computeIfAbsent(view.address(member), address -> new ReadLoad(configs.nowNs()));
+    return ReadLoad.at(reads, view.address(member), configs.nowNs());
   }
 
   private boolean isNear(SetView view, int member) {

@@ -1,5 +1,6 @@
 package io.lockstep.replication.members;
 
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /** The reads of this mount at one storage daemon. Guarded by its own monitor. */
@@ -12,12 +13,22 @@ final class ReadLoad {
 
   private static final long AVOIDED_NS = TimeUnit.SECONDS.toNanos(10);
 
+  static final int IDLE_MAX = 1024;
+
   private int outstanding;
   private long silentSinceNs;
   private long avoidedUntilNs;
 
   ReadLoad(long nowNs) {
     this.avoidedUntilNs = nowNs;
+  }
+
+  /** The load at an address. A full table first forgets the daemons that are idle, or have left. */
+  static ReadLoad at(Map<String, ReadLoad> table, String address, long nowNs) {
+    if (table.size() >= IDLE_MAX && !table.containsKey(address)) {
+      table.values().removeIf(load -> load.isIdle(nowNs));
+    }
+    return table.computeIfAbsent(address, key -> new ReadLoad(nowNs));
   }
 
   synchronized void onSent(long nowNs) {
@@ -41,6 +52,11 @@ final class ReadLoad {
   /** Whether a stream may stay here, though another daemon has fewer reads. */
   synchronized boolean keepsUp(long nowNs) {
     return outstanding < STREAM_READS_MAX && !isSlow(nowNs) && nowNs - avoidedUntilNs >= 0;
+  }
+
+  /** Whether a new instance would give the same answers. */
+  private synchronized boolean isIdle(long nowNs) {
+    return outstanding == 0 && keepsUp(nowNs);
   }
 
   private boolean isSlow(long nowNs) {

@@ -2,6 +2,8 @@ package io.lockstep.replication.members;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.HashMap;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class ReadLoadTest {
@@ -28,5 +30,17 @@ class ReadLoadTest {
       load.onEnded(i * 50 * MS);
       assertThat(load.keepsUp(i * 50 * MS)).isTrue();
     }
+  }
+
+  @Test
+  void fullTableForgetsOnlyIdleDaemons() {
+    Map<String, ReadLoad> table = new HashMap<>();
+    ReadLoad.at(table, "reading", 0).onSent(0);
+    ReadLoad.at(table, "slow", 0).onSent(0);
+    ReadLoad.at(table, "slow", 0).onEnded(500 * MS);
+    for (int i = 0; i < 3 * ReadLoad.IDLE_MAX; i++) {
+      ReadLoad.at(table, "gone-" + i, 600 * MS);
+    }
+    assertThat(table).hasSizeLessThanOrEqualTo(ReadLoad.IDLE_MAX).containsKeys("reading", "slow");
   }
 }

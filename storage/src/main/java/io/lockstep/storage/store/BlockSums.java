@@ -180,10 +180,6 @@ final class BlockSums {
     }
   }
 
-  boolean isModified() {
-    return modifiedCount > 0 || voidFrom != Integer.MAX_VALUE || !voided.isEmpty();
-  }
-
   private void modify(Group group) {
     if (!group.modified) {
       group.modified = true;

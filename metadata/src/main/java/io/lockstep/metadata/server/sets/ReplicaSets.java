@@ -130,7 +130,10 @@ public final class ReplicaSets {
   }
 
   private void unindex(SetConfig config) {
-    config.members().forEach(member -> byDaemon.get(member.daemon()).remove(config.set()));
+    for (Member member : config.members()) {
+      byDaemon.get(member.daemon()).remove(config.set());
+      byDaemon.remove(member.daemon(), Set.of());
+    }
   }
 
   private List<Long> setsOn(UUID daemon) {

@@ -39,6 +39,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -65,6 +66,8 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
   private static final Logger LOG = LoggerFactory.getLogger(RestoredSets.class);
   private static final int OBJECTS_PER_PAGE = 512;
   private static final int MISSING_LOGGED_MAX = 10_000;
+
+  private static final long PRUNE_NS = TimeUnit.MINUTES.toNanos(10);
 
   /** Behind all inodes. */
   private static final long END = Long.MAX_VALUE;
@@ -102,6 +105,25 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
     this.ports = ports;
     this.namespace = namespace;
     this.settler = settler;
+    ports.after(PRUNE_NS, this::prune);
+  }
+
+  /** A report stays for as long as its set waits, however long its daemon is silent (P22). */
+  private void prune() {
+    compared.keySet().removeIf(pass -> !isWaiting(pass.set()));
+    reports.forEach(
+        (set, ofSet) ->
+            ofSet
+                .values()
+                .removeIf(
+                    report -> ports.nowNs() - report.heardNs() >= PRUNE_NS && !isWaiting(set)));
+    reports.values().removeIf(Map::isEmpty);
+    ports.after(PRUNE_NS, this::prune);
+  }
+
+  private boolean isWaiting(long set) {
+    SetRecord record = ports.catalogue(catalogue -> catalogue.set(set));
+    return record != null && record.getConfig().getReopenedEpoch() < record.getRestoredEpoch();
   }
 
   @Override
@@ -219,7 +241,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
   }
 
   /** The names of the daemons with a newer replica, but for silent ones that were given up. */
-  private List<String> daemonsAbove(long set, long epoch) {
+  List<String> daemonsAbove(long set, long epoch) {
     List<String> names = new ArrayList<>();
     reports
         .getOrDefault(set, Map.of())

@@ -142,12 +142,12 @@ public final class ObjectKeeper {
     }
   }
 
-  private static void leave(Line line) {
+  private void leave(Line line) {
     Copying next = line.waiting.poll();
-    if (next == null) {
-      line.running--;
-    } else {
+    if (next != null) {
       next.start();
+    } else if (--line.running == 0) {
+      lines.values().remove(line);
     }
   }
 

@@ -16,10 +16,10 @@ import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.StoredObject;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.WeakHashMap;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -43,8 +43,8 @@ public final class StaleMarks {
 
   private final DaemonContext context;
 
-  /** The member ids of each set, in the configuration that this member adopted last. */
-  private final Map<Long, Set<Integer>> members = new HashMap<>();
+  /** The member ids in the configuration that each replica adopted last. They end with it. */
+  private final Map<Replica, Set<Integer>> members = new WeakHashMap<>();
 
   public StaleMarks(DaemonContext context) {
     this.context = context;
@@ -52,13 +52,13 @@ public final class StaleMarks {
 
   /** Called when the replica has become RW in this configuration. */
   public void onInStep(Replica replica, Replica.View view) {
-    members.put(replica.set, ids(view));
+    members.put(replica, ids(view));
     clean(replica, view, 0);
   }
 
   /** Called when the replica stays RW in another configuration. */
   public void onMembers(Replica replica, Replica.View view) {
-    Set<Integer> before = members.put(replica.set, ids(view));
+    Set<Integer> before = members.put(replica, ids(view));
     if (before != null && !ids(view).containsAll(before)) {
       // Requests under the former configuration may still set marks about the member that left.
       EpochBarrier.run(context, disk -> {}, () -> clean(replica, view, 0));
