@@ -17,5 +17,7 @@
  * for locks are answered later, by the thread that receives lockd's answer ({@link
  * io.lockstep.fs.fuse.LockOperations}). {@code fuse-invalidate-N} tell the kernel what to drop,
  * because that may wait for a request. None of them ever touches the mount point.
+ *
+ * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.fs.fuse;

@@ -8,5 +8,7 @@
  * io.lockstep.fs.vfs.KernelLoans}.
  *
  * <p>Threads: everything runs on the {@code fuse-N} thread of the request.
+ *
+ * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.fs.kernel;

@@ -20,5 +20,7 @@
  * DIR/replicas/.gone-NAME    a replica or a large file that is being deleted
  * DIR/quarantine/            what a scan or verify removed, each with a file that says why
  * </pre>
+ *
+ * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.storage.store;
