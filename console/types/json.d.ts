@@ -18,7 +18,7 @@ type Safety = { tone: Tone; sentence: string; caveat: string; machines: number; 
 type OverviewPage = { machines: MachineView[]; repairs: RepairView };
 type MachineView = { name: string; zone: string; masters: MasterView[]; disks: DiskView[] };
 type MasterView = { master: string; role: string; state: string; copies: string };
-type DiskView = { daemon: DaemonView; replicas: number; state: string };
+type DiskView = { daemon: DaemonView; replicas: number; state: string; draining: boolean };
 type DaemonView = {
   name: string;
   daemon: string;

@@ -94,6 +94,7 @@ async function changesNeedFlagAndToken() {
     "set-quota",
     "scrub",
     "drain",
+    "cancel-drain",
     "pause-repairs",
     "resume-repairs",
   ]) {
@@ -178,7 +179,9 @@ async function diskDrainsToAnAddedOne() {
   lockstep(["storage", "add", `${directory}/disk`]);
   await appears(".disk", /storage-4clean/);
   await act("Drain storage-1");
-  await appears(".disk", /storage-1.* 0 replicas/);
+  await appears(".disk", /storage-1drained.* 0 replicas/);
+  await act("End the drain of storage-1");
+  await appears(".disk", /storage-1clean/);
 }
 
 async function figuresTurnGreyWithoutMasterOrConsole() {

@@ -106,21 +106,38 @@ function master(row) {
 
 /**
  * @param {Frame} frame
+ * @param {DaemonView} daemon
+ * @param {boolean} draining
+ */
+function drainButton(frame, { name, daemon }, draining) {
+  const change = draining
+    ? {
+        label: "End drain",
+        title: `End the drain of ${name}`,
+        text: "It keeps the replicas that it still has, and gets new ones again.",
+        action: "cancel-drain",
+        done: `${name} is in use again.`,
+      }
+    : {
+        label: "Drain",
+        title: `Drain ${name}`,
+        text: "Its replicas move to other disks, if they all fit. It gets no new ones until you end the drain.",
+        action: "drain",
+        done: `${name} is draining.`,
+      };
+  return changeButton(frame, { ...change, given: { daemon } });
+}
+
+/**
+ * @param {Frame} frame
  * @param {DiskView} row
  */
-function disk(frame, { daemon, replicas, state }) {
+function disk(frame, { daemon, replicas, state, draining }) {
   const runs = daemon.state === "running";
   const used = daemon.usedBytes / (daemon.usedBytes + daemon.freeBytes);
   const space = daemon.capacityBytes ? `${Math.round(100 * used)} % of ${bytes(daemon.capacityBytes)}` : "size unknown";
   const button = runs
-    ? changeButton(frame, {
-        label: "Drain",
-        title: `Drain ${daemon.name}`,
-        text: "Its replicas move to other disks that have room, and it gets no new ones. This cannot be undone.",
-        action: "drain",
-        given: { daemon: daemon.daemon },
-        done: `${daemon.name} is draining.`,
-      })
+    ? drainButton(frame, daemon, draining)
     : commandButton({
         label: "Remove",
         title: `Remove ${daemon.name}`,

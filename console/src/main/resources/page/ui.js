@@ -23,6 +23,7 @@ const TONES = {
   verifying: "busy",
   moving: "busy",
   draining: "busy",
+  drained: "warn",
   starting: "busy",
   "out of step": "warn",
 };

@@ -1,5 +1,6 @@
 package io.lockstep.console;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
@@ -16,7 +17,6 @@ import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.CreateVolume;
 import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.Request;
-import io.lockstep.wire.message.Retirement;
 import io.lockstep.wire.message.SetRepair;
 import io.lockstep.wire.message.VolumeOptions;
 import java.util.Map;
@@ -36,7 +36,8 @@ record Action(AdminConnection connection, Map<String, String> form) {
       case "create-snapshot" -> createSnapshot();
       case "set-quota" -> setQuota();
       case "scrub" -> new ScrubRun(connection, step -> {}).begin(volume().find(connection));
-      case "drain" -> drain();
+      case "drain" -> Rebuild.drain(connection, daemon(), false);
+      case "cancel-drain" -> Rebuild.cancel(connection, daemon());
       case "pause-repairs" -> pauseRepairs(true);
       case "resume-repairs" -> pauseRepairs(false);
       default -> throw UserError.misuse("the console has no action \"%s\"", name);
@@ -84,7 +85,7 @@ record Action(AdminConnection connection, Map<String, String> form) {
                 ConfigureVolume.newBuilder().setName(volume().text()).setOptions(limits)));
   }
 
-  private void drain() throws UserError, Outcome {
+  private ByteString daemon() throws UserError, Outcome {
     DaemonRow daemon =
         connection.status(ClusterOptions.ASK_NS).getDaemonsList().stream()
             .filter(row -> Words.id(row.getDaemon()).equals(field("daemon")))
@@ -93,7 +94,7 @@ record Action(AdminConnection connection, Map<String, String> form) {
                 () ->
                     UserError.failed(
                         "the cluster has no disk with the id \"%s\"", field("daemon")));
-    Rebuild.order(connection, daemon.getDaemon(), Retirement.getDefaultInstance());
+    return daemon.getDaemon();
   }
 
   private void pauseRepairs(boolean paused) throws UserError, Outcome {

@@ -7,14 +7,16 @@ import io.lockstep.simulation.world.VirtualTime;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetRepair;
+import io.lockstep.wire.message.VolumeRecord;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Random;
 
 /**
  * Keeps replicas on the move, beside the faults: repairs begin after seconds, other programs fill
- * and empty the disks, and one disk is lost. Checks that no member leaves a set before enough
- * others are in step (P23). Confined to the thread of the simulation.
+ * and empty the disks, and one disk is lost. In two runs of three, the number of replicas changes,
+ * too. Checks that no member leaves a set before enough others are in step (P23), and when a set
+ * needs more of them for a write (P25). Confined to the thread of the simulation.
  */
 final class DiskChurn {
   private static final long SECOND_NS = 1_000_000_000L;
@@ -27,18 +29,20 @@ final class DiskChurn {
   private final Cluster cluster;
   private final VirtualTime time;
   private final Random random;
-  private final int replicas;
+  private final ReplicaChurn numbers;
   private final StorageNode doomed;
   private final Map<Long, SetConfig> seen = new HashMap<>();
   private boolean stopped;
   private int moved;
+  private int seenReplicas;
 
   DiskChurn(Cluster cluster, Random random, int replicas) {
     this.cluster = cluster;
     this.time = cluster.time();
     this.random = random;
-    this.replicas = replicas;
+    this.seenReplicas = replicas;
     this.doomed = anyDaemon();
+    this.numbers = new ReplicaChurn(cluster, random, replicas);
   }
 
   int moved() {
@@ -56,6 +60,9 @@ final class DiskChurn {
     look();
     refill();
     time.at(time.nowNs() + random.nextLong(30 * SECOND_NS), "disk", this::loseDisk);
+    if (random.nextInt(3) > 0) {
+      numbers.start();
+    }
   }
 
   private StorageNode anyDaemon() {
@@ -78,12 +85,16 @@ final class DiskChurn {
   }
 
   private void look() {
+    VolumeRecord volume = cluster.masters().volume();
+    int replicas = Math.min(seenReplicas, volume.getReplicas());
+    seenReplicas = volume.getReplicas();
     for (SetConfig set : cluster.masters().configs()) {
       SetConfig before = seen.put(set.set(), set);
       if (before == null || before.epoch() == set.epoch()) {
         continue;
       }
       time.note("log", describe(set));
+      checkMinimum(before, set, volume);
       if (before.members().stream().anyMatch(member -> set.member(member.id()) == null)) {
         moved++;
         if (set.epoch() == before.epoch() + 1 && set.readers().size() < replicas) {
@@ -92,6 +103,14 @@ final class DiskChurn {
       }
     }
     time.at(time.nowNs() + LOOK_NS, "members", this::look);
+  }
+
+  private void checkMinimum(SetConfig before, SetConfig set, VolumeRecord volume) {
+    boolean raised = set.epoch() == before.epoch() + 1 && set.minReplicas() > before.minReplicas();
+    boolean whole = set.open() && set.readers().size() >= volume.getReplicas();
+    if ((raised && !set.isWritable()) || (whole && set.minReplicas() != volume.getMinReplicas())) {
+      throw new AssertionError("P25 min-replicas is " + set.minReplicas() + " in " + describe(set));
+    }
   }
 
   private String describe(SetConfig set) {
@@ -109,6 +128,7 @@ final class DiskChurn {
   /** The disk stays lost, unless other faults have left a set that cannot do without it (P3). */
   void stop() {
     stopped = true;
+    numbers.stop();
     cluster.storages().forEach(node -> node.disk().foreignShare(0));
     time.runUntil(time.nowNs() + CALM_NS);
     maybeFindDisk();

@@ -56,7 +56,7 @@ public final class Simulate {
           "  --bursts        files get a few changes and are then left alone, on 1 to 3 replicas;",
           "                  unless --all is given, AIMED is among the faults",
           "  --sets          tiny replica sets on three to six daemons: the volume keeps growing",
-          "  --moves         the same on five daemons, with early repairs, moves, and a lost disk",
+          "  --moves         the same on five daemons, with repairs, moves, a lost disk, 1 to 4 replicas",
           "  --keep-going    do not stop at the first violation",
           "  --trace         tell everything that happens",
           "",

@@ -301,6 +301,7 @@ public final class Simulation {
 
   private boolean isWhole() {
     return cluster.masters().isLeading()
+        && cluster.masters().volume().getReplicas() == replicas
         && cluster.masters().configs().stream()
             .allMatch(
                 set ->

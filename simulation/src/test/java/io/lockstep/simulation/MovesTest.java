@@ -6,7 +6,9 @@ import io.lockstep.core.Member;
 import io.lockstep.metadata.catalogue.PlacementRules;
 import io.lockstep.simulation.cluster.Variants;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.Set;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -47,7 +49,18 @@ class MovesTest {
             return staying.size() >= replicas - 1;
           }
         };
-    assertThat(simulation(1, hasty, Set.of()).run(note -> {}).problems())
-        .anyMatch(problem -> problem.contains("P23"));
+    // Tiny sets are copied at once, so a member has to be dead for the haste to show.
+    OptionalLong caught =
+        LongStream.rangeClosed(1, 5)
+            .filter(
+                seed ->
+                    simulation(seed, hasty, Set.of(Fault.STORAGE_KILL))
+                        .run(note -> {})
+                        .problems()
+                        .stream()
+                        .anyMatch(problem -> problem.contains("P23")))
+            .findFirst();
+    assertThat(caught).isPresent();
+    System.out.println("caught by seed " + caught.getAsLong());
   }
 }

@@ -3,6 +3,7 @@ package io.lockstep.console.view;
 import io.lockstep.tools.cli.views.ClusterViews.StatusView;
 import io.lockstep.tools.cli.views.HealViews;
 import io.lockstep.tools.cli.views.HealViews.MemberView;
+import io.lockstep.tools.cli.views.ZoneSafety;
 import io.lockstep.tools.records.ProcessState;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.ListMovesReply;
@@ -32,7 +33,7 @@ public record Figures(
       LocksView locks,
       int findings) {
     HealViews.HealView heal = HealViews.view(status, null);
-    List<MachineView> machines = MachineView.of(cluster, heal.members(), moves);
+    List<MachineView> machines = MachineView.of(status, cluster, heal.members(), moves);
     Map<String, Redundancy.Location> running = new HashMap<>();
     for (MachineView machine : machines) {
       machine.disks().stream()
@@ -68,7 +69,7 @@ public record Figures(
       }
     }
     return new Figures(
-        Safety.of(live, machines, findings),
+        Safety.of(live, machines, findings, ZoneSafety.of(status, cluster)),
         machines,
         RepairView.of(status, heal, moves),
         volumes,

@@ -7,6 +7,8 @@ import io.lockstep.tools.cli.views.HealViews.MemberView;
 import io.lockstep.tools.cli.views.MasterViews.MasterView;
 import io.lockstep.tools.records.ProcessState;
 import io.lockstep.wire.HostPort;
+import io.lockstep.wire.message.ClusterStatusReply;
+import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.ListMovesReply;
 import io.lockstep.wire.message.MoveRow;
 import java.util.ArrayList;
@@ -22,8 +24,13 @@ public record MachineView(
     String name, String zone, List<MasterView> masters, List<DiskView> disks) {
   /**
    * @param state that of its process unless it runs; else the worst of its replicas, or draining
+   * @param draining an operator has ordered it, whatever the state
    */
-  public record DiskView(DaemonView daemon, int replicas, String state) {}
+  public record DiskView(DaemonView daemon, int replicas, String state, boolean draining) {
+    public DiskView(DaemonView daemon, int replicas, String state) {
+      this(daemon, replicas, state, false);
+    }
+  }
 
   private static final List<String> WORST_FIRST =
       List.of(
@@ -37,7 +44,11 @@ public record MachineView(
           "verifying");
 
   /** Processes that name no machine, as in a quickstart, are grouped by their host. */
-  static List<MachineView> of(StatusView cluster, List<MemberView> members, ListMovesReply moves) {
+  static List<MachineView> of(
+      ClusterStatusReply status,
+      StatusView cluster,
+      List<MemberView> members,
+      ListMovesReply moves) {
     Map<String, List<String>> states =
         members.stream()
             .collect(
@@ -45,23 +56,30 @@ public record MachineView(
                     MemberView::name, Collectors.mapping(MemberView::state, Collectors.toList())));
     Set<String> leaving =
         moves.getMovesList().stream().map(MoveRow::getName).collect(Collectors.toSet());
+    Set<String> ordered =
+        status.getDaemonsList().stream()
+            .filter(DaemonRow::getRetiring)
+            .map(DaemonRow::getName)
+            .collect(Collectors.toSet());
     Map<String, MachineView> machines = new TreeMap<>();
     Map<String, String> byHost = new HashMap<>();
     for (DaemonView daemon : cluster.daemons()) {
       String name = daemon.machine().isEmpty() ? host(daemon.address()) : daemon.machine();
       byHost.putIfAbsent(host(daemon.address()), name);
       List<String> own = states.getOrDefault(daemon.name(), List.of());
+      boolean draining = ordered.contains(daemon.name());
+      String idle = draining && own.isEmpty() ? "drained" : "clean";
       String state =
           daemon.state() != ProcessState.RUNNING
               ? daemon.state().toString()
               : WORST_FIRST.stream()
                   .filter(own::contains)
                   .findFirst()
-                  .orElse(leaving.contains(daemon.name()) ? "draining" : "clean");
+                  .orElse(leaving.contains(daemon.name()) ? "draining" : idle);
       machines
           .computeIfAbsent(name, key -> empty(key, daemon.zone()))
           .disks
-          .add(new DiskView(daemon, own.size(), state));
+          .add(new DiskView(daemon, own.size(), state, draining));
     }
     for (MasterView master : cluster.masters()) {
       String host = host(master.address());

@@ -2,13 +2,13 @@ package io.lockstep.console.view;
 
 import io.lockstep.tools.cli.views.HealViews;
 import io.lockstep.tools.cli.views.HealViews.MemberView;
+import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRow;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
@@ -40,32 +40,35 @@ public record Redundancy(Condition condition, int inStep, int spareDisks, int sp
     int inStep = volume.getReplicas();
     int spareMachines = inStep - volume.getMinReplicas();
     int spareDisks = spareMachines;
-    for (List<MemberView> set :
-        members.stream().collect(Collectors.groupingBy(MemberView::set)).values()) {
+    boolean writable = true;
+    Map<Long, List<MemberView>> bySet =
+        members.stream().collect(Collectors.groupingBy(MemberView::set));
+    for (SetConfigMessage set : volume.getSetsList()) {
+      // Lower than the volume's while the set gains replicas (P25).
+      int needed = set.getMinReplicas();
       List<Location> locations =
-          set.stream()
-              .filter(Redundancy::isInStep)
+          bySet.getOrDefault(set.getSet(), List.of()).stream()
+              .filter(HealViews::isInStep)
               .map(member -> running.get(member.name()))
               .filter(Objects::nonNull)
               .toList();
       List<String> machines = locations.stream().map(Location::machine).toList();
       List<String> disks = locations.stream().map(Location::disk).toList();
       inStep = Math.min(inStep, locations.size());
-      spareDisks = Math.min(spareDisks, spare(disks, volume.getMinReplicas()));
-      spareMachines = Math.min(spareMachines, spare(machines, volume.getMinReplicas()));
+      spareDisks = Math.min(spareDisks, spare(disks, needed));
+      spareMachines = Math.min(spareMachines, spare(machines, needed));
+      writable &= locations.size() >= needed;
     }
     boolean damaged = members.stream().anyMatch(member -> member.state().equals(HealViews.DAMAGED));
     return new Redundancy(
-        damaged ? Condition.DAMAGED : condition(volume, inStep), inStep, spareDisks, spareMachines);
+        damaged ? Condition.DAMAGED : condition(volume, inStep, writable),
+        inStep,
+        spareDisks,
+        spareMachines);
   }
 
-  private static boolean isInStep(MemberView member) {
-    return member.mode().equals("RW")
-        && !Set.of(HealViews.LOST, HealViews.CLOSED).contains(member.state());
-  }
-
-  private static Condition condition(VolumeRow volume, int inStep) {
-    if (inStep < volume.getMinReplicas()) {
+  private static Condition condition(VolumeRow volume, int inStep, boolean writable) {
+    if (!writable) {
       return inStep == 0 ? Condition.UNREADABLE : Condition.READ_ONLY;
     }
     if (inStep < volume.getReplicas()) {

@@ -2,6 +2,7 @@ package io.lockstep.console.view;
 
 import io.lockstep.console.view.Redundancy.Condition;
 import io.lockstep.tools.cli.views.MasterViews.MasterView;
+import io.lockstep.tools.cli.views.ZoneSafety;
 import io.lockstep.tools.records.ProcessState;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -14,7 +15,7 @@ import java.util.stream.Collectors;
  * The answer to "is my data safe?". Immutable.
  *
  * @param tone good, warn or bad
- * @param caveat a risk of how the cluster is built; or empty
+ * @param caveat a risk of how the cluster is built, or that a zone may fail; or empty
  * @param machines so many more may fail, whichever they are, and all volumes go on working; the
  *     same for disks and masters
  */
@@ -23,7 +24,8 @@ public record Safety(
   /**
    * @param volumes the live ones, by name
    */
-  static Safety of(Map<String, Redundancy> volumes, List<MachineView> all, int findings) {
+  static Safety of(
+      Map<String, Redundancy> volumes, List<MachineView> all, int findings, ZoneSafety zones) {
     List<String> voting = new ArrayList<>();
     List<String> votingDisks = new ArrayList<>();
     int voters = 0;
@@ -59,12 +61,15 @@ public record Safety(
       spareDisks = Math.min(spareDisks, Redundancy.spare(votingDisks, majority));
     }
     String caveat = caveat(all.size(), disks.size(), voters);
+    if (caveat.isEmpty() && !zones.mayFail()) {
+      caveat = zones.sentence();
+    }
     return new Safety(
         tone(worst, findings),
         affected.isEmpty()
             ? "The cluster has no volumes yet."
             : sentence(worst, affected, findings, caveat),
-        caveat,
+        caveat.isEmpty() ? zones.sentence() : caveat,
         volumes.values().stream()
             .mapToInt(Redundancy::spareMachines)
             .reduce(Redundancy.spare(voting, majority), Math::min),

@@ -16,6 +16,7 @@ import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRow;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
@@ -45,7 +46,11 @@ class SafetyTest {
             .setMinReplicas(replicas / 2 + 1);
     for (String members : sets.split(" ")) {
       SetConfigMessage.Builder set =
-          volume.addSetsBuilder().setSet(volume.getSetsCount()).setOpen(true);
+          volume
+              .addSetsBuilder()
+              .setSet(volume.getSetsCount())
+              .setOpen(true)
+              .setMinReplicas(members.length() / 2 + 1);
       for (String name : members.split("")) {
         set.addMembersBuilder().setName(name).setDaemon(id(name)).setMode(MemberMode.RW.number());
       }
@@ -88,6 +93,7 @@ class SafetyTest {
     "abc cde, abc, e, 0, 0, warn, missing in volume v",
     "abc cde, abc, de, 0, 0, bad, too few replicas",
     "abc cde, abc, cde, 0, 0, bad, cannot be read",
+    "abc d, abc, '', 0, 0, warn, missing in volume v",
     "a, abc, '', 0, 0, warn, only one replica"
   })
   void weakestSetAndMastersDecide(
@@ -103,6 +109,25 @@ class SafetyTest {
         .extracting(Safety::machines, Safety::disks, Safety::tone)
         .containsExactly(machines, disks, tone);
     assertThat(safety.sentence()).contains(words);
+  }
+
+  /** The machines a and b are in zone x, c and d in y. */
+  @ParameterizedTest
+  @CsvSource({
+    "ace bde, ace, '', z, Any one zone may fail",
+    "ace abe, ace, '', z, 'zone x, files in volume v would have too few'",
+    "ab, ace, '', z, would have no replica",
+    "ace bde, ace, d, z, too few replicas",
+    "ace bde, cde, '', z, 'zone y, too few masters'",
+    "bde, ace, a, z, 'zone y, too few masters'",
+    "ace, ace, '', '', e has no zone"
+  })
+  void zoneMayFailIfEachSetAndTheMastersOutliveIt(
+      String sets, String masters, String dead, String lastZone, String words) {
+    Iterator<String> zones = List.of("x", "x", "y", "y", lastZone).iterator();
+    Safety safety = figures(sets, masters, dead, daemon -> daemon.setZone(zones.next())).safety();
+    assertThat(safety.caveat()).contains(words);
+    assertThat(safety.sentence().contains("is safe")).isEqualTo(words.startsWith("Any"));
   }
 
   @Test

@@ -139,6 +139,14 @@ final class CloneOperations {
 
   private static @Nullable Reply refusal(
       Catalogue catalogue, VolumeRecord origin, SetConfig config) {
+    if (catalogue.level() >= FeatureLevel.THIRD
+        && config.open()
+        && config.minReplicas() < origin.getMinReplicas()
+        && config.readers().size() < origin.getReplicas()) {
+      return Replies.failure(
+          ErrorCode.RESOURCE_BUSY,
+          "volume '" + origin.getName() + "' is still gaining replicas: see lockstep heal status");
+    }
     // A set that is being moved has one more member, which the clone does without.
     boolean enough =
         catalogue.level() >= FeatureLevel.SECOND && config.readers().size() >= origin.getReplicas();

@@ -57,10 +57,20 @@ public final class MasterState {
   private final DelegationOperations delegations;
   private final SuccessorRules successors;
   private final Levels levels;
+  private final ReplicaCounts counts;
 
   public MasterState(Namespace namespace) {
+    this(namespace, PlacementRules.PRODUCTION);
+  }
+
+  public MasterState(Namespace namespace, PlacementRules placement) {
     this(
-        namespace, IdentityRules.PRODUCTION, SuccessorRules.PRODUCTION, DelegationRules.PRODUCTION);
+        namespace,
+        IdentityRules.PRODUCTION,
+        SuccessorRules.PRODUCTION,
+        DelegationRules.PRODUCTION,
+        Levels.PRODUCTION,
+        placement);
   }
 
   MasterState(
@@ -68,7 +78,7 @@ public final class MasterState {
       IdentityRules rules,
       SuccessorRules successors,
       DelegationRules delegating) {
-    this(namespace, rules, successors, delegating, Levels.PRODUCTION);
+    this(namespace, rules, successors, delegating, Levels.PRODUCTION, PlacementRules.PRODUCTION);
   }
 
   MasterState(
@@ -76,7 +86,9 @@ public final class MasterState {
       IdentityRules rules,
       SuccessorRules successors,
       DelegationRules delegating,
-      Levels levels) {
+      Levels levels,
+      PlacementRules placement) {
+    this.counts = new ReplicaCounts(placement);
     this.levels = levels;
     this.successors = successors;
     this.namespace = namespace;
@@ -131,7 +143,7 @@ public final class MasterState {
       case ADD_VOLUME -> volumes.add(state, operation.getAddVolume(), nowNs);
       case PUBLISH_VOLUME ->
           volumes.publish(state, operation.getPublishVolume().getVolume(), nowNs);
-      case CHANGE_VOLUME -> volumes.change(state, operation.getChangeVolume());
+      case CHANGE_VOLUME -> counts.change(state, operation.getChangeVolume());
       case NOTE_BACKUP -> BackupOperations.note(state, operation.getNoteBackup(), nowNs);
       case CONFIGURE_VOLUME -> volumes.configure(state, operation.getConfigureVolume());
       case SET_HEAL_RATE -> {
@@ -152,6 +164,7 @@ public final class MasterState {
       case ADOPT_OBJECTS -> adoptObjects(state, operation.getAdoptObjects(), nowNs);
       case START_LOCKD -> startLockd(state, index);
       case RETIRE_DAEMON -> PlacementOperations.retire(state, operation.getRetireDaemon());
+      case CONFIGURE_DAEMON -> PlacementOperations.configure(state, operation.getConfigureDaemon());
       case FORGET_DAEMON -> PlacementOperations.forget(state, operation.getForgetDaemon());
       case SET_REPAIR -> PlacementOperations.setRepair(state, operation.getSetRepair());
       case REPLICA_LEFT -> PlacementOperations.left(state, operation.getReplicaLeft());
@@ -347,7 +360,7 @@ public final class MasterState {
     return Reply.newBuilder().setRevokeIdentity(ended).build();
   }
 
-  private static Reply changeSet(KvTransaction state, ChangeSet change) {
+  private Reply changeSet(KvTransaction state, ChangeSet change) {
     Catalogue catalogue = new Catalogue(state);
     long id = change.getConfig().getSet();
     SetRecord former = catalogue.set(id);
@@ -367,7 +380,7 @@ public final class MasterState {
       } catch (Outcome e) {
         return Replies.failure(e.code(), e.getMessage());
       }
-      now = PlacementOperations.changed(former, now);
+      now = counts.onChanged(state, former, PlacementOperations.changed(former, now));
       Catalogue.put(state, now);
     }
     return Reply.newBuilder()
@@ -395,9 +408,7 @@ public final class MasterState {
               + ", this one is "
               + daemon.getIncarnation());
     }
-    boolean retires = former != null && former.hasRetirement();
-    Catalogue.put(
-        state, retires ? daemon.toBuilder().setRetirement(former.getRetirement()).build() : daemon);
+    Catalogue.put(state, PlacementOperations.registered(new Catalogue(state), former, daemon));
     return Replies.OK;
   }
 

@@ -8,6 +8,7 @@ import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.ConfigureDaemon;
 import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.ForgetDaemon;
 import io.lockstep.wire.message.ReplicaLeft;
@@ -19,10 +20,12 @@ import io.lockstep.wire.message.VolumeRecord;
 import java.util.LinkedHashSet;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Executes the log's operations on repairs and on storage daemons that retire, and keeps what has
- * to be remembered about members that have left their set. Immutable.
+ * Executes the log's operations on repairs and on storage daemons, and keeps what has to be
+ * remembered about members that have left their set. Immutable.
  */
 public final class PlacementOperations {
   private PlacementOperations() {}
@@ -40,6 +43,47 @@ public final class PlacementOperations {
     }
     Catalogue.put(state, daemon.toBuilder().setRetirement(retire.getRetirement()).build());
     return Replies.OK;
+  }
+
+  static Reply configure(KvTransaction state, ConfigureDaemon change) {
+    Catalogue catalogue = new Catalogue(state);
+    DaemonRecord daemon = catalogue.daemon(Convert.uuid(change.getDaemon()));
+    if (daemon == null) {
+      return Replies.failure(ErrorCode.NOT_FOUND, "this storage daemon is not known");
+    }
+    if (change.getStay()) {
+      Catalogue.put(state, daemon.toBuilder().clearRetirement().build());
+    }
+    if (change.hasZone()) {
+      onMachineOf(catalogue, daemon)
+          .forEach(
+              each ->
+                  Catalogue.put(state, each.toBuilder().setAssignedZone(change.getZone()).build()));
+    }
+    return Replies.OK;
+  }
+
+  /** A registration with what operators have ordered for the daemon and its machine. */
+  static DaemonRecord registered(
+      Catalogue catalogue, @Nullable DaemonRecord former, DaemonRecord announced) {
+    DaemonRecord.Builder record = announced.toBuilder();
+    if (former != null && former.hasRetirement()) {
+      record.setRetirement(former.getRetirement());
+    }
+    onMachineOf(catalogue, announced)
+        .filter(DaemonRecord::hasAssignedZone)
+        .findFirst()
+        .ifPresent(each -> record.setAssignedZone(each.getAssignedZone()));
+    return record.build();
+  }
+
+  private static Stream<DaemonRecord> onMachineOf(Catalogue catalogue, DaemonRecord daemon) {
+    return catalogue.daemons().stream()
+        .filter(
+            each ->
+                daemon.getMachine().isEmpty()
+                    ? each.getDaemon().equals(daemon.getDaemon())
+                    : each.getMachine().equals(daemon.getMachine()));
   }
 
   /** Removes the record. A daemon that had to take a longer name, because of it, gets its name. */

@@ -69,6 +69,11 @@ public class PlacementRules {
       return heard && retirement == null;
     }
 
+    /** The same daemon under this order. */
+    public Place with(Retired order) {
+      return new Place(daemon, name, incarnation, heard, freeBytes, machine, zone, order);
+    }
+
     /** Equal for the daemons of one machine. */
     public String host() {
       return machine.isEmpty() ? daemon.toString() : machine;
@@ -117,13 +122,21 @@ public class PlacementRules {
     record Leave(List<Member> members) implements Step {}
   }
 
-  /** Decides where a set gets one more member. */
+  /** Decides where a set gets one more member, and where it keeps one. */
   public interface Joiner {
     /**
      * @param taken the daemons of the members that stay
      */
     Step join(List<Place> taken);
+
+    /** Of members that are otherwise equal, those on the first daemons stay. */
+    default Comparator<Place> keeping() {
+      return ROOMIEST;
+    }
   }
+
+  private static final Comparator<Place> ROOMIEST =
+      Comparator.comparingLong(place -> -place.freeBytes());
 
   public static final Step KEEP = new Step.Keep("");
 
@@ -178,7 +191,8 @@ public class PlacementRules {
               .filter(member -> !lost.contains(member.daemon()))
               .filter(member -> isPresent(member, places.get(member.daemon())))
               .toList();
-      List<Member> kept = spread(present, places).stream().limit(replicas).toList();
+      List<Member> kept =
+          spread(present, places, joiner.keeping()).stream().limit(replicas).toList();
       if (mayLeave(kept, replicas)) {
         return new Step.Leave(config.members().stream().filter(m -> !kept.contains(m)).toList());
       }
@@ -221,8 +235,24 @@ public class PlacementRules {
     return 3 * silentMachines > machines;
   }
 
+  /** P25: whether a set takes the higher {@code min-replicas} of its volume. */
+  protected boolean raisesMinimum(int inStep, int replicas) {
+    return inStep >= replicas;
+  }
+
+  /** P25: whether more replicas void a proposal, made for fewer, that members leave. */
+  protected boolean outdatesLeaves() {
+    return true;
+  }
+
+  /** P25: whether a restored volume keeps the replicas that it has gained since the backup. */
+  protected boolean keepsReplicasAfterRestore() {
+    return true;
+  }
+
   /** One member for each machine, those first that are most worth keeping. */
-  private static List<Member> spread(List<Member> members, Map<UUID, Place> places) {
+  private static List<Member> spread(
+      List<Member> members, Map<UUID, Place> places, Comparator<Place> order) {
     List<Member> left = new ArrayList<>(members);
     List<Member> spread = new ArrayList<>();
     List<Place> taken = new ArrayList<>();
@@ -231,7 +261,7 @@ public class PlacementRules {
           Collections.min(
               left,
               Comparator.comparing((Member member) -> member.mode() != MemberMode.RW)
-                  .thenComparing(member -> places.get(member.daemon()), preference(taken)));
+                  .thenComparing(member -> places.get(member.daemon()), preference(taken, order)));
       spread.add(next);
       taken.add(places.get(next.daemon()));
       left.removeIf(member -> !places.get(member.daemon()).isApartFrom(taken));
@@ -283,12 +313,12 @@ public class PlacementRules {
   public static Optional<Place> best(Stream<Place> candidates, List<Place> taken) {
     return candidates
         .filter(place -> place.takesReplicas() && place.isApartFrom(taken))
-        .min(preference(taken));
+        .min(preference(taken, ROOMIEST));
   }
 
-  private static Comparator<Place> preference(List<Place> taken) {
+  private static Comparator<Place> preference(List<Place> taken, Comparator<Place> order) {
     return Comparator.comparingLong((Place place) -> place.inItsZone(taken))
-        .thenComparingLong(place -> -place.freeBytes())
+        .thenComparing(order)
         .thenComparing(Place::daemon);
   }
 }

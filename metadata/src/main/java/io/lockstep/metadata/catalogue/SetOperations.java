@@ -63,6 +63,9 @@ public final class SetOperations {
         || !volume.getUnpublished(last).getOpen()) {
       return Replies.failure(ErrorCode.CONFLICT, "set " + added.getSet() + " was given up");
     }
+    if (volume.getUnpublished(last).getMembersCount() < volume.getReplicas()) {
+      return Replies.failure(ErrorCode.CONFLICT, "the volume has more replicas by now");
+    }
     SetConfigMessage.Builder config =
         volume.getUnpublished(last).toBuilder()
             .setEpoch(PUBLISHED_EPOCH)

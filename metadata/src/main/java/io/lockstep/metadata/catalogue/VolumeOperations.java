@@ -9,7 +9,6 @@ import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Stamp;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AddVolume;
-import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.ConfigureVolume;
 import io.lockstep.wire.message.MemberMessage;
@@ -171,38 +170,6 @@ public final class VolumeOperations {
     return reply(catalogue, changed);
   }
 
-  /** A repeated change has no further effect. */
-  Reply change(KvTransaction state, ChangeVolume change) {
-    Catalogue catalogue = new Catalogue(state);
-    VolumeRecord volume = catalogue.volume(change.getName());
-    if (volume == null || volume.getState() != VolumeRecord.State.LIVE) {
-      return Replies.failure(
-          ErrorCode.NOT_FOUND, "there is no volume named '" + change.getName() + "'");
-    }
-    int least = minReplicas(volume.getReplicas(), change.getMinReplicas());
-    String bad = badMinReplicas(volume.getReplicas(), least);
-    if (bad != null) {
-      return Replies.failure(ErrorCode.INVALID_ARGUMENT, bad);
-    }
-    for (long id : volume.getSetsList()) {
-      SetRecord set = catalogue.set(id);
-      SetConfigMessage config = set.getConfig();
-      // Only at epoch 0 does a restored set look for replicas that have moved (P22).
-      boolean searching = config.getEpoch() == 0 && catalogue.level() >= FeatureLevel.SECOND;
-      if (config.getMinReplicas() != least && !searching) {
-        Catalogue.put(
-            state,
-            set.toBuilder()
-                .setConfig(config.toBuilder().setEpoch(config.getEpoch() + 1).setMinReplicas(least))
-                .setReason("min-replicas is " + least)
-                .build());
-      }
-    }
-    VolumeRecord changed = volume.toBuilder().setMinReplicas(least).build();
-    Catalogue.put(state, changed);
-    return reply(catalogue, changed);
-  }
-
   /**
    * How many replicas in step the writes of a volume need.
    *
@@ -210,6 +177,13 @@ public final class VolumeOperations {
    */
   public static int minReplicas(int replicas, int wanted) {
     return wanted == 0 ? replicas / 2 + 1 : wanted;
+  }
+
+  /** The reason why a volume cannot have so many replicas, or null if it can. */
+  public static @Nullable String badReplicas(int replicas) {
+    return replicas < 1 || replicas > Limits.MEMBERS_MAX
+        ? "a volume has 1 to " + Limits.MEMBERS_MAX + " replicas, not " + replicas
+        : null;
   }
 
   /** The reason why writes cannot need so many replicas, or null if they can. */

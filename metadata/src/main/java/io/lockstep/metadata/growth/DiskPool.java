@@ -25,9 +25,22 @@ public final class DiskPool {
    * @param machine never empty
    * @param filesystem equal for daemons that share one; never empty
    * @param stays whether the daemon does not retire
+   * @param zone empty = a zone of its own
    */
   public record Disk(
-      UUID daemon, String machine, String filesystem, boolean heard, boolean stays, Space space) {}
+      UUID daemon,
+      String machine,
+      String filesystem,
+      boolean heard,
+      boolean stays,
+      Space space,
+      String zone) {
+    /** In no zone. */
+    public Disk(
+        UUID daemon, String machine, String filesystem, boolean heard, boolean stays, Space space) {
+      this(daemon, machine, filesystem, heard, stays, space, "");
+    }
+  }
 
   private final Map<UUID, Disk> disks;
   private final List<Disk> usable;

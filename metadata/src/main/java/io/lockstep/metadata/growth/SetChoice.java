@@ -2,8 +2,10 @@ package io.lockstep.metadata.growth;
 
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.growth.DiskPool.Disk;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -128,16 +130,34 @@ public final class SetChoice {
     if (ready.size() > (mounts - 1) * replicas || sets.size() >= SETS_MAX) {
       return Set.of();
     }
-    List<Disk> idle =
+    List<Disk> roomy =
         pool.usable().stream()
-            .filter(disk -> !ready.contains(disk) && isRoomy(disk))
+            .filter(this::isRoomy)
             .filter(
                 disk ->
                     freeBytes(disk) >= NEW_SET_BYTES && disk.space().freeInodes() >= NEW_SET_INODES)
             .toList();
+    List<Disk> idle = roomy.stream().filter(disk -> !ready.contains(disk)).toList();
     return idle.stream().map(Disk::machine).distinct().count() < replicas
+            || sharedZones(idle) > sharedZones(roomy)
         ? Set.of()
         : idle.stream().map(Disk::daemon).collect(Collectors.toSet());
+  }
+
+  /**
+   * How many pairs of replicas share a zone in the best set on these disks. Idle disks are not
+   * worth more such pairs: the set would be moved off them, and wanted again.
+   */
+  private int sharedZones(List<Disk> disks) {
+    Map<String, Set<String>> machines = new HashMap<>();
+    List<Integer> neighbours = new ArrayList<>();
+    for (Disk disk : disks) {
+      Set<String> inZone = machines.computeIfAbsent(disk.zone(), zone -> new HashSet<>());
+      if (inZone.add(disk.machine())) {
+        neighbours.add(disk.zone().isEmpty() ? 0 : inZone.size() - 1);
+      }
+    }
+    return neighbours.stream().sorted().limit(replicas).reduce(0, Integer::sum);
   }
 
   private static boolean isSpare(Rated set) {

@@ -1,17 +1,20 @@
 package io.lockstep.metadata.placement;
 
 import io.lockstep.metadata.catalogue.PlacementRules.Place;
+import io.lockstep.metadata.growth.SetChoice;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Plans the moves that even out the disks: from the fullest to the emptiest, while two differ by
- * more than 10 points. Each move narrows the gap between its two disks, so none is undone by the
- * next. Confined to one round of decisions.
+ * Plans the moves that spread the replicas of each set over the zones. Then it plans those that
+ * even out the disks: from the fullest to the emptiest, while two differ by more than 10 points.
+ * Each move narrows the gap between its two disks, so none is undone by the next. Confined to one
+ * round of decisions.
  */
 final class Balance {
   private static final double GAP = 0.10;
@@ -44,6 +47,12 @@ final class Balance {
         new ArrayList<>(layout.disks().stream().filter(d -> d.place().takesReplicas()).toList());
     List<Disk> targets = new ArrayList<>(sources.stream().filter(d -> !d.suspect()).toList());
     List<Move> moves = new ArrayList<>();
+    List<Disk> zoned = targets.stream().filter(disk -> !disk.place().zone().isEmpty()).toList();
+    for (PlacedSet set : layout.sets()) {
+      if (!zoned.isEmpty() && movable.contains(set.id())) {
+        spread(set, zoned).ifPresent(move -> moves.add(counted(move)));
+      }
+    }
     while (!sources.isEmpty()) {
       sources.sort(Comparator.comparingDouble(layout::fill));
       targets.sort(Comparator.comparingDouble(layout::fill));
@@ -52,14 +61,42 @@ final class Balance {
         move = relieve(sources.remove(sources.size() - 1), targets);
       }
       if (move != null) {
-        moves.add(move);
+        moves.add(counted(move));
         sources.add(move.from());
-        movable.remove(move.set().id());
-        layout.onGoing(move.from().daemon(), layout.bytes(move.set()));
-        layout.onComing(move.to().daemon(), layout.bytes(move.set()));
       }
     }
     return moves;
+  }
+
+  private Move counted(Move move) {
+    movable.remove(move.set().id());
+    layout.onGoing(move.from().daemon(), layout.bytes(move.set()));
+    layout.onComing(move.to().daemon(), layout.bytes(move.set()));
+    return move;
+  }
+
+  /** A move out of the zone with the most replicas of the set. Its files must be able to grow. */
+  private Optional<Move> spread(PlacedSet set, List<Disk> targets) {
+    List<Place> all = layout.places(set);
+    Disk from =
+        all.stream()
+            .map(place -> layout.disk(place.daemon()))
+            .max(
+                Comparator.comparingLong((Disk disk) -> disk.place().inItsZone(all))
+                    .thenComparingDouble(layout::fill))
+            .orElseThrow();
+    List<Place> others = all.stream().filter(place -> !place.equals(from.place())).toList();
+    long sharing = from.place().inItsZone(others);
+    if (sharing == 0) {
+      return Optional.empty();
+    }
+    return targets.stream()
+        .filter(to -> to.place().inItsZone(others) < sharing && layout.mayJoin(to, set, others))
+        .filter(to -> layout.fillWith(to, set) < SetChoice.CROWDED)
+        .min(
+            Comparator.comparingLong((Disk to) -> to.place().inItsZone(others))
+                .thenComparingDouble(to -> layout.fillWith(to, set)))
+        .map(to -> new Move(set, from, to));
   }
 
   /** The largest replica of the disk that the emptiest possible target can take. */

@@ -32,6 +32,11 @@ public record Disk(
     static final Replica NONE = new Replica(0, 0, false, false, false);
   }
 
+  /** The same disk, with its daemon in another state. */
+  public Disk at(Place other) {
+    return new Disk(other, usedBytes, suspect, replicas, failed);
+  }
+
   public UUID daemon() {
     return place.daemon();
   }

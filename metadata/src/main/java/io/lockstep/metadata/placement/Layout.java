@@ -5,12 +5,15 @@ import io.lockstep.core.MemberMode;
 import io.lockstep.metadata.catalogue.PlacementRules.Place;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.UUID;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -126,6 +129,22 @@ public final class Layout {
         && roomBytes(disk) > bytes(set)
         && set.config().memberOn(disk.daemon()) == null
         && disk.place().isApartFrom(taken);
+  }
+
+  /** The fill of the disk with one more replica of the set. */
+  double fillWith(Disk disk, PlacedSet set) {
+    return fill(disk) + (double) bytes(set) / disk.sizeBytes();
+  }
+
+  /** The best disk for one more replica of the set, beside those on {@code taken}. */
+  Optional<Disk> target(PlacedSet set, List<Place> taken, Predicate<UUID> idle) {
+    return disks().stream()
+        .filter(disk -> mayJoin(disk, set, taken))
+        .min(
+            Comparator.comparing(Disk::suspect)
+                .thenComparingLong(disk -> disk.place().inItsZone(taken))
+                .thenComparing(disk -> !idle.test(disk.daemon()))
+                .thenComparingDouble(disk -> fillWith(disk, set)));
   }
 
   void onComing(UUID daemon, long bytes) {

@@ -17,7 +17,7 @@ public record Plan(List<Change> changes, String heldBecause, int queuedMoves, lo
    * The next step of one set. Immutable.
    *
    * @param leaving the daemons whose members are being replaced
-   * @param balancing the only purpose is to even out the disks
+   * @param balancing the only purpose is to even out the disks or the zones
    */
   public record Change(PlacedSet set, Step step, List<UUID> leaving, boolean balancing) {}
 }

@@ -195,13 +195,7 @@ public final class Planner {
 
     private Step next(PlacedSet set, Set<UUID> leaving, Set<UUID> lost) {
       Step step =
-          rules.next(
-              set.config(),
-              set.replicas(),
-              layout.places(),
-              leaving,
-              lost,
-              taken -> target(set, taken));
+          rules.next(set.config(), set.replicas(), layout.places(), leaving, lost, new Choice(set));
       if (step instanceof Step.Join named
           && layout.roomBytes(layout.disk(named.place().daemon())) <= layout.bytes(set)) {
         // A successor that an operator has named takes only what fits.
@@ -219,7 +213,37 @@ public final class Planner {
         }
         layout.onComing(join.place().daemon(), layout.bytes(set));
       }
-      return step instanceof Step.Leave leave ? guarded(set, leave) : step;
+      if (step instanceof Step.Leave leave) {
+        // Otherwise all sets of a volume that gets fewer replicas would stay on the same disk.
+        leave.members().stream()
+            .filter(member -> !leaving.contains(member.daemon()))
+            .forEach(member -> layout.onGoing(member.daemon(), layout.bytes(set)));
+        return guarded(set, leave);
+      }
+      return step;
+    }
+
+    /** Chooses among the disks for one set. */
+    private final class Choice implements PlacementRules.Joiner {
+      private final PlacedSet set;
+
+      Choice(PlacedSet set) {
+        this.set = set;
+      }
+
+      @Override
+      public Step join(List<Place> taken) {
+        return target(set, taken);
+      }
+
+      @Override
+      public Comparator<Place> keeping() {
+        return Comparator.comparing(
+            place -> layout.disk(place.daemon()),
+            Comparator.comparing((Disk disk) -> disk.replica(set.id()).incomplete())
+                .thenComparing(Disk::suspect)
+                .thenComparingDouble(layout::fill));
+      }
     }
 
     /**
@@ -255,14 +279,8 @@ public final class Planner {
       if (layout.sources(set).isEmpty()) {
         return new Step.Keep("none of its replicas in step answers");
       }
-      return layout.disks().stream()
-          .filter(disk -> layout.mayJoin(disk, set, taken))
-          .min(
-              Comparator.comparing(Disk::suspect)
-                  .thenComparingLong(disk -> disk.place().inItsZone(taken))
-                  .thenComparing(disk -> !slots.mayReceive(disk.daemon()))
-                  .thenComparingDouble(
-                      disk -> layout.fill(disk) + (double) layout.bytes(set) / disk.sizeBytes()))
+      return layout
+          .target(set, taken, slots::mayReceive)
           .<Step>map(disk -> new Step.Join(disk.place()))
           .orElse(PlacementRules.NO_ROOM);
     }

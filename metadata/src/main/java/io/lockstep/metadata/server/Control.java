@@ -65,8 +65,7 @@ final class Control {
       case REPORT_HEALED -> lead.sets.onHealed(request.getReportHealed(), then);
       case CREATE_VOLUME ->
           lead.volumes.create(request.getCreateVolume(), timeoutNs(request), then);
-      case CHANGE_VOLUME ->
-          context.log(LogOperation.newBuilder().setChangeVolume(request.getChangeVolume()), then);
+      case CHANGE_VOLUME -> lead.placement.change(request.getChangeVolume(), then);
       case SET_HEAL_RATE ->
           context.log(LogOperation.newBuilder().setSetHealRate(request.getSetHealRate()), then);
       case RAISE_LEVEL -> lead.upgrades.raise(request.getRaiseLevel().getLevel(), then);
@@ -87,6 +86,7 @@ final class Control {
               lead.status.cluster(
                   name.cluster(), name.version(), name.address().get(), lead.sizes.rows()));
       case RETIRE_DAEMON -> lead.placement.retire(request.getRetireDaemon(), then);
+      case CONFIGURE_DAEMON -> lead.placement.configure(request.getConfigureDaemon(), then);
       case FORGET_DAEMON -> lead.placement.forget(request.getForgetDaemon(), then);
       case SET_REPAIR -> lead.placement.set(request.getSetRepair(), then);
       case SCRUB_SIZES -> lead.sizes.serve(request.getScrubSizes(), then);

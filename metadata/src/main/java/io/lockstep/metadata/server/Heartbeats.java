@@ -1,6 +1,7 @@
 package io.lockstep.metadata.server;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sets.CallBacks;
 import io.lockstep.metadata.server.sets.Daemons;
@@ -66,6 +67,7 @@ final class Heartbeats {
             .setVersion(said.getVersion())
             .setMachine(said.getMachine())
             .setName(daemons.uniqueName(id, said.getName()))
+            .setZone(context.level() < FeatureLevel.THIRD ? "" : said.getZone())
             .build();
     context.log(
         LogOperation.newBuilder().setRegisterDaemon(record),

@@ -44,6 +44,7 @@ import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeRow;
 import io.lockstep.wire.message.VolumeSnapshotsRecord;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -221,8 +222,11 @@ final class Leadership {
     switch (operation.getBodyCase()) {
       case REVOKE_IDENTITY -> revoked = new Identities(state).revoked();
       case SET_HEAL_RATE -> healBytesPerSecond = catalogue.healBytesPerSecond();
-      case REGISTER_DAEMON -> daemons.onRegistered(operation.getRegisterDaemon());
-      case RETIRE_DAEMON, FORGET_DAEMON -> daemons.onChanged(catalogue.daemons());
+      case REGISTER_DAEMON ->
+          Optional.ofNullable(
+                  catalogue.daemon(Convert.uuid(operation.getRegisterDaemon().getDaemon())))
+              .ifPresent(daemons::onRegistered);
+      case RETIRE_DAEMON, CONFIGURE_DAEMON, FORGET_DAEMON -> daemons.onChanged(catalogue.daemons());
       case CHANGE_SET -> onSetChanged(reply.getSetConfigs().getSets(0));
       case PUBLISH_SET -> onSetAdded(catalogue.set(operation.getPublishSet().getSet()));
       case ADOPT_SET -> onSetAdded(catalogue.set(operation.getAdoptSet().getSet()));

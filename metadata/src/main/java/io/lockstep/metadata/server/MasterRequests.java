@@ -66,6 +66,7 @@ final class MasterRequests {
           BodyCase.CLONE_SNAPSHOT,
           BodyCase.CLUSTER_STATUS,
           BodyCase.RETIRE_DAEMON,
+          BodyCase.CONFIGURE_DAEMON,
           BodyCase.FORGET_DAEMON,
           BodyCase.LIST_MOVES,
           BodyCase.SET_REPAIR,

@@ -93,7 +93,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
   private final Clock clock;
   private final AgentThread.FailureHandler failures;
   private final Namespace namespace = new Namespace();
-  private final MasterState state = new MasterState(namespace);
+  private final MasterState state;
   private final MasterAgents agents;
   private final Agent agent;
   private final ReplicatedLog raft;
@@ -187,6 +187,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       AgentThread.FailureHandler failures)
       throws IOException {
     this.build = Build.current(options.version());
+    this.state = new MasterState(namespace, keeperRules.placement());
     this.agents = agents;
     this.agent = agents.control();
     this.clock = agent.clock();

@@ -56,7 +56,8 @@ class LevelsTest {
             IdentityRules.PRODUCTION,
             SuccessorRules.PRODUCTION,
             DelegationRules.PRODUCTION,
-            levels);
+            levels,
+            PlacementRules.PRODUCTION);
     try (KvStore.Batch batch = store.begin()) {
       Reply reply =
           state.apply(batch, LogEntry.newBuilder().addOperations(operation).build(), 1).get(0);

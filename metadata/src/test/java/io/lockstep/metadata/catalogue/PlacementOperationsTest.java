@@ -1,6 +1,7 @@
 package io.lockstep.metadata.catalogue;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
@@ -9,25 +10,33 @@ import io.lockstep.metadata.kv.MemoryKvStore;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.AddSet;
 import io.lockstep.wire.message.AddVolume;
 import io.lockstep.wire.message.ChangeSet;
+import io.lockstep.wire.message.ChangeVolume;
+import io.lockstep.wire.message.ConfigureDaemon;
 import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.ForgetDaemon;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.MemberMessage;
+import io.lockstep.wire.message.PublishVolume;
+import io.lockstep.wire.message.RaiseLevel;
 import io.lockstep.wire.message.ReplicaLeft;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.RetireDaemon;
 import io.lockstep.wire.message.Retirement;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.SetRecord;
+import io.lockstep.wire.message.VolumeRow;
+import io.lockstep.wire.message.VolumeSet;
+import java.util.List;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
 class PlacementOperationsTest {
   private final MemoryKvStore store = new MemoryKvStore();
-  private final MasterState state = new MasterState(new Namespace());
+  private MasterState state = new MasterState(new Namespace());
   private long index;
 
   private Reply apply(LogOperation.Builder operation) {
@@ -131,6 +140,96 @@ class PlacementOperationsTest {
         LogOperation.newBuilder()
             .setReplicaLeft(ReplicaLeft.newBuilder().setSet(set).setDaemon(bytes(1))));
     assertThat(set(set).getLeftList()).isEmpty();
+  }
+
+  /** The same, of a live volume at feature level 3. */
+  private long liveVolume() {
+    apply(LogOperation.newBuilder().setRaiseLevel(RaiseLevel.newBuilder().setLevel(3)));
+    long set = addVolume();
+    apply(
+        LogOperation.newBuilder()
+            .setPublishVolume(PublishVolume.newBuilder().setVolume(set(set).getVolume())));
+    return set;
+  }
+
+  private VolumeRow want(int replicas, int least) {
+    ChangeVolume.Builder change =
+        ChangeVolume.newBuilder().setName("v").setReplicas(replicas).setMinReplicas(least);
+    return apply(LogOperation.newBuilder().setChangeVolume(change)).getVolume().getVolume();
+  }
+
+  @Test
+  void minimumOfASetRisesLastAndFallsFirst() {
+    long set = liveVolume();
+    assertThat(want(2, 0).getMinReplicas()).as("the same number again").isEqualTo(1);
+    assertThat(want(3, 0).getMinReplicas()).isEqualTo(2);
+    assertThat(want(0, 3).getSets(0).getMinReplicas()).isEqualTo(1);
+    change(set, member(1, 1), member(2, 2), member(3, 3));
+    assertThat(set(set).getConfig().getMinReplicas()).isEqualTo(3);
+    assertThat(want(1, 0).getSets(0).getMinReplicas()).isEqualTo(1);
+  }
+
+  @Test
+  void leaveThatWasProposedForFewerReplicasIsRefused() {
+    long set = liveVolume();
+    SetConfigMessage seen = want(1, 1).getSets(0);
+    want(2, 1);
+    apply(
+        LogOperation.newBuilder()
+            .setChangeSet(
+                ChangeSet.newBuilder()
+                    .setExpectedEpoch(seen.getEpoch())
+                    .setConfig(seen.toBuilder().setEpoch(seen.getEpoch() + 1).removeMembers(1))));
+    assertThat(set(set).getConfig().getMembersCount()).as("members").isEqualTo(2);
+  }
+
+  @Test
+  void lateLeaveIsCaught() {
+    state =
+        new MasterState(
+            new Namespace(),
+            new PlacementRules() {
+              @Override
+              protected boolean outdatesLeaves() {
+                return false;
+              }
+            });
+    assertThatThrownBy(this::leaveThatWasProposedForFewerReplicasIsRefused)
+        .hasMessageContaining("members");
+  }
+
+  @Test
+  void setThatWasAddedForFewerReplicasIsNotPublished() {
+    long volume = set(liveVolume()).getVolume();
+    AddSet.Builder add =
+        AddSet.newBuilder().setVolume(volume).addMembers(member(1, 1)).addMembers(member(2, 2));
+    long set = apply(LogOperation.newBuilder().setAddSet(add)).getSetConfigs().getSets(0).getSet();
+    want(5, 0);
+    apply(
+        LogOperation.newBuilder()
+            .setPublishSet(VolumeSet.newBuilder().setVolume(volume).setSet(set)));
+    assertThat(set(set)).isNull();
+  }
+
+  @Test
+  void zoneCoversThePresentAndLaterDisksOfOneMachine() {
+    registerOn(1, "oak");
+    registerOn(2, "oak");
+    registerOn(3, "elm");
+    apply(
+        LogOperation.newBuilder()
+            .setConfigureDaemon(ConfigureDaemon.newBuilder().setDaemon(bytes(1)).setZone("east")));
+    registerOn(4, "oak");
+    assertThat(List.of(1, 2, 3, 4))
+        .map(each -> daemon(each).getAssignedZone())
+        .containsExactly("east", "east", "", "east");
+  }
+
+  private void registerOn(int daemon, String machine) {
+    apply(
+        LogOperation.newBuilder()
+            .setRegisterDaemon(
+                DaemonRecord.newBuilder().setDaemon(bytes(daemon)).setMachine(machine)));
   }
 
   @Test

@@ -12,6 +12,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.function.IntFunction;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
@@ -20,6 +21,18 @@ class SetChoiceTest {
   private static final long GIB = 1L << 30;
 
   private final List<SetChoice.Filled> sets = new ArrayList<>();
+
+  private IntFunction<String> zones = disk -> "";
+
+  @Test
+  void idleDisksGetNoSetThatWouldShareAZone() {
+    long[] six = {200, 200, 200, 200, 200, 200};
+    add(0, 0, 1, 2);
+    zones = disk -> "z" + Math.min(2, disk);
+    assertThat(with(six).wanted(2)).isEmpty();
+    zones = disk -> "z" + disk % 3;
+    assertThat(with(six).wanted(2)).hasSize(3);
+  }
 
   @Test
   void successorIsReadyBeforeASetIsFull() {
@@ -101,7 +114,8 @@ class SetChoiceTest {
               "f" + i,
               true,
               true,
-              new Space(200 * GIB, 200 * GIB - free, free, 1 << 20)));
+              new Space(200 * GIB, 200 * GIB - free, free, 1 << 20),
+              zones.apply(i)));
     }
     return new SetChoice(new DiskPool(disks), 3, sets, 1000);
   }

@@ -24,7 +24,6 @@ import java.util.stream.IntStream;
 final class ModelCluster {
   static final long GIB = 1L << 30;
   static final int REPAIR_AFTER_TICKS = 10;
-  private static final int REPLICAS = 3;
   private static final long TICK_SECONDS = 60;
 
   /** At the default heal rate. */
@@ -59,6 +58,9 @@ final class ModelCluster {
 
   /** The sets that got a member, in that order. */
   final List<Long> joins = new ArrayList<>();
+
+  /** Replicas of each set. */
+  int wanted = 3;
 
   boolean paused;
   boolean pinned;
@@ -97,8 +99,7 @@ final class ModelCluster {
   /** On the daemons that production chooses. */
   void addSets(int count, long gib) {
     for (int i = 0; i < count; i++) {
-      List<PlacementRules.Place> places =
-          new MemberChoice(layout(), daemon -> true).choose(REPLICAS);
+      List<PlacementRules.Place> places = new MemberChoice(layout(), daemon -> true).choose(wanted);
       addSet(gib, places.stream().mapToInt(place -> number(place.daemon())).toArray());
     }
   }
@@ -179,7 +180,7 @@ final class ModelCluster {
     } else if (step instanceof PlacementRules.Step.Leave leave) {
       sets.get(set).removeAll(leave.members());
       leave.members().forEach(member -> node(member).replicas.remove(set));
-      assertThat(copies(set)).as("copies of set %d", set).isEqualTo(REPLICAS);
+      assertThat(copies(set)).as("copies of set %d", set).isEqualTo(wanted);
     }
   }
 
@@ -206,11 +207,11 @@ final class ModelCluster {
     }
   }
 
-  private Layout layout() {
+  Layout layout() {
     List<PlacedSet> placed = new ArrayList<>();
     sets.forEach(
         (set, members) ->
-            placed.add(new PlacedSet(new SetConfig(set, 1, 2, true, members), REPLICAS, pinned)));
+            placed.add(new PlacedSet(new SetConfig(set, 1, 2, true, members), wanted, pinned)));
     return new Layout(nodes.stream().map(ModelCluster::disk).toList(), placed);
   }
 

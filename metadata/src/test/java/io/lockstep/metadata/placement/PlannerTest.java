@@ -178,6 +178,70 @@ class PlannerTest {
   }
 
   @Test
+  void replicasSpreadOverNewZonesAndOverOneThatReturns() {
+    sixMachines();
+    IntStream.range(0, 6).forEach(i -> cluster.nodes.get(i).zone = "z" + i / 2);
+    assertZonesOfEachSet(3);
+    hear(false, 0, 1);
+    cluster.pass(OVERDUE);
+    assertZonesOfEachSet(2);
+    hear(true, 0, 1);
+    assertZonesOfEachSet(3);
+  }
+
+  private void assertZonesOfEachSet(int count) {
+    assertWhole();
+    assertThat(cluster.sets.keySet())
+        .map(
+            set ->
+                cluster.holders(set).stream()
+                    .map(i -> cluster.nodes.get(i).zone)
+                    .distinct()
+                    .count())
+        .containsOnly((long) count);
+  }
+
+  @Test
+  void smallZoneIsNotFilledUp() {
+    cluster.addMachines(3, 400);
+    cluster.addSets(10, 10);
+    cluster.nodes.forEach(node -> node.zone = "east");
+    cluster.add("small", 95).zone = "west";
+    assertWhole();
+    assertThat(cluster.nodes.get(3).replicas).hasSize(8);
+  }
+
+  @Test
+  void fewerReplicasLeaveTheDisksEvenWithoutACopy() {
+    cluster.addMachines(3, 400);
+    cluster.addSets(15, 20);
+    cluster.wanted = 1;
+    cluster.settle();
+    assertThat(cluster.nodes).allMatch(node -> node.replicas.size() == 5);
+    assertThat(cluster.joins).isEmpty();
+    cluster.wanted = 3;
+    cluster.pass(10 * OVERDUE);
+    assertWhole();
+  }
+
+  @Test
+  void forecastOfADrainIsWhatStaysBehind() {
+    cluster.addMachines(3, 400);
+    cluster.addSets(5, 20);
+    cluster.nodes.get(0).retired = new PlacementRules.Retired(null, false);
+    cluster.add("m1", 400);
+    assertThat(Shortage.of(cluster.layout(), set -> true).needsMachine()).isTrue();
+    cluster.add("small", 50);
+    assertThat(Shortage.of(cluster.layout(), set -> true))
+        .isEqualTo(new Shortage(3, 60 * ModelCluster.GIB, false));
+    cluster.pass(5 * OVERDUE);
+    assertThat(cluster.nodes.get(0).replicas).hasSize(3);
+    cluster.add("m0", 70);
+    assertThat(Shortage.of(cluster.layout(), set -> true)).isEqualTo(Shortage.NONE);
+    assertWhole();
+  }
+
+  @Test
   void setThatWouldOnlyTurnTheGapAroundStays() {
     cluster.addMachines(4, 400);
     cluster.addSet(300, 0, 1, 2);

@@ -6,6 +6,7 @@ import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.SimNetwork;
+import io.lockstep.wire.message.VolumeRecord;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -25,6 +26,7 @@ public final class MasterNodes {
   private ModelLog newest;
 
   private List<SetConfig> configs = List.of();
+  private VolumeRecord volume;
   private long configsIndex;
 
   MasterNodes(
@@ -104,9 +106,16 @@ public final class MasterNodes {
       configsIndex = newest.appliedIndex();
       try (KvStore.Snapshot state = newest.store().snapshot()) {
         configs = new Catalogue(state).sets().stream().map(Catalogue::config).toList();
+        volume = new Catalogue(state).volume("volume");
       }
     }
     return configs;
+  }
+
+  /** The volume as of {@link #configs}, or null. */
+  public VolumeRecord volume() {
+    configs();
+    return volume;
   }
 
   /** Restores the only master from a backup that was taken at this entry of its log. */

@@ -19,6 +19,7 @@ import io.lockstep.tools.cli.views.HealViews;
 import io.lockstep.tools.cli.views.LockViews;
 import io.lockstep.tools.cli.views.MountViews.MountView;
 import io.lockstep.tools.cli.views.VolumeViews;
+import io.lockstep.tools.cli.views.ZoneSafety;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.process.MountProbe;
 import io.lockstep.wire.message.ClusterStatusReply;
@@ -89,6 +90,11 @@ final class ClusterCommand extends CommandGroup {
                         .err()
                         .println(
                             Words.oneLine(each.what() + ": " + each.why() + "; " + each.next())));
+        String zones = ZoneSafety.of(status, view).sentence();
+        if (!zones.isEmpty()) {
+          output.err().println(zones);
+          output.err().flush();
+        }
         UpgradeCommand.maybeRemind(status, cluster, output.err());
         List<Finding> ill = ClusterViews.ill(view);
         // A process or a disk that is not well explains what its replicas lack.

@@ -50,6 +50,7 @@ final class StorageAdmin {
    *
    * @param state running, away or leaving
    * @param volumes those of which it has a replica
+   * @param draining it gets no new replicas, also when it is empty
    */
   record StorageView(
       String name,
@@ -58,7 +59,9 @@ final class StorageAdmin {
       String state,
       List<String> volumes,
       long freeBytes,
-      long capacityBytes) {
+      long capacityBytes,
+      String zone,
+      boolean draining) {
     static StorageView of(DaemonRow row, ClusterStatusReply status, List<MoveRow> moves) {
       boolean leaves = moves.stream().anyMatch(move -> move.getDaemon().equals(row.getDaemon()));
       String state = row.getAlive() ? "running" : "away";
@@ -72,7 +75,9 @@ final class StorageAdmin {
               .map(VolumeRow::getName)
               .toList(),
           row.getFreeBytes(),
-          row.getCapacityBytes());
+          row.getCapacityBytes(),
+          row.getZone(),
+          row.getRetiring());
     }
 
     private static boolean isOn(VolumeRow volume, DaemonRow daemon) {
@@ -119,11 +124,17 @@ final class StorageAdmin {
     return moves.getMovesCount() == 0;
   }
 
-  /** Lets the daemon retire and waits until it has no replica, with progress on a terminal. */
+  /** Lets the daemon retire and waits until it has no replica. */
   private static void retire(
       AdminConnection connection, DaemonRow daemon, Retirement retirement, PrintWriter err)
       throws Outcome, UserError {
     Rebuild.order(connection, daemon.getDaemon(), retirement);
+    awaitEmpty(connection, daemon, err);
+  }
+
+  /** Shows progress on a terminal. */
+  static void awaitEmpty(AdminConnection connection, DaemonRow daemon, PrintWriter err)
+      throws Outcome, UserError {
     boolean shown = Terminal.isStderr();
     Rebuild.await(
         connection,
@@ -164,14 +175,15 @@ final class StorageAdmin {
             status.getDaemonsList().stream()
                 .map(row -> StorageView.of(row, status, moves))
                 .toList();
-        Table table = new Table("STORAGE", "STATE", "VOLUMES", "FREE", "CAPACITY");
+        Table table = new Table("STORAGE", "STATE", "VOLUMES", "FREE", "CAPACITY", "ZONE");
         for (StorageView view : views) {
           table.row(
               view.name(),
-              view.state(),
+              view.state() + (view.draining() && view.volumes().isEmpty() ? ", drained" : ""),
               LockViews.dash(Words.some(view.volumes(), ",")),
               Words.bytes(view.freeBytes()),
-              Words.bytes(view.capacityBytes()));
+              Words.bytes(view.capacityBytes()),
+              LockViews.dash(view.zone()));
         }
         output.print(views, table);
         explain(connection, status, output.err());
@@ -268,32 +280,6 @@ final class StorageAdmin {
                 + ")");
         err.flush();
       }
-    }
-  }
-
-  /** {@code lockstep storage drain}. Confined to the main thread. */
-  @Command(
-      name = "drain",
-      description = {
-        "Moves all replicas of a storage daemon to others that have room.",
-        "It gets no new ones from then on. When it is empty, stop it and remove it."
-      },
-      mixinStandardHelpOptions = true,
-      footer = {"", "Example: lockstep storage drain storage-2"})
-  static final class Drain implements Callable<Integer> {
-    @Spec private CommandSpec spec;
-    @Mixin private ClusterOptions cluster;
-
-    @Parameters(paramLabel = "DAEMON", description = "its name in: lockstep storage list")
-    private String daemon;
-
-    @Override
-    public Integer call() throws UserError, Outcome {
-      try (AdminConnection connection = cluster.connectToDestroy()) {
-        DaemonRow row = find(connection.status(ClusterOptions.ASK_NS), daemon);
-        retire(connection, row, Retirement.getDefaultInstance(), spec.commandLine().getErr());
-      }
-      return 0;
     }
   }
 

@@ -23,7 +23,8 @@ import picocli.CommandLine.Option;
       StorageAdmin.Listing.class,
       StorageAdmin.Addition.class,
       StorageAdmin.Replacement.class,
-      StorageAdmin.Drain.class,
+      StorageSetCommand.class,
+      StorageDrainCommand.class,
       StorageAdmin.Removal.class,
       QuarantineCommand.class
     },

@@ -19,6 +19,7 @@ import io.lockstep.wire.message.ConfigureVolume;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.VolumeOptions;
 import io.lockstep.wire.message.VolumeRow;
+import java.io.PrintWriter;
 import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -43,9 +44,15 @@ final class VolumeSetCommand implements Callable<Integer> {
   @Mixin private VolumeName.Parameter volume;
 
   @Option(
+      names = "--replicas",
+      paramLabel = "N",
+      description = "copies of each file, made or deleted in the background")
+  private Integer replicas;
+
+  @Option(
       names = "--min-replicas",
       paramLabel = "N",
-      description = "writes need this many replicas in step")
+      description = "writes need this many replicas in step (default with --replicas: a majority)")
   private Integer minReplicas;
 
   @Option(
@@ -70,20 +77,31 @@ final class VolumeSetCommand implements Callable<Integer> {
   public Integer call() throws UserError, Outcome {
     VolumeOptions options = options();
     boolean configures = !options.equals(VolumeOptions.getDefaultInstance());
+    if (replicas != null) {
+      Bounds.within("--replicas", replicas, 1, Limits.MEMBERS_MAX);
+    }
     if (minReplicas != null) {
-      Bounds.within("--min-replicas", minReplicas, 1, Limits.MEMBERS_MAX);
-    } else if (!configures) {
+      Bounds.within(
+          "--min-replicas", minReplicas, 1, replicas == null ? Limits.MEMBERS_MAX : replicas);
+    } else if (!configures && replicas == null) {
       throw UserError.misuse(
-          "nothing to set: give an option such as --quota, --max-files or --min-replicas");
+          "nothing to set: give an option such as --quota, --max-files, --replicas or --min-replicas");
     }
     String name = volume.name().text();
-    try (AdminConnection connection = cluster.connect()) {
+    try (AdminConnection connection =
+        replicas == null ? cluster.connect() : cluster.connectToDestroy()) {
       if (configures) {
         connection.requireLevel(FeatureLevel.SECOND, "this option");
       }
-      if (minReplicas != null) {
+      if (replicas != null) {
+        connection.requireLevel(FeatureLevel.THIRD, "--replicas");
+      }
+      if (replicas != null || minReplicas != null) {
         ChangeVolume.Builder change =
-            ChangeVolume.newBuilder().setName(name).setMinReplicas(minReplicas);
+            ChangeVolume.newBuilder()
+                .setName(name)
+                .setReplicas(replicas == null ? 0 : replicas)
+                .setMinReplicas(minReplicas == null ? 0 : minReplicas);
         connection.ask(
             Request.newBuilder().setChangeVolume(change).build(), Times.DEFAULT.operationNs());
       }
@@ -95,8 +113,26 @@ final class VolumeSetCommand implements Callable<Integer> {
       }
       VolumeRow row = volume.name().find(connection);
       output.print(VolumeView.of(row), VolumeViews.table(List.of(row), wide));
+      if (replicas != null) {
+        explain(row);
+      }
     }
     return 0;
+  }
+
+  private void explain(VolumeRow row) {
+    PrintWriter err = output.err();
+    if (row.getSetsList().stream().anyMatch(set -> set.getMembersCount() < row.getReplicas())) {
+      err.println(
+          "the new replicas are copied in the background; to see how far they are: lockstep heal status"
+              + cluster.words());
+    }
+    if (row.getReplicas() == 1) {
+      err.println("warning: with one replica, the files on a lost disk are lost");
+    } else if (row.getMinReplicas() == row.getReplicas()) {
+      err.println("warning: writes need all replicas, so they fail while a disk is away");
+    }
+    err.flush();
   }
 
   private VolumeOptions options() throws UserError {

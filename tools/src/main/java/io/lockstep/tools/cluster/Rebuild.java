@@ -2,8 +2,12 @@ package io.lockstep.tools.cluster;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
+import io.lockstep.wire.message.ClusterStatusReply;
+import io.lockstep.wire.message.ConfigureDaemon;
+import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.ListMoves;
 import io.lockstep.wire.message.ListMovesReply;
 import io.lockstep.wire.message.MoveRow;
@@ -45,15 +49,39 @@ public final class Rebuild {
   /** Orders the daemon to retire. Returns when the order is in the master's log. */
   public static void order(AdminConnection connection, ByteString daemon, Retirement retirement)
       throws Outcome {
-    connection.ask(
-        Request.newBuilder()
-            .setRetireDaemon(RetireDaemon.newBuilder().setDaemon(daemon).setRetirement(retirement))
-            .build(),
-        ASK_NS);
+    order(connection, RetireDaemon.newBuilder().setDaemon(daemon).setRetirement(retirement));
+  }
+
+  private static void order(AdminConnection connection, RetireDaemon.Builder order) throws Outcome {
+    connection.ask(Request.newBuilder().setRetireDaemon(order).build(), ASK_NS);
   }
 
   /**
-   * Waits until the daemon has no replica of any volume. Fails if nothing moves any more.
+   * Orders the daemon to move its replicas to any others.
+   *
+   * @param force also if they do not all fit; otherwise that fails with NO_SPACE
+   */
+  public static void drain(AdminConnection connection, ByteString daemon, boolean force)
+      throws Outcome {
+    order(
+        connection,
+        RetireDaemon.newBuilder()
+            .setDaemon(daemon)
+            .setRetirement(Retirement.getDefaultInstance())
+            .setForce(force));
+  }
+
+  /** Takes back the order to retire. Replicas that have moved stay where they are. */
+  public static void cancel(AdminConnection connection, ByteString daemon)
+      throws Outcome, UserError {
+    connection.requireLevel(FeatureLevel.THIRD, "cancelling a drain");
+    ConfigureDaemon.Builder stay = ConfigureDaemon.newBuilder().setDaemon(daemon).setStay(true);
+    connection.ask(Request.newBuilder().setConfigureDaemon(stay).build(), ASK_NS);
+  }
+
+  /**
+   * Waits until the daemon has no replica of any volume. Fails if nothing moves any more, or if the
+   * order is taken back.
    *
    * @param progress gets the moves of its replicas whenever they have changed
    */
@@ -66,6 +94,7 @@ public final class Rebuild {
       List<MoveRow> now =
           moves(connection).stream().filter(row -> row.getDaemon().equals(daemon)).toList();
       if (now.isEmpty()) {
+        failIfCancelled(connection.status(ASK_NS), daemon);
         return;
       }
       if (!now.equals(before)) {
@@ -80,6 +109,17 @@ public final class Rebuild {
             waitsFor.isEmpty() ? "nothing has moved for 10 minutes" : waitsFor);
       }
       LockSupport.parkNanos(POLL_NS);
+    }
+  }
+
+  private static void failIfCancelled(ClusterStatusReply status, ByteString daemon)
+      throws UserError {
+    for (DaemonRow row : status.getDaemonsList()) {
+      if (row.getDaemon().equals(daemon)
+          && !row.getRetiring()
+          && status.getLevel() >= FeatureLevel.THIRD) {
+        throw UserError.failed("the drain of %s was cancelled: it stays in use", row.getName());
+      }
     }
   }
 

@@ -96,7 +96,7 @@ public record StorageSettings(
             entries.listenAddress("metrics"),
             entries.path("ready-file"),
             entries.path("log-file"),
-            ZoneName.read(entries));
+            entries.text("zone", "", WORD, WORD_EXPECTED));
     entries.refuseOthers();
     return settings;
   }

@@ -1,6 +1,7 @@
 package io.lockstep.tools.machine;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
@@ -103,14 +104,24 @@ final class Departure {
       stop.run();
     }
     progress.accept("moving the replicas of this machine to others");
-    for (DaemonRow daemon : own) {
-      Rebuild.askOnceStopped(
-          connection,
-          Request.newBuilder()
-              .setRetireDaemon(
-                  RetireDaemon.newBuilder()
-                      .setDaemon(daemon.getDaemon())
-                      .setRetirement(Retirement.newBuilder().setGone(gone))));
+    try {
+      for (DaemonRow daemon : own) {
+        Rebuild.askOnceStopped(
+            connection,
+            Request.newBuilder()
+                .setRetireDaemon(
+                    RetireDaemon.newBuilder()
+                        .setDaemon(daemon.getDaemon())
+                        .setRetirement(Retirement.newBuilder().setGone(gone))));
+      }
+    } catch (Outcome e) {
+      if (e.code() == ErrorCode.NO_SPACE && status.getLevel() >= FeatureLevel.THIRD) {
+        // The machine stays, so its other disks must not be left draining.
+        for (DaemonRow daemon : own.stream().filter(row -> !row.getRetiring()).toList()) {
+          Rebuild.cancel(connection, daemon.getDaemon());
+        }
+      }
+      throw e;
     }
     for (DaemonRow daemon : own) {
       Rebuild.await(connection, daemon.getDaemon(), moves -> {});

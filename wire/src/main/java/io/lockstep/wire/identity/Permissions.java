@@ -125,6 +125,7 @@ public final class Permissions {
           REMOVE_MASTER,
           TRANSFER_LEAD,
           RETIRE_DAEMON,
+          CONFIGURE_DAEMON,
           FORGET_DAEMON,
           LIST_MOVES,
           SET_REPAIR,

@@ -47,7 +47,7 @@ public final class Daemons {
     private int failedCalls;
     private long failingSinceNs;
     private String unreachable = "";
-    private String zone = "";
+    private String zone;
     private long clockAheadMs;
     private String diskError = "";
     private long diskErrorNs;
@@ -55,6 +55,7 @@ public final class Daemons {
     private Daemon(UUID id, DaemonRecord record) {
       this.id = id;
       this.record = record;
+      this.zone = record.getZone();
     }
 
     UUID id() {
@@ -110,6 +111,10 @@ public final class Daemons {
 
     String name() {
       return record.getName();
+    }
+
+    private String zone() {
+      return record.hasAssignedZone() ? record.getAssignedZone() : zone;
     }
 
     /** What the daemon last reported about its replica of a set, or null. */
@@ -189,7 +194,7 @@ public final class Daemons {
     return foreign;
   }
 
-  /** Called when the log has executed this registration. */
+  /** Called with the record that the log has stored for a registration. */
   public void onRegistered(DaemonRecord record) {
     UUID id = Convert.uuid(record.getDaemon());
     Daemon daemon = daemons.get(id);
@@ -200,11 +205,7 @@ public final class Daemons {
         daemon.heard = false;
         daemon.replicas = Map.of();
       }
-      // A registration does not know of an order to retire.
-      Retirement order =
-          record.hasRetirement() ? record.getRetirement() : daemon.record.getRetirement();
-      boolean retires = record.hasRetirement() || daemon.record.hasRetirement();
-      daemon.record = retires ? record.toBuilder().setRetirement(order).build() : record;
+      daemon.record = record;
     }
   }
 
@@ -262,7 +263,7 @@ public final class Daemons {
         isAlive(daemon.id(), nowNs),
         daemon.bytesForNewFiles(),
         daemon.record.getMachine(),
-        daemon.zone,
+        daemon.zone(),
         daemon.record.hasRetirement()
             ? new PlacementRules.Retired(
                 named ? Convert.uuid(order.getSuccessor()) : null, order.getGone())
@@ -450,7 +451,8 @@ public final class Daemons {
                     .setHeardMsAgo(each.heard ? (nowNs - each.heardNs) / 1_000_000 : 0)
                     .setVersion(each.record.getVersion())
                     .setMachine(each.record.getMachine())
-                    .setZone(each.zone)
+                    .setZone(each.zone())
+                    .setRetiring(each.record.hasRetirement())
                     .setName(each.record.getName())
                     .setCapacityBytes(each.capacityBytes)
                     .setFreeBytes(each.freeBytes)

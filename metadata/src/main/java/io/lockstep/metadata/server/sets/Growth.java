@@ -170,6 +170,7 @@ public final class Growth {
         daemon.disk().isEmpty() ? own : daemon.disk(),
         place.heard(),
         place.retirement() == null,
-        new DiskPool.Space(daemon.capacityBytes(), daemon.usedBytes(), daemon.freeBytes(), inodes));
+        new DiskPool.Space(daemon.capacityBytes(), daemon.usedBytes(), daemon.freeBytes(), inodes),
+        place.zone());
   }
 }

@@ -36,9 +36,10 @@ record LoggedSet(SetRecord record, VolumeRecord volume, PlacedSet placed) {
     for (SetRecord set : catalogue.sets()) {
       VolumeRecord volume = volumes.get(set.getVolume());
       if (volume != null) {
+        // A restored set may need more members for a write than the backup gives its volume.
+        int replicas = Math.max(volume.getReplicas(), set.getConfig().getMinReplicas());
         PlacedSet placed =
-            new PlacedSet(
-                Catalogue.config(set), volume.getReplicas(), pinned.contains(set.getVolume()));
+            new PlacedSet(Catalogue.config(set), replicas, pinned.contains(set.getVolume()));
         all.put(placed.id(), new LoggedSet(set, volume, placed));
       }
     }

@@ -9,6 +9,7 @@ import io.lockstep.metadata.catalogue.PlacementRules;
 import io.lockstep.metadata.catalogue.PlacementRules.Place;
 import io.lockstep.metadata.catalogue.PlacementRules.Retired;
 import io.lockstep.metadata.catalogue.PlacementRules.Step;
+import io.lockstep.metadata.catalogue.VolumeOperations;
 import io.lockstep.metadata.placement.Layout;
 import io.lockstep.metadata.placement.MemberChoice;
 import io.lockstep.metadata.placement.Plan;
@@ -16,11 +17,15 @@ import io.lockstep.metadata.placement.Planner;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.ChangeVolume;
+import io.lockstep.wire.message.ConfigureDaemon;
 import io.lockstep.wire.message.ForgetDaemon;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.RetireDaemon;
+import io.lockstep.wire.message.Retirement;
 import io.lockstep.wire.message.SetRepair;
+import io.lockstep.wire.message.VolumeRecord;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -47,6 +52,10 @@ public final class Placement {
 
   /** A round reads all sets, so a large cluster gets fewer rounds. */
   private static final long REST_PER_SET_NS = TimeUnit.MILLISECONDS.toNanos(1);
+
+  private static final Reply NEEDS_THIRD_LEVEL =
+      Replies.failure(
+          ErrorCode.NOT_SUPPORTED, "this needs feature level 3: run lockstep cluster upgrade");
 
   private final MasterContext ports;
   private final Daemons daemons;
@@ -174,7 +183,21 @@ public final class Placement {
       then.accept(Replies.failure(ErrorCode.CONFLICT, objection));
       return;
     }
-    ports.log(LogOperation.newBuilder().setRetireDaemon(order), then);
+    boolean begins = isDrain(order) && !order.getForce() && place.retirement() == null;
+    String shortage = begins ? forecast().againstDrain(place) : null;
+    if (shortage != null) {
+      then.accept(Replies.failure(ErrorCode.NO_SPACE, shortage));
+      return;
+    }
+    ports.log(LogOperation.newBuilder().setRetireDaemon(order.toBuilder().clearForce()), then);
+  }
+
+  private static boolean isDrain(RetireDaemon order) {
+    return order.getRetirement().equals(Retirement.getDefaultInstance());
+  }
+
+  private RoomForecast forecast() {
+    return new RoomForecast(daemons.disks(ports.nowNs()), inUse().values());
   }
 
   private String objection(
@@ -184,17 +207,7 @@ public final class Placement {
       return successor.name() + " cannot take the place of " + place.name();
     }
     UUID next = successor == null ? null : successor.daemon();
-    places.put(
-        place.daemon(),
-        new Place(
-            place.daemon(),
-            place.name(),
-            place.incarnation(),
-            place.heard(),
-            place.freeBytes(),
-            place.machine(),
-            place.zone(),
-            new Retired(next, gone)));
+    places.put(place.daemon(), place.with(new Retired(next, gone)));
     List<LoggedSet> held = inUse().values().stream().filter(set -> has(set, place)).toList();
     // A replica that the successor cannot take goes to another daemon.
     boolean useless =
@@ -219,7 +232,10 @@ public final class Placement {
         return volume + place.name() + misfit(placed, successor, places);
       }
       Step step = rules.next(config, placed.volume().getReplicas(), places, bytes(config));
-      if (config.open() && step instanceof Step.Keep keep && !keep.waitsFor().isEmpty()) {
+      if (!isDrain(order)
+          && config.open()
+          && step instanceof Step.Keep keep
+          && !keep.waitsFor().isEmpty()) {
         return volume + place.name() + " has nowhere to go: " + keep.waitsFor();
       }
     }
@@ -270,6 +286,39 @@ public final class Placement {
     ports.log(
         LogOperation.newBuilder().setForgetDaemon(ForgetDaemon.newBuilder().setDaemon(daemon)),
         then);
+  }
+
+  /** Logs a zone, or that a daemon shall not retire after all. */
+  public void configure(ConfigureDaemon change, Consumer<Reply> then) {
+    if (ports.level() < FeatureLevel.THIRD) {
+      then.accept(NEEDS_THIRD_LEVEL);
+    } else {
+      ports.log(LogOperation.newBuilder().setConfigureDaemon(change), then);
+    }
+  }
+
+  /** Logs the new numbers of a volume, unless its further replicas have nowhere to go (P25). */
+  public void change(ChangeVolume change, Consumer<Reply> then) {
+    Reply checked = change.getReplicas() == 0 ? Replies.OK : checkReplicas(change);
+    if (Replies.isOk(checked)) {
+      ports.log(LogOperation.newBuilder().setChangeVolume(change), then);
+    } else {
+      then.accept(checked);
+    }
+  }
+
+  private Reply checkReplicas(ChangeVolume change) {
+    if (ports.level() < FeatureLevel.THIRD) {
+      return NEEDS_THIRD_LEVEL;
+    }
+    String bad = VolumeOperations.badReplicas(change.getReplicas());
+    if (bad != null) {
+      return Replies.failure(ErrorCode.INVALID_ARGUMENT, bad);
+    }
+    VolumeRecord volume = ports.catalogue(catalogue -> catalogue.volume(change.getName()));
+    boolean grows = volume != null && change.getReplicas() > volume.getReplicas();
+    String shortage = grows ? forecast().againstReplicas(volume, change.getReplicas()) : null;
+    return shortage == null ? Replies.OK : Replies.failure(ErrorCode.NO_SPACE, shortage);
   }
 
   /** Logs when repairs begin, or that they pause. */

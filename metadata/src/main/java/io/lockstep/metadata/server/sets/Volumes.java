@@ -90,8 +90,8 @@ public final class Volumes {
     int replicas = request.getReplicas();
     int minReplicas = VolumeOperations.minReplicas(replicas, request.getMinReplicas());
     String bad = VolumeOperations.badName(request.getName());
-    if (bad == null && (replicas < 1 || replicas > Limits.MEMBERS_MAX)) {
-      bad = "a volume has 1 to " + Limits.MEMBERS_MAX + " replicas, not " + replicas;
+    if (bad == null) {
+      bad = VolumeOperations.badReplicas(replicas);
     }
     if (bad == null) {
       bad = VolumeOperations.badMinReplicas(replicas, minReplicas);

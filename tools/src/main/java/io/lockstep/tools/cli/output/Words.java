@@ -1,6 +1,7 @@
 package io.lockstep.tools.cli.output;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.ByteCounts;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Shell;
 import io.lockstep.wire.Convert;
@@ -9,25 +10,18 @@ import io.lockstep.wire.message.SetConfigMessage;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
-import java.util.Locale;
 import java.util.stream.Collectors;
 
 /** Formats ids, sizes, times and modes for people. Immutable. */
 public final class Words {
-  private static final String[] UNITS = {"B", "KiB", "MiB", "GiB", "TiB", "PiB"};
+
   private static final int SHORT_ID_LENGTH = 8;
   private static final int NAMED_MAX = 5;
 
   private Words() {}
 
   public static String bytes(long count) {
-    double shown = count;
-    int unit = 0;
-    while (shown >= 1024 && unit < UNITS.length - 1) {
-      shown /= 1024;
-      unit++;
-    }
-    return unit == 0 ? count + " B" : String.format(Locale.ROOT, "%.1f %s", shown, UNITS[unit]);
+    return ByteCounts.text(count);
   }
 
   public static String time(long ms) {

@@ -129,6 +129,11 @@ public final class HealViews {
         !stall.isEmpty());
   }
 
+  /** Whether the member serves reads, if its daemon runs. */
+  public static boolean isInStep(MemberView member) {
+    return member.mode().equals("RW") && !Set.of(LOST, CLOSED).contains(member.state());
+  }
+
   private static boolean isComplete(
       ClusterStatusReply status, VolumeRow volume, SetConfigMessage set) {
     return set.getMembersList().stream()

@@ -29,7 +29,7 @@ public final class RepairViews {
    * @param repairAfterMs 0 = below feature level 2, where nothing begins by itself
    * @param heldBecause why no repair or move begins; empty = they do
    * @param repairsLeft replicas to be rebuilt, because their daemon has failed or retires
-   * @param movesLeft replicas to be moved, so that the disks fill evenly
+   * @param movesLeft replicas to be moved, so that the disks fill evenly or the zones differ
    */
   public record RepairView(
       long repairAfterMs,
@@ -61,7 +61,7 @@ public final class RepairViews {
       lines.add(
           String.format(
               Locale.ROOT,
-              "replicas left: %d to rebuild, %d to move to emptier disks, %s in all",
+              "replicas left: %d to rebuild, %d to move to other disks, %s in all",
               all.getMovesCount(),
               all.getMovesLeft(),
               Words.bytes(all.getBytesLeft())));
@@ -84,8 +84,8 @@ public final class RepairViews {
       return what + (move.getWaitsFor().isEmpty() ? "" : ": " + move.getWaitsFor());
     }
     return String.format(
-        "%s by %s: %d of %d files, %s of %s",
-        what,
+        "%s %s: %d of %d files, %s of %s",
+        what + (move.getName().isEmpty() ? ", and gets one on" : " by"),
         move.getSuccessor(),
         move.getObjectsDone(),
         move.getObjectsTotal(),

@@ -8,6 +8,7 @@ import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRow;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -107,6 +108,20 @@ public final class VolumeViews {
     return table;
   }
 
+  /** While a set has not reached the volume's numbers (P25), its own follow. */
+  private static String replicas(VolumeRow row) {
+    String goal = row.getReplicas() + " (min " + row.getMinReplicas() + ")";
+    return row.getSetsList().stream()
+        .filter(set -> set.getOpen() && set.getMinReplicas() < row.getMinReplicas())
+        .min(Comparator.comparingLong(VolumeViews::inStep))
+        .map(set -> goal + ", so far " + inStep(set) + " (min " + set.getMinReplicas() + ")")
+        .orElse(goal);
+  }
+
+  private static long inStep(SetConfigMessage set) {
+    return set.getMembersList().stream().map(Words::mode).filter("RW"::equals).count();
+  }
+
   public static Table table(List<VolumeRow> rows, WideOption wide) {
     Table table =
         wide.table(
@@ -117,7 +132,7 @@ public final class VolumeViews {
               List.of(
                   row.getName(),
                   BackupViews.state(row),
-                  row.getReplicas() + " (min " + row.getMinReplicas() + ")",
+                  replicas(row),
                   QuotaViews.files(row),
                   QuotaViews.bytes(row),
                   sets(row)),

@@ -24,7 +24,7 @@ class RepairViewsTest {
     }
     assertThat(RepairViews.lines(moves.setMovesLeft(7).setBytesLeft(3L << 30).build()))
         .hasSize(6)
-        .endsWith("replicas left: 60 to rebuild, 7 to move to emptier disks, 3.0 GiB in all");
+        .endsWith("replicas left: 60 to rebuild, 7 to move to other disks, 3.0 GiB in all");
   }
 
   @Test

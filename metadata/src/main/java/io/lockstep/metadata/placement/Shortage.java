@@ -1,0 +1,57 @@
+package io.lockstep.metadata.placement;
+
+import io.lockstep.metadata.catalogue.PlacementRules.Place;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
+
+/**
+ * The replicas that an order would need, and for which no disk has room. This is a forecast: it
+ * places them as the {@link Planner} would, at their present sizes. Immutable.
+ *
+ * @param bytes of those replicas
+ * @param needsMachine some have no disk at all, because each running machine has a replica of their
+ *     set
+ */
+public record Shortage(int replicas, long bytes, boolean needsMachine) {
+  public static final Shortage NONE = new Shortage(0, 0, false);
+
+  /**
+   * @param layout as it would be with the order; this uses it up
+   * @param ordered the sets that the order is about; the others get their room first
+   */
+  public static Shortage of(Layout layout, Predicate<PlacedSet> ordered) {
+    layout.sets().stream().filter(ordered.negate()).forEach(set -> place(layout, set));
+    return layout.sets().stream()
+        .filter(ordered)
+        .map(set -> place(layout, set))
+        .reduce(NONE, Shortage::plus);
+  }
+
+  private static Shortage place(Layout layout, PlacedSet set) {
+    List<Place> taken = new ArrayList<>(layout.places(set));
+    taken.removeIf(place -> place.retirement() != null);
+    while (taken.size() < set.replicas()) {
+      Optional<Disk> target = layout.target(set, taken, daemon -> true);
+      if (target.isEmpty()) {
+        int missing = set.replicas() - taken.size();
+        long machines =
+            layout.places().values().stream()
+                .filter(place -> place.takesReplicas() && place.isApartFrom(taken))
+                .map(Place::host)
+                .distinct()
+                .count();
+        return new Shortage(missing, missing * layout.bytes(set), machines < missing);
+      }
+      layout.onComing(target.get().daemon(), layout.bytes(set));
+      taken.add(target.get().place());
+    }
+    return NONE;
+  }
+
+  private Shortage plus(Shortage other) {
+    return new Shortage(
+        replicas + other.replicas, bytes + other.bytes, needsMachine || other.needsMachine);
+  }
+}

@@ -1,0 +1,66 @@
+package io.lockstep.metadata.server.sets;
+
+import io.lockstep.core.ByteCounts;
+import io.lockstep.metadata.catalogue.PlacementRules.Place;
+import io.lockstep.metadata.catalogue.PlacementRules.Retired;
+import io.lockstep.metadata.placement.Disk;
+import io.lockstep.metadata.placement.Layout;
+import io.lockstep.metadata.placement.PlacedSet;
+import io.lockstep.metadata.placement.Shortage;
+import io.lockstep.wire.message.VolumeRecord;
+import java.util.Collection;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** Says why the disks could not carry out an operator's order. Immutable. */
+record RoomForecast(List<Disk> disks, Collection<LoggedSet> sets) {
+  /** Null if all replicas of the daemon fit on others. */
+  @Nullable String againstDrain(Place drained) {
+    Place retired = drained.with(new Retired(null, false));
+    Layout layout =
+        new Layout(
+            disks.stream()
+                .map(disk -> disk.daemon().equals(drained.daemon()) ? disk.at(retired) : disk)
+                .toList(),
+            sets.stream().map(LoggedSet::placed).toList());
+    Shortage shortage = Shortage.of(layout, set -> set.config().memberOn(drained.daemon()) != null);
+    return shortage.replicas() == 0
+        ? null
+        : drained.name() + " cannot be emptied: " + describe(shortage);
+  }
+
+  /** Null if the volume can have so many replicas. */
+  @Nullable String againstReplicas(VolumeRecord volume, int replicas) {
+    Set<Long> own = Set.copyOf(volume.getSetsList());
+    List<PlacedSet> wanted =
+        sets.stream()
+            .map(LoggedSet::placed)
+            .map(
+                set ->
+                    own.contains(set.id())
+                        ? new PlacedSet(set.config(), replicas, set.pinned())
+                        : set)
+            .toList();
+    Shortage shortage = Shortage.of(new Layout(disks, wanted), set -> own.contains(set.id()));
+    return shortage.replicas() == 0
+        ? null
+        : "volume '"
+            + volume.getName()
+            + "' cannot have "
+            + replicas
+            + " replicas: "
+            + describe(shortage);
+  }
+
+  private static String describe(Shortage shortage) {
+    String room = ByteCounts.text(shortage.bytes());
+    return shortage.needsMachine()
+        ? "each replica of a file needs a machine of its own, and too few are running; start or add machines with "
+            + room
+            + " of room"
+        : "room for "
+            + room
+            + " of replicas is missing; add a disk to a machine that does not have them, or delete files";
+  }
+}
