@@ -62,6 +62,9 @@ type MountView = { host: string; mountPoint: string; state: string; openFiles: n
 type SnapshotLine = { name: string; state: string; createdMs: number; everySeconds: number };
 type Point = { atMs: number; read: number; written: number; p50Ms: number; p99Ms: number };
 
+type EventsPage = { events: EventView[]; cut: boolean; problem: string };
+type EventView = { time: string; level: string; kind: string; about: string; text: string; by: string };
+
 type LocksView = { files: LockedFile[]; leases: LeaseView[]; cut: boolean };
 type LockedFile = { volume: string; path: string; claims: Claim[] };
 type Claim = { lock: FileLockView; session: string; waitsFor: FileLockView[] };

@@ -174,6 +174,19 @@ async function repairsPause() {
   await disappears(".badge", "paused");
 }
 
+async function eventsNameTheOperatorAndStayText() {
+  const name = "<img src=x onerror=alert(1)>&amp;";
+  await follow("Volumes");
+  await follow("demo");
+  await act("Create snapshot of demo", { name });
+  await follow("Events");
+  await appears(".events li", `create snapshot demo '${name}'`);
+  await appears(".events li", /set repair: pausedby \S+@\S+ \(console, from .*127.0.0.1/);
+  assert.equal(await page.locator("main img").count(), 0);
+  await inspect("events");
+  await follow("Overview");
+}
+
 async function diskDrainsToAnAddedOne() {
   mkdirSync(`${directory}/disk`);
   lockstep(["storage", "add", `${directory}/disk`]);
@@ -204,6 +217,7 @@ try {
     waitingLockAppearsAndItsNameStaysText,
     volumesChange,
     repairsPause,
+    eventsNameTheOperatorAndStayText,
     ...(drains === "true" ? [diskDrainsToAnAddedOne] : []),
     figuresTurnGreyWithoutMasterOrConsole,
   ]) {

@@ -1,6 +1,7 @@
 // Asks for the page that the address names, again and again, and draws it. Old figures never pass for new ones.
 
 import { Refusal, read, signIn } from "./api.js";
+import { events } from "./events.js";
 import { locks } from "./locks.js";
 import { findings, hero, overview, verdict } from "./overview.js";
 import { el, icon } from "./ui.js";
@@ -12,10 +13,10 @@ import { duration } from "./words.js";
 const POLL_MS = 1_000;
 const FRESH_MS = 6_000;
 const STALE_MS = 20_000;
-const TABS = { overview: "Overview", volumes: "Volumes", locks: "Locks" };
+const TABS = { overview: "Overview", volumes: "Volumes", locks: "Locks", events: "Events" };
 
 /** @type {Record<string, (frame: Frame<never>) => Content>} */
-const PAGES = { overview, volumes, volume, locks };
+const PAGES = { overview, volumes, volume, locks, events };
 
 /**
  * The last answer for each page.

@@ -10,8 +10,10 @@ import io.lockstep.console.view.Safety;
 import io.lockstep.console.view.VolumeDetail;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.options.ClusterLink;
 import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.Words;
+import io.lockstep.tools.cluster.AdminConnection;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
@@ -96,6 +98,7 @@ final class ConsoleApi implements Site.Api {
               ? new VolumePage(
                   figures.volumes().get(name), watcher.snapshots(name), latest.load().of(name))
               : null;
+      case "events" -> watcher.events();
       case "locks" -> figures.locks();
       default -> null;
     };
@@ -121,7 +124,9 @@ final class ConsoleApi implements Site.Api {
   private Response run(String action, Map<String, String> form, String from) {
     log(from + " asks for " + action + " " + form);
     try {
-      new Action(changer.connection(), form).run(action);
+      AdminConnection connection = changer.connection();
+      connection.actFrom("(console, from " + from + ")");
+      new Action(connection, form).run(action);
       log(action + " is done");
       return Response.json("done");
     } catch (UserError | Outcome | IOException e) {

@@ -6,6 +6,7 @@ import io.lockstep.console.http.WebServer;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.ConsoleCommand;
 import io.lockstep.tools.cli.ConsoleCommand.Settings;
+import io.lockstep.tools.cli.options.ClusterLink;
 import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.process.Fatal;

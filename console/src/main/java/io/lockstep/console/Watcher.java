@@ -7,11 +7,13 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.doctor.Examination;
+import io.lockstep.tools.cli.options.ClusterLink;
 import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.views.TopView;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.FileNames;
+import io.lockstep.tools.events.EventSource;
 import io.lockstep.tools.process.MountProbe;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.ListActivity;
@@ -56,6 +58,7 @@ final class Watcher implements Runnable {
   private final Map<String, Long> shownNs = new ConcurrentHashMap<>();
 
   private final Map<String, List<SnapshotLine>> snapshots = new ConcurrentHashMap<>();
+  private final RecentEvents events = new RecentEvents();
   private volatile Latest latest = new Latest(false, List.of(), null, 0, LoadHistory.EMPTY);
   private volatile long lookedNs = System.nanoTime();
   private TopView.Reading reading;
@@ -81,6 +84,11 @@ final class Watcher implements Runnable {
       wake();
     }
     return snapshots.get(volume);
+  }
+
+  /** Any thread. */
+  RecentEvents.EventsPage events() {
+    return events.page();
   }
 
   /** Ends the pause. Any thread. */
@@ -120,6 +128,7 @@ final class Watcher implements Runnable {
             LocksView.of(
                 answers.lockd(), FileNames.of(connection, LocksView.inodes(answers.lockd())));
         listSnapshots(connection);
+        events.read(EventSource.of(connection));
         return new Latest(
             false,
             findings,

@@ -51,6 +51,7 @@ class ArchitectureTest {
           "io.lockstep.metadata.namespace",
           "io.lockstep.metadata.placement",
           "io.lockstep.metadata.growth",
+          "io.lockstep.metadata.history",
           "io.lockstep.metadata.catalogue");
 
   /** The packages of replication. Each may use those before it. */

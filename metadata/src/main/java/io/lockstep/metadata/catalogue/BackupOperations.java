@@ -16,6 +16,9 @@ import java.util.List;
  * Immutable.
  */
 public final class BackupOperations {
+  /** Begins the name of each snapshot that a backup makes for itself. */
+  public static final String SNAPSHOT_PREFIX = "lockstep-backup-";
+
   private static final int TARGETS_MAX = 16;
   private static final int NOTE_BYTES_MAX = 8192;
 

@@ -137,7 +137,11 @@ public final class MasterState {
     return switch (operation.getBodyCase()) {
       case MUTATION -> mutate(state, operation, volume);
       case OPEN_SESSION -> openSession(state, operation.getOpenSession(), nowNs);
-      case END_SESSION -> endSession(state, operation.getEndSession().getSession());
+      case END_SESSION -> {
+        EventOperations.onSessionEnd(state, operation.getEndSession(), nowNs);
+        yield endSession(state, operation.getEndSession().getSession());
+      }
+      case RECORD_EVENTS -> EventOperations.record(state, operation.getRecordEvents(), nowNs);
       case CHANGE_SET -> changeSet(state, operation.getChangeSet());
       case REGISTER_DAEMON -> registerDaemon(state, operation.getRegisterDaemon());
       case ADD_VOLUME -> volumes.add(state, operation.getAddVolume(), nowNs);

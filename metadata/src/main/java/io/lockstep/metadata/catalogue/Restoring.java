@@ -33,6 +33,7 @@ public final class Restoring {
   private static final long CLOCKS_SECONDS = 600;
 
   private final long takenNs;
+  private final long nowNs;
   private final long distance;
 
   /**
@@ -41,6 +42,7 @@ public final class Restoring {
    */
   public Restoring(long takenNs, long nowNs) {
     this.takenNs = takenNs;
+    this.nowNs = nowNs;
     this.distance = ((nowNs - takenNs) / SECOND_NS + CLOCKS_SECONDS) * PER_SECOND;
   }
 
@@ -54,6 +56,7 @@ public final class Restoring {
     namespace.skipInodes(state, distance);
     raise(state, Tables.NEXT_ID);
     raise(state, Tables.LOCKD_TERM);
+    EventOperations.onRestore(state, takenNs, nowNs, CLOCKS_SECONDS * SECOND_NS);
     for (SessionRecord session : catalogue.sessions()) {
       // Its mount has seen a later state of the cluster, and must begin anew.
       state.delete(Keys.of(Tables.SESSION, session.getSession()));

@@ -28,6 +28,10 @@ final class Tables {
   static final byte DELEGATED_TO = (byte) 0x91; // session, directory -> id
   static final byte DELEGATE = (byte) 0x92; // session -> delegations, next inode, end of its inodes
   static final byte REPAIR = (byte) 0xa8; // -> SetRepair
+  static final byte EVENT = (byte) 0xb4; // id -> EventRow
+  static final byte EVENT_RING = (byte) 0xb5; // ring -> its events so far; ring, slot -> id
+  static final byte EVENT_IDS = (byte) 0xb6; // 0 -> the newest id; 1 -> that of a dropped warning
+  static final byte TOPIC = (byte) 0xb7; // key -> TopicRecord
   static final byte LEVEL = StoredLevel.TABLE; // -> u64, the feature level; absent = 1
 
   private Tables() {}

@@ -383,7 +383,7 @@ public final class MasterGroup implements RequestHandler {
         });
   }
 
-  private Reply list() {
+  Reply list() {
     String leader = String.valueOf(division.getInfo().getLeaderId());
     ListMastersReply.Builder rows =
         ListMastersReply.newBuilder()

@@ -10,6 +10,7 @@ import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.store.Generations;
 import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.wire.PeerDirectory;
+import io.lockstep.wire.message.ListMastersReply;
 import io.lockstep.wire.message.LogEntry;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -187,6 +188,11 @@ public final class MasterRaft implements ReplicatedLog {
   @Override
   public Map<String, String> otherMasters() {
     return masters.others();
+  }
+
+  @Override
+  public ListMastersReply group() {
+    return masters.list().getListMasters();
   }
 
   @Override

@@ -5,6 +5,7 @@ import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.wire.RequestHandler;
+import io.lockstep.wire.message.ListMastersReply;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.Reply;
 import java.io.IOException;
@@ -57,6 +58,11 @@ public interface ReplicatedLog extends AutoCloseable {
   /** The addresses of the other masters by their names, also of those without a vote. */
   default Map<String, String> otherMasters() {
     return Map.of();
+  }
+
+  /** The masters, as this one knows them. A model names none. */
+  default ListMastersReply group() {
+    return ListMastersReply.getDefaultInstance();
   }
 
   /** Whether this master believes that it leads and has executed what was committed before. */

@@ -2,6 +2,7 @@ package io.lockstep.metadata.server;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
+import io.lockstep.metadata.catalogue.EventOperations;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sessions.OpenTable;
 import io.lockstep.metadata.server.sessions.Quotas;
@@ -79,6 +80,8 @@ final class Control {
               LogOperation.newBuilder().setRevertSnapshot(request.getRevertSnapshot()), then);
       case CLONE_SNAPSHOT ->
           context.log(LogOperation.newBuilder().setCloneSnapshot(request.getCloneSnapshot()), then);
+      case LIST_EVENTS -> then.accept(Historian.list(context, request.getListEvents()));
+      case NOTE_ACTION -> then.accept(Replies.OK); // The ChangeRecorder does the rest.
       case LIST_VOLUMES -> then.accept(lead.status.volumes());
       case GET_VOLUME -> then.accept(lead.status.volume(request.getGetVolume().getName()));
       case CLUSTER_STATUS ->
@@ -168,6 +171,6 @@ final class Control {
       then.accept(Replies.failure(ErrorCode.BAD_REQUEST, "there is no session to close"));
       return;
     }
-    lead.lockdHost.endSession(session, true, "closed by its client", then);
+    lead.lockdHost.endSession(session, true, EventOperations.CLOSED_BY_CLIENT, then);
   }
 }

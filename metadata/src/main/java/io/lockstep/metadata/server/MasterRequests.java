@@ -69,6 +69,8 @@ final class MasterRequests {
           BodyCase.CONFIGURE_DAEMON,
           BodyCase.FORGET_DAEMON,
           BodyCase.LIST_MOVES,
+          BodyCase.LIST_EVENTS,
+          BodyCase.NOTE_ACTION,
           BodyCase.SET_REPAIR,
           BodyCase.SCRUB_SIZES,
           BodyCase.REVOKE_IDENTITY);

@@ -118,6 +118,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
   private volatile String address = "";
   private volatile long lockdTerm;
   private volatile boolean leading;
+  private volatile boolean keepsHistory;
 
   @GuardedBy("leadLock")
   private boolean closed;
@@ -369,6 +370,15 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
         all, sessions, new ObjectVolumes(raft, namespace), threads, this::refuseSession);
   }
 
+  /**
+   * Makes this master record events while it leads. Wraps the handler of all requests of this
+   * process, to see the changes by operators. Call before the start.
+   */
+  public RequestHandler keepingHistory(RequestHandler all) {
+    keepsHistory = true;
+    return new ChangeRecorder(all, () -> leading ? lasting.context() : null);
+  }
+
   /** The names whose certificates are refused, as far as this master knows. Any thread. */
   public List<String> revoked() {
     try (KvStore.Snapshot state = raft.snapshot()) {
@@ -542,6 +552,9 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       lead = new Leadership(lasting);
       control = new Control(lead);
       lead.start(now);
+      if (keepsHistory) {
+        new Historian(lead.context, lasting, lead.daemons).run();
+      }
       leadLock.lock();
       try {
         leading = !closed;

@@ -125,7 +125,9 @@ public final class MasterNode {
               .route(lockd.observing(metadata), MetadataServer.CLIENT_KINDS)
               .route(lockd, LockdServer.CLIENT_KINDS)
               .build();
-      LeaderGate gate = new LeaderGate(router, metadata::hasLease);
+      LeaderGate gate =
+          new LeaderGate(
+              variants.history ? metadata.keepingHistory(router) : router, metadata::hasLease);
       network.listen(host, address, variants.handlers.wrap(host.name(), gate));
       metadata.announce(address);
       metadata.start();

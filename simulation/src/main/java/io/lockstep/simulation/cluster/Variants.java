@@ -49,6 +49,7 @@ public final class Variants {
   private NameCacheRules loans = NameCacheRules.PRODUCTION;
   private boolean tinySets;
   private boolean moves;
+  boolean history;
   private PlacementRules placement = PlacementRules.PRODUCTION;
 
   /** Null = the mounts answer no change themselves. */
@@ -107,6 +108,12 @@ public final class Variants {
   /** All parts as in production. */
   public static Variants production() {
     return new Variants();
+  }
+
+  /** The leader records events. Most runs save that time. */
+  public Variants withHistory() {
+    history = true;
+    return this;
   }
 
   public Variants with(MarkRules rules) {

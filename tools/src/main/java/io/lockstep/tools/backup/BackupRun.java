@@ -7,6 +7,7 @@ import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Shell;
+import io.lockstep.metadata.catalogue.BackupOperations;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.KnownWrongSizes;
@@ -31,7 +32,7 @@ import java.util.concurrent.TimeUnit;
  * masters learn how the run has ended. Confined to the thread of its job.
  */
 public final class BackupRun {
-  private static final String SNAPSHOT = "lockstep-backup-";
+  private static final String SNAPSHOT = BackupOperations.SNAPSHOT_PREFIX;
 
   /** Longer than a run on another machine needs to mount its snapshot. */
   private static final long MOUNTED_MS = TimeUnit.MINUTES.toMillis(3);

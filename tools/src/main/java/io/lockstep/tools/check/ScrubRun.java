@@ -57,12 +57,18 @@ public final class ScrubRun {
 
   /** Scrubs all replicas of a volume that can be reached, on all daemons at once. */
   public List<Result> volume(VolumeRow volume) throws Outcome {
+    note(volume.getName());
     return run(targets(volume));
   }
 
   /** The same, but returns when the scrubs have begun. */
   public void begin(VolumeRow volume) throws Outcome {
+    note(volume.getName());
     begin(targets(volume));
+  }
+
+  private void note(String name) {
+    connection.note("scrub", name, "scrub " + name);
   }
 
   private void begin(List<Target> targets) throws Outcome {
@@ -85,6 +91,7 @@ public final class ScrubRun {
 
   /** Scrubs all replicas of one daemon. */
   public List<Result> daemon(String name, String address) throws Outcome {
+    note(name);
     return run(targets(name, address, 0));
   }
 

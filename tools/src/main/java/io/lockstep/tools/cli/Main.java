@@ -65,6 +65,7 @@ public final class Main implements Callable<Integer> {
     COMMANDS.put("join", MachineCommands.Join.class);
     COMMANDS.put("metadata", MetadataCommand.class);
     COMMANDS.put("doctor", DoctorCommand.class);
+    COMMANDS.put("events", EventsCommand.class);
     COMMANDS.put("console", ConsoleCommand.class);
     COMMANDS.put("top", TopCommand.class);
     COMMANDS.put("heal", HealCommand.class);

@@ -102,6 +102,9 @@ final class MetadataCommand extends CommandGroup {
           out.println(file + " has the names of all volumes; keep it secret, on another machine");
           out.flush();
         }
+        if (masters.getMastersList().stream().anyMatch(MasterRow::getLeads)) {
+          connection.note("backup-metadata", "", "back up the metadata");
+        }
       }
       return 0;
     }

@@ -4,6 +4,7 @@ import io.lockstep.core.AgentThread;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Shell;
 import io.lockstep.core.SystemClock;
 import io.lockstep.core.Times;
 import io.lockstep.tools.UserError;
@@ -14,6 +15,8 @@ import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.master.MasterClient;
 import io.lockstep.wire.message.ClusterStatus;
 import io.lockstep.wire.message.ClusterStatusReply;
+import io.lockstep.wire.message.NoteAction;
+import io.lockstep.wire.message.OperatorMessage;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.netty.ClientOptions;
@@ -23,17 +26,21 @@ import io.lockstep.wire.netty.NettyPeers;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 
 /** Connects a command to a cluster's master and storage daemons. Confined to its caller. */
 public final class AdminConnection implements AutoCloseable {
   private static final int INBOX_MAX = 10_000;
+  private static final long NOTE_NS = TimeUnit.SECONDS.toNanos(8);
 
   private final PeerDirectory peers;
   private final AutoCloseable transport;
   private final AgentThread agent;
   private final MasterClient master;
+  private String operator = OperatorName.OF_PROCESS;
 
   /**
    * @param peers finds masters and storage daemons
@@ -103,8 +110,12 @@ public final class AdminConnection implements AutoCloseable {
 
   public Reply ask(Request request, long timeoutNs) throws Outcome {
     long deadlineNs = System.nanoTime() + timeoutNs;
+    OperatorMessage.Builder sender =
+        OperatorMessage.newBuilder()
+            .setName(operator)
+            .setRequestId(ThreadLocalRandom.current().nextLong());
     return LongReplies.fetch(
-        request,
+        request.toBuilder().setOperator(sender).build(),
         each -> {
           if (each.getPart().getId() != 0 && System.nanoTime() - deadlineNs >= 0) {
             throw new Outcome(
@@ -129,6 +140,27 @@ public final class AdminConnection implements AutoCloseable {
       throw UserError.failed(
           "%s needs feature level %d, and the cluster is at %d: run lockstep cluster upgrade",
           feature, level, found);
+    }
+  }
+
+  /** Adds to the name under which the history records later changes. */
+  public void actFrom(String origin) {
+    operator = OperatorName.OF_PROCESS + " " + origin;
+  }
+
+  /**
+   * Adds something to the history that this command has done without the masters. Requests to the
+   * masters are recorded anyway. If the cluster cannot record it, the command still succeeds.
+   */
+  public void note(String kind, String about, String text) {
+    NoteAction.Builder action = NoteAction.newBuilder().setKind(kind).setAbout(about).setText(text);
+    try {
+      ask(Request.newBuilder().setNoteAction(action).build(), NOTE_NS);
+    } catch (Outcome e) {
+      // That is the answer of masters that have no history.
+      if (e.code() != ErrorCode.BAD_REQUEST) {
+        System.err.println("lockstep: the history may lack this: " + Shell.oneLine(e.getMessage()));
+      }
     }
   }
 

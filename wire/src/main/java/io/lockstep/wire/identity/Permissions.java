@@ -132,6 +132,8 @@ public final class Permissions {
           SCRUB_SIZES,
           CREATE_TOKEN,
           LIST_IDENTITIES,
+          LIST_EVENTS,
+          NOTE_ACTION,
           REVOKE_IDENTITY ->
           ADMIN;
 

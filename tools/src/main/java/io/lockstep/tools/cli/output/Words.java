@@ -3,6 +3,7 @@ package io.lockstep.tools.cli.output;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ByteCounts;
 import io.lockstep.core.MemberMode;
+import io.lockstep.core.Phrases;
 import io.lockstep.core.Shell;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.MemberMessage;
@@ -16,7 +17,6 @@ import java.util.stream.Collectors;
 public final class Words {
 
   private static final int SHORT_ID_LENGTH = 8;
-  private static final int NAMED_MAX = 5;
 
   private Words() {}
 
@@ -67,11 +67,6 @@ public final class Words {
   }
 
   public static String some(List<String> all, String separator) {
-    return all.size() <= NAMED_MAX
-        ? String.join(separator, all)
-        : String.join(separator, all.subList(0, NAMED_MAX))
-            + " and "
-            + (all.size() - NAMED_MAX)
-            + " more";
+    return Phrases.some(all, separator);
   }
 }

@@ -1,5 +1,6 @@
 package io.lockstep.tools.cli.views;
 
+import io.lockstep.metadata.history.Thresholds;
 import io.lockstep.tools.cli.output.Age;
 import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.NextStep;
@@ -15,18 +16,13 @@ import java.util.List;
  */
 public final class DaemonWarnings {
   /** A daemon with less room refuses most writes. */
-  public static final long ROOM_BYTES_MIN = 1 << 20;
+  public static final long ROOM_BYTES_MIN = Thresholds.ROOM_BYTES_MIN;
 
   /** An error counts for so long. Heal tries a bad disk again at least once a minute. */
-  public static final long RECENT_MS = 120_000;
+  public static final long RECENT_MS = Thresholds.RECENT_MS;
 
   /** A message may be on its way for a second or two. */
   private static final long CLOCKS_MS_MAX = 5_000;
-
-  /** Space is low below this share of the disk, but never above {@link #LOW_BYTES_MAX}. */
-  private static final int LOW_PERCENT = 5;
-
-  private static final long LOW_BYTES_MAX = 100L << 30;
 
   private DaemonWarnings() {}
 
@@ -53,7 +49,7 @@ public final class DaemonWarnings {
       if (Math.abs(row.getClockAheadMs()) > CLOCKS_MS_MAX) {
         found.add(clock(name, row.getClockAheadMs()));
       }
-      long lowBytes = Math.min(LOW_BYTES_MAX, row.getCapacityBytes() / 100 * LOW_PERCENT);
+      long lowBytes = Thresholds.lowBytes(row.getCapacityBytes());
       if (!row.getDiskError().isEmpty() && row.getDiskErrorMsAgo() < RECENT_MS) {
         found.add(failing(name, row));
       } else if (lacksInodes(row)) {
@@ -65,7 +61,7 @@ public final class DaemonWarnings {
                     + row.getInodes().getTotal()
                     + " inodes, and only a reserve is left, so its replicas take no new files",
                 NextStep.FULL));
-      } else if (row.getInodes().getFree() < row.getInodes().getTotal() / 100 * LOW_PERCENT) {
+      } else if (Thresholds.areFew(row.getInodes())) {
         found.add(
             new Finding(
                 "the inodes of " + name,

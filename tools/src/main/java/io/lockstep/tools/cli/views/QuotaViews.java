@@ -1,5 +1,6 @@
 package io.lockstep.tools.cli.views;
 
+import io.lockstep.metadata.history.Thresholds;
 import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.wire.message.VolumeRow;
@@ -8,7 +9,6 @@ import java.util.List;
 
 /** Shows how much of its quota a volume uses. Immutable. */
 public final class QuotaViews {
-  private static final double WARNING_SHARE = 0.9;
 
   private QuotaViews() {}
 
@@ -34,7 +34,7 @@ public final class QuotaViews {
   public static List<Finding> findings(VolumeRow row, String cluster) {
     String next = "delete files, or raise it: lockstep volume set " + row.getName() + cluster;
     List<Finding> found = new ArrayList<>();
-    if (isNear(row.getChargedBytes(), row.getOptions().getQuotaBytes())) {
+    if (Thresholds.isNear(row.getChargedBytes(), row.getOptions().getQuotaBytes())) {
       found.add(
           new Finding(
               "the quota of volume " + row.getName(),
@@ -42,7 +42,7 @@ public final class QuotaViews {
               "writes that would exceed it fail with EDQUOT",
               next + " --quota SIZE"));
     }
-    if (isNear(row.getChargedFiles(), row.getOptions().getFilesMax())) {
+    if (Thresholds.isNear(row.getChargedFiles(), row.getOptions().getFilesMax())) {
       found.add(
           new Finding(
               "the file quota of volume " + row.getName(),
@@ -51,9 +51,5 @@ public final class QuotaViews {
               next + " --max-files N"));
     }
     return found;
-  }
-
-  private static boolean isNear(long used, long limit) {
-    return limit != 0 && used >= WARNING_SHARE * limit;
   }
 }

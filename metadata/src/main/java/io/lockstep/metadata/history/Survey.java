@@ -1,0 +1,40 @@
+package io.lockstep.metadata.history;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.SetConfig;
+import io.lockstep.metadata.namespace.Usage;
+import io.lockstep.wire.message.DaemonRow;
+import io.lockstep.wire.message.MasterRow;
+import io.lockstep.wire.message.VolumeRecord;
+import java.util.List;
+import java.util.Set;
+
+/**
+ * What the leader sees at one moment. Immutable.
+ *
+ * @param heardAll it has led long enough to have heard each process that runs
+ * @param draining the ids of the daemons that give up their replicas
+ * @param volumes those in use
+ */
+public record Survey(
+    boolean heardAll,
+    Group group,
+    List<DaemonRow> daemons,
+    Set<ByteString> draining,
+    List<Volume> volumes) {
+  /**
+   * The masters. Immutable.
+   *
+   * @param leadership differs each time that a master begins to lead
+   * @param answering the names of the others that have answered the leader's last call
+   */
+  public record Group(
+      String leader, long leadership, List<MasterRow> masters, Set<String> answering) {}
+
+  /** Immutable. */
+  public record Volume(VolumeRecord record, Usage charged, List<SetConfig> sets) {
+    boolean isComplete() {
+      return sets.stream().allMatch(set -> set.readers().size() >= record.getReplicas());
+    }
+  }
+}

@@ -1,0 +1,77 @@
+package io.lockstep.metadata.history;
+
+import static io.lockstep.metadata.catalogue.EventTable.notice;
+import static io.lockstep.metadata.catalogue.EventTable.warning;
+
+import io.lockstep.core.ByteCounts;
+import io.lockstep.metadata.catalogue.BackupOperations;
+import io.lockstep.wire.message.BackupRow;
+import io.lockstep.wire.message.VolumeOptions;
+import java.util.UUID;
+import java.util.function.LongFunction;
+
+/** What the history says about the quotas and backups of a volume. Confined to its caller. */
+record VolumeTopics(Survey.Volume volume, Chronicle.Round round) {
+  void describe() {
+    VolumeOptions limits = volume.record().getOptions();
+    describeQuota(
+        "space",
+        volume.charged().bytes(),
+        limits.getQuotaBytes(),
+        Thresholds.ROOM_BYTES_MIN,
+        ByteCounts::text);
+    describeQuota("file", volume.charged().files(), limits.getFilesMax(), 1, Long::toString);
+    volume.record().getBackupsList().forEach(this::describeBackup);
+  }
+
+  private String key(String topic) {
+    return "volume/" + volume.record().getVolume() + "/" + topic;
+  }
+
+  private void describeQuota(
+      String noun, long used, long limit, long roomMin, LongFunction<String> amount) {
+    int severity = !Thresholds.isNear(used, limit) ? 0 : limit - used < roomMin ? 2 : 1;
+    String name = volume.record().getName();
+    String text =
+        "volume "
+            + name
+            + " uses "
+            + amount.apply(used)
+            + " of its "
+            + noun
+            + " quota of "
+            + amount.apply(limit);
+    round.condition(
+        key(noun),
+        severity,
+        warning(severity == 2 ? "quota-full" : "quota-low", name, text),
+        notice("quota-room", name, "volume " + name + " has room in its " + noun + " quota again"));
+  }
+
+  private void describeBackup(BackupRow row) {
+    String name = volume.record().getName();
+    String key = key("backup/" + UUID.nameUUIDFromBytes(row.getTargetBytes().toByteArray()));
+    String backup = "the backup of volume " + name + " to " + row.getTarget();
+    if (row.getSucceededMs() != 0) {
+      round
+          .fact(key, Long.toString(row.getSucceededMs()))
+          .setEvent(notice("backup-done", name, backup + " is complete"));
+    }
+    // Each success is an event, so the failure after it has to be one, too.
+    if (!row.getFailure().isEmpty()) {
+      round
+          .fact(key + "/failed", "after " + row.getSucceededMs())
+          .setEvent(warning("backup-failed", name, backup + " has failed: " + row.getFailure()));
+    }
+    if (row.getDamaged()) {
+      round
+          .fact(key + "/damaged", "yes")
+          .setEvent(warning("backup-damaged", name, backup + " is damaged"));
+    }
+    if (BackupOperations.isOverdue(row, round.wallMs())) {
+      round
+          .fact(key + "/overdue", "yes")
+          .setEvent(warning("backup-overdue", name, backup + " is overdue"));
+    }
+  }
+}

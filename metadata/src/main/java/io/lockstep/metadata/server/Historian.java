@@ -1,0 +1,153 @@
+package io.lockstep.metadata.server;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.SetConfig;
+import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.EventTable;
+import io.lockstep.metadata.history.Chronicle;
+import io.lockstep.metadata.history.ClusterTopics;
+import io.lockstep.metadata.history.Survey;
+import io.lockstep.metadata.kv.KvReader;
+import io.lockstep.metadata.namespace.Usage;
+import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.metadata.server.sets.Daemons;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.DaemonRecord;
+import io.lockstep.wire.message.ListEvents;
+import io.lockstep.wire.message.ListEventsReply;
+import io.lockstep.wire.message.ListMasters;
+import io.lockstep.wire.message.ListMastersReply;
+import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.RecordEvents;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.TopicRecord;
+import io.lockstep.wire.message.VolumeRecord;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+
+/**
+ * Surveys the cluster about once a second during one lead, and logs what the {@link Chronicle}
+ * makes of that. Confined to the master agent.
+ */
+final class Historian {
+  private static final long PAUSE_NS = TimeUnit.SECONDS.toNanos(1);
+
+  /** A round reads all sets, so a large cluster gets fewer rounds. */
+  private static final long PAUSE_PER_SET_NS = TimeUnit.MILLISECONDS.toNanos(1);
+
+  /** So long after its start, a leader has heard every process that runs. */
+  private static final long SILENCE_NS = TimeUnit.SECONDS.toNanos(10);
+
+  private static final long ASK_NS = TimeUnit.SECONDS.toNanos(3);
+  private static final Request LIST =
+      Request.newBuilder().setListMasters(ListMasters.getDefaultInstance()).build();
+
+  private final MasterContext context;
+  private final LastingParts lasting;
+  private final Daemons daemons;
+  private final Chronicle chronicle = new Chronicle();
+  private final Set<String> asked = new HashSet<>();
+  private final Set<String> answering = new HashSet<>();
+  private final long beganNs;
+  private final long beganIndex;
+
+  Historian(MasterContext context, LastingParts lasting, Daemons daemons) {
+    this.context = context;
+    this.lasting = lasting;
+    this.daemons = daemons;
+    this.beganNs = context.nowNs();
+    this.beganIndex = context.appliedIndex();
+  }
+
+  static Reply list(MasterContext context, ListEvents wanted) {
+    if (context.level() < FeatureLevel.THIRD) {
+      return Replies.failure(ErrorCode.NOT_SUPPORTED, "the history needs feature level 3");
+    }
+    ListEventsReply page = context.read(state -> EventTable.list(state, wanted, wallMs(context)));
+    return page == null
+        ? Replies.failure(ErrorCode.CLOSING, "the master is closed")
+        : Reply.newBuilder().setListEvents(page).build();
+  }
+
+  private static long wallMs(MasterContext context) {
+    return TimeUnit.NANOSECONDS.toMillis(context.wallTimeNs());
+  }
+
+  /** Runs a round, and the next one after its notes are in the log. */
+  void run() {
+    Survey survey = context.level() < FeatureLevel.THIRD ? null : context.read(this::survey);
+    Map<String, TopicRecord> topics = context.read(EventTable::topics);
+    if (survey == null || topics == null) {
+      context.after(PAUSE_NS, this::run);
+      return;
+    }
+    lasting.log().otherMasters().forEach(this::maybeAsk);
+    RecordEvents events =
+        ClusterTopics.describe(survey, chronicle.begin(topics, context.nowNs(), wallMs(context)));
+    long sets = survey.volumes().stream().mapToLong(volume -> volume.sets().size()).sum();
+    Runnable next = () -> context.after(PAUSE_NS + sets * PAUSE_PER_SET_NS, this::run);
+    if (events.equals(RecordEvents.getDefaultInstance())) {
+      next.run();
+    } else {
+      context.log(LogOperation.newBuilder().setRecordEvents(events), reply -> next.run());
+    }
+  }
+
+  private Survey survey(KvReader state) {
+    Catalogue catalogue = new Catalogue(state);
+    Map<Long, SetConfig> sets = new HashMap<>();
+    catalogue.sets().forEach(set -> sets.put(set.getConfig().getSet(), Catalogue.config(set)));
+    List<Survey.Volume> volumes = new ArrayList<>();
+    for (VolumeRecord volume : catalogue.volumes()) {
+      if (volume.getState() == VolumeRecord.State.LIVE) {
+        Usage charged = lasting.namespace().charged(state, volume.getVolume());
+        volumes.add(
+            new Survey.Volume(
+                volume, charged, volume.getSetsList().stream().map(sets::get).toList()));
+      }
+    }
+    ListMastersReply group = lasting.log().group();
+    return new Survey(
+        context.nowNs() - beganNs >= SILENCE_NS,
+        new Survey.Group(
+            group.getSelf(), beganIndex, group.getMastersList(), Set.copyOf(answering)),
+        daemons.rows(context.nowNs()),
+        catalogue.daemons().stream()
+            .filter(DaemonRecord::hasRetirement)
+            .map(DaemonRecord::getDaemon)
+            .collect(Collectors.toSet()),
+        volumes);
+  }
+
+  private void maybeAsk(String master, String address) {
+    if (!address.isEmpty() && asked.add(master)) {
+      lasting
+          .peers()
+          .peer(address)
+          .call(
+              LIST,
+              ASK_NS,
+              (reply, payload) -> {
+                payload.release();
+                context.enter(() -> onAnswer(master, reply));
+              });
+    }
+  }
+
+  private void onAnswer(String master, Reply reply) {
+    asked.remove(master);
+    if (reply.getListMasters().getSelf().equals(master)) {
+      answering.add(master);
+    } else {
+      answering.remove(master);
+    }
+  }
+}
