@@ -40,6 +40,8 @@ record Recipe(
     SETS,
     MOVES,
     UPGRADE,
+    QUOTAS,
+    CLONES,
     SCRUBS
   }
 
@@ -71,6 +73,8 @@ record Recipe(
     EnumSet<Feature> features = some(random, EnumSet.range(Feature.SNAPSHOTS, Feature.SCRUBS), 7);
     if (features.contains(Feature.MOVES)) {
       features.add(Feature.SETS);
+      // A clone would keep the number of replicas that its origin had for a moment.
+      features.remove(Feature.CLONES);
     }
     // The other works count on each change of a directory as soon as its call returns.
     if (work == Work.TREES || (work == Work.BURSTS && random.nextBoolean())) {
@@ -123,6 +127,8 @@ record Recipe(
         case SETS -> variants.withTinySets();
         case MOVES -> variants.withMoves(PlacementRules.PRODUCTION);
         case UPGRADE -> simulation.with(Operator.Chore.UPGRADE);
+        case QUOTAS -> simulation.with(Operator.Chore.QUOTA);
+        case CLONES -> simulation.with(Operator.Chore.CLONE);
         case SCRUBS -> simulation.with(Operator.Chore.SCRUB);
       }
     }
