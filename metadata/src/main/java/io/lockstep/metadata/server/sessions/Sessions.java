@@ -11,7 +11,6 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,7 +49,7 @@ public final class Sessions {
 
   private final long lifeNs;
   private final long stallNs;
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private final Map<Long, Session> sessions = new HashMap<>();
@@ -59,7 +58,7 @@ public final class Sessions {
   private long lastCheckNs;
 
   @GuardedBy("lock")
-  private final CurrentSets currentSets = new CurrentSets();
+  private CurrentSets currentSets = new CurrentSets();
 
   public Sessions(long lifeNs, long stallNs) {
     this.lifeNs = lifeNs;
@@ -68,12 +67,10 @@ public final class Sessions {
 
   /** Called when this master begins to lead. */
   public void begin(long nowNs) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       sessions.clear();
+      currentSets = new CurrentSets();
       lastCheckNs = nowNs;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -83,45 +80,35 @@ public final class Sessions {
    * @param set the first replica set of its volume
    */
   public void add(SessionRecord record, long set, long nowNs) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       sessions.computeIfAbsent(record.getSession(), id -> new Session(record, set, nowNs))
               .renewedNs =
           nowNs;
-    } finally {
-      lock.unlock();
     }
   }
 
   public void remove(long id) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       sessions.remove(id);
       currentSets.remove(id);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Refuses all further renewals. Returns false if the session is gone, or dismissed already. */
   public boolean tryDismiss(long id) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.get(id);
       if (session == null || session.dismissed) {
         return false;
       }
       session.dismissed = true;
       return true;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Returns false if the session is not open, or is about to end. */
   public boolean renew(long id, PeerIdentity peer, long nowNs) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.get(id);
       if (session == null || session.dismissed || session.ending) {
         return false;
@@ -130,55 +117,40 @@ public final class Sessions {
       session.pusher = peer.pusher();
       session.machine = peer.address().replaceFirst(":[0-9]+$", "");
       return true;
-    } finally {
-      lock.unlock();
     }
   }
 
   public boolean contains(long id) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return sessions.containsKey(id);
-    } finally {
-      lock.unlock();
     }
   }
 
   Collection<Long> ids() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return List.copyOf(sessions.keySet());
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The volume of a session; 0 if it is not open. */
   public long volume(long id) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.get(id);
       return session == null ? 0 : session.volume;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The machine of a session, by its address; empty if it is not known. */
   public String machine(long id) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.get(id);
       return session == null ? "" : session.machine;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Whether other machines have the volume of this session mounted, too. */
   public boolean isShared(long id) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.get(id);
       return session != null
           && sessions.values().stream()
@@ -187,30 +159,22 @@ public final class Sessions {
                       other.volume == session.volume
                           && !other.machine.isEmpty()
                           && !other.machine.equals(session.machine));
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The name in the certificate that opened a session; null if the session is not open. */
   public @Nullable String client(long id) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.get(id);
       return session == null ? null : session.client;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The first replica set of a session's volume; 0 if the session is not open. */
   public long firstSet(long id) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.get(id);
       return session == null ? 0 : session.set;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -219,39 +183,29 @@ public final class Sessions {
    * the file with ENOSPC.
    */
   public long setForCreate(long id) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.get(id);
       return session == null ? 0 : currentSets.choose(id, session.volume).orElse(session.set);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** By volume, the sets that take new files from now on. */
   public void onOffers(Map<Long, List<SetConfig>> offers, long nowNs) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       currentSets.onOffers(offers, nowNs);
-    } finally {
-      lock.unlock();
     }
   }
 
   public long renewedNs(long id, long otherwise) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.get(id);
       return session == null ? otherwise : session.renewedNs;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Returns sessions whose life is over, each only once unless {@link #retry} is called. */
   public List<Long> expired(long nowNs) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       if (nowNs - lastCheckNs > stallNs) {
         sessions.values().forEach(session -> session.renewedNs = nowNs);
       }
@@ -265,33 +219,25 @@ public final class Sessions {
             }
           });
       return expired;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Has {@link #expired} return a session again, because its end did not reach the log. */
   public void retry(long id) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.get(id);
       if (session != null) {
         session.ending = false;
       }
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Pushes a message to one session, if it is open. */
   void pushTo(long id, Push push) {
     PeerIdentity.Pusher pusher;
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.get(id);
       pusher = session == null ? lost -> false : session.pusher;
-    } finally {
-      lock.unlock();
     }
     pusher.push(push);
   }
@@ -299,13 +245,10 @@ public final class Sessions {
   /** Pushes a message to every session of a volume. */
   public void push(long volume, Push push) {
     List<PeerIdentity.Pusher> pushers = new ArrayList<>();
-    lock.lock();
-    try {
+    synchronized (lock) {
       sessions.values().stream()
           .filter(session -> session.volume == volume)
           .forEach(session -> pushers.add(session.pusher));
-    } finally {
-      lock.unlock();
     }
     pushers.forEach(pusher -> pusher.push(push));
   }
