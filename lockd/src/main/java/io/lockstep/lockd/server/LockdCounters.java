@@ -11,11 +11,6 @@ final class LockdCounters {
     counts.merge(name, 1L, Long::sum);
   }
 
-  /** Keeps the largest value. */
-  void max(String name, long value) {
-    counts.merge(name, value, Math::max);
-  }
-
   Map<String, Long> all() {
     return counts;
   }

@@ -1,6 +1,7 @@
 package io.lockstep.metadata.server;
 
 import io.lockstep.metadata.raft.MasterGroup;
+import io.lockstep.wire.master.MasterClient;
 import io.lockstep.wire.message.Request.BodyCase;
 import java.util.EnumSet;
 import java.util.Set;
@@ -26,19 +27,7 @@ final class MasterRequests {
           BodyCase.LOCATE_OBJECTS,
           BodyCase.MEASURE_SNAPSHOT);
 
-  static final Set<BodyCase> MUTATIONS =
-      EnumSet.of(
-          BodyCase.CREATE_INODE,
-          BodyCase.REMOVE_ENTRY,
-          BodyCase.RENAME_ENTRY,
-          BodyCase.LINK_INODE,
-          BodyCase.SET_ATTRIBUTES,
-          BodyCase.REFRESH_INODES,
-          BodyCase.SET_XATTR,
-          BodyCase.MARK_READ,
-          BodyCase.REMOVE_XATTR,
-          BodyCase.DELEGATE,
-          BodyCase.APPLY_CHANGES);
+  static final Set<BodyCase> MUTATIONS = EnumSet.copyOf(MasterClient.MUTATIONS);
 
   private static final Set<BodyCase> CONTROL =
       EnumSet.of(

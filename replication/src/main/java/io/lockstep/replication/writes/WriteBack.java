@@ -111,10 +111,6 @@ public final class WriteBack {
     }
   }
 
-  boolean isHeld() {
-    return hold != null;
-  }
-
   boolean isIdle() {
     return hold == null && next == null && pending.isEmpty() && barriers.isEmpty();
   }

@@ -18,10 +18,6 @@ final class SimPath implements Path {
     this.text = text;
   }
 
-  SimFileSystem system() {
-    return system;
-  }
-
   @Override
   public FileSystem getFileSystem() {
     return system;

@@ -24,7 +24,6 @@ import io.lockstep.wire.message.Request.BodyCase;
 import io.lockstep.wire.message.SessionReply;
 import java.time.Duration;
 import java.util.Collection;
-import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -49,8 +48,9 @@ import java.util.function.Supplier;
  * fields are volatile, and its parts guard themselves.
  */
 public final class MasterClient implements Peer, AutoCloseable {
-  private static final Set<BodyCase> MUTATIONS =
-      EnumSet.of(
+  /** The requests that carry a sequence number, and that the log executes once (P11). */
+  public static final Set<BodyCase> MUTATIONS =
+      Set.of(
           BodyCase.CREATE_INODE,
           BodyCase.REMOVE_ENTRY,
           BodyCase.RENAME_ENTRY,
