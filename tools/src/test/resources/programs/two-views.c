@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <linux/aio_abi.h>
 #include <sched.h>
+#include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -82,6 +83,38 @@ static bool read_during_asynchronous_write(void) {
     if (byte_at(plain, 0) != letter) return false;
   }
   return true;
+}
+
+// More writes than the kernel sends at once, so that it holds back reads which have locked their pages.
+static bool read_during_many_writes(void) {
+  enum { WRITES = 600, STRIDE = 4 * PAGE };
+  int plain = open_in(b, O_RDONLY), direct = open_in(a, O_RDWR | O_DIRECT);
+  aio_context_t context = 0;
+  char seen;
+  MUST(syscall(SYS_io_setup, WRITES, &context));
+  MUST(ftruncate(direct, WRITES * STRIDE));
+  posix_fadvise(plain, 0, 0, POSIX_FADV_RANDOM);
+  pid_t readers[4];
+  for (int i = 0; i < 4; i++) {
+    if ((readers[i] = MUST(fork()))) continue;
+    for (alarm(120), srand(i);; usleep(200)) MUST(pread(plain, &seen, 1, rand() % WRITES * STRIDE));
+  }
+  bool right = true;
+  for (char letter = 'a'; letter < 'c'; letter++) {
+    memset(page, letter, PAGE);
+    for (long at = 0; at < WRITES * STRIDE; at += STRIDE) {
+      struct iocb block = {.aio_data = at, .aio_fildes = direct, .aio_lio_opcode = IOCB_CMD_PWRITE,
+                           .aio_buf = (uintptr_t)page, .aio_nbytes = PAGE, .aio_offset = at};
+      MUST(syscall(SYS_io_submit, context, 1L, (struct iocb *[]){&block}));
+    }
+    for (int i = 0; i < WRITES; i++) {
+      struct io_event done;
+      MUST(syscall(SYS_io_getevents, context, 1L, 1L, &done, NULL));
+      right &= done.res == PAGE && pread(plain, &seen, 1, done.data) == 1 && seen == letter;
+    }
+  }
+  for (int i = 0; i < 4; i++) kill(readers[i], SIGKILL), succeeds(readers[i]);
+  return right;
 }
 
 static bool store_and_direct_write(bool store_first) {
@@ -176,6 +209,9 @@ int main(int count, char **words) {
     CHECK(store_before_direct_write);
     CHECK(direct_read_after_store);
     CHECK(seek_after_stores);
+    // It takes seconds, so the shortest run leaves it out.
+    rounds /= 3;
+    if (rounds) CHECK(read_during_many_writes);
   }
   return failed;
 }

@@ -272,11 +272,16 @@ final class FuseOperations {
           maybeMarkRead(node, fileInfo);
           ByteBuffer target = t.memory().data((int) size);
           long handle = FuseRequest.handle(fileInfo);
-          caches.beforeRead(
-              node, handle, new Range(offset, offset + size), !t.memory().readsPages());
-          int count = caches.read(node, handle, offset, target, t.memory().readsAhead(size));
-          t.replied(fuse.fuse_reply_buf(request, t.memory().dataAddress(), count));
-          vfs.operations().onRead(count);
+          Runnable ended =
+              caches.beforeRead(
+                  node, handle, new Range(offset, offset + size), !t.memory().readsPages());
+          try {
+            int count = caches.read(node, handle, offset, target, t.memory().readsAhead(size));
+            t.replied(fuse.fuse_reply_buf(request, t.memory().dataAddress(), count));
+            vfs.operations().onRead(count);
+          } finally {
+            ended.run();
+          }
         });
   }
 

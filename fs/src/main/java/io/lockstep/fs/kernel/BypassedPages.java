@@ -10,12 +10,12 @@ import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.pages.KernelCache;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 
 /**
  * Keeps the kernel's pages in step with the reads and writes that bypass them: those under O_DIRECT
@@ -35,21 +35,18 @@ import org.slf4j.LoggerFactory;
  * <p>Guarded by its concurrent collections.
  */
 final class BypassedPages {
-  private static final Logger LOG = LoggerFactory.getLogger(BypassedPages.class);
-
-  /**
-   * The kernel sends 448 asynchronous requests at a time. If all of them waited for drops, it could
-   * not send the read that the drops wait for. So requests beyond this number wait only briefly.
-   */
-  static final int PATIENT_MAX = 384;
-
   private static final long BRIEFLY_NS = TimeUnit.SECONDS.toNanos(1);
+
+  private record Read(long node, Range bytes, long number) {}
 
   private final Vfs vfs;
   private final KernelCache kernel;
   private final PagedFiles paged;
-  private final AtomicInteger waiting = new AtomicInteger();
-  private final AtomicLong late = new AtomicLong();
+
+  /** The unanswered reads through the pages. */
+  private final Set<Read> reads = ConcurrentHashMap.newKeySet();
+
+  private final AtomicLong readCount = new AtomicLong();
 
   /** The unanswered direct writes that make their file longer, each with the end before it. */
   private final Map<Write, Long> extending = new ConcurrentHashMap<>();
@@ -61,12 +58,15 @@ final class BypassedPages {
         new PagedFiles(vfs.files()::newestHandle, node -> vfs.files().mayBeOpen(nodes.inode(node)));
   }
 
-  void beforeRead(long node, long handle, Range bytes, boolean direct) throws Outcome {
+  Runnable beforeRead(long node, long handle, Range bytes, boolean direct) throws Outcome {
     if (direct) {
       maybeWriteBack(node, handle, bytes);
-    } else {
-      paged.onUse(node);
+      return () -> {};
     }
+    paged.onUse(node);
+    Read read = new Read(node, bytes, readCount.incrementAndGet());
+    reads.add(read);
+    return () -> reads.remove(read);
   }
 
   /** Runs the store of any write, and returns its result. {@link #onEnded} must follow. */
@@ -84,26 +84,38 @@ final class BypassedPages {
     if (write.append() || bytes.end() > size) {
       extending.put(write, Math.min(size, bytes.offset()));
     }
-    long offset = bytes.offset();
+    long offset;
     try {
       offset = store.run();
-      return offset;
-    } finally {
-      // Also after a failure, because a part may have been written.
-      Range tail = from(Math.min(offset, bytes.offset()));
-      if (mayHavePages(write) && !tryDrop(write.node(), write.append() ? tail : bytes)) {
-        // The write must not fail now: a program would repeat its append.
-        onLate(write.node());
-      }
+    } catch (Outcome e) {
+      // A part may have been written, and that of an append at any offset.
+      tryDropWritten(write, write.append() ? from(bytes.offset()) : bytes);
+      throw e;
     }
+    long end = Math.max(offset, bytes.offset()) + bytes.length();
+    if (!tryDropWritten(write, new Range(Math.min(offset, bytes.offset()), end))) {
+      throw new Outcome(ErrorCode.TIMED_OUT, "the kernel does not drop the overwritten pages");
+    }
+    return offset;
   }
 
-  /** Logs the first case, the second, the fourth and so on. */
-  private void onLate(long node) {
-    long count = late.incrementAndGet();
-    if (Long.bitCount(count) == 1) {
-      LOG.warn("the kernel still keeps overwritten pages of node {} ({} so far)", node, count);
+  private boolean tryDropWritten(Write write, Range bytes) throws Outcome {
+    if (!mayHavePages(write) || !kernel.rules().dropsBypassedPages()) {
+      return true;
     }
+    long newest = readCount.get();
+    Predicate<Read> earlier =
+        read -> read.number <= newest && read.node == write.node() && read.bytes.overlaps(bytes);
+    // Stores to the last page may go on beside an append. Beside an overwrite, they are a race.
+    long inode = vfs.files().inode(write.handle());
+    BooleanSupplier mayBeDirty = () -> write.append() && vfs.files().isOpenToReadAndWrite(inode);
+    return tryDrop(
+        write.node(),
+        bytes,
+        () ->
+            kernel
+                .rules()
+                .sparesLockedPages(reads.stream().anyMatch(earlier), mayBeDirty.getAsBoolean()));
   }
 
   void onEnded(Write write) {
@@ -119,7 +131,7 @@ final class BypassedPages {
    * @return whether pages were dropped; the kernel then ignores the size in the answer
    */
   boolean maybeDropOldEnd(long node) {
-    if (extending.isEmpty()) {
+    if (extending.isEmpty() || !kernel.rules().dropsOldEnd()) {
       return false;
     }
     OptionalLong oldEnd =
@@ -127,7 +139,11 @@ final class BypassedPages {
             .filter(write -> write.getKey().node() == node && mayHavePages(write.getKey()))
             .mapToLong(Map.Entry::getValue)
             .min();
-    return oldEnd.isPresent() && tryDrop(node, from(oldEnd.getAsLong()));
+    if (oldEnd.isEmpty()) {
+      return false;
+    }
+    OperationLog.phase("pages");
+    return kernel.tryDrop(node, from(oldEnd.getAsLong()), leftNs());
   }
 
   private static Range from(long offset) {
@@ -138,14 +154,19 @@ final class BypassedPages {
     return paged.isUsedSinceOpenOf(write.node(), write.handle());
   }
 
+  /** Whether mappings may have stores that the kernel has not sent before a direct request. */
+  private boolean mayHaveStores(long node, long handle) throws Outcome {
+    return !kernel.writesBackBeforeBypass()
+        && paged.isUsedSinceOpenOf(node, handle)
+        && vfs.files().isOpenToReadAndWritePages(vfs.files().inode(handle));
+  }
+
   private void maybeWriteBack(long node, long handle, Range bytes) throws Outcome {
-    if (kernel.writesBackBeforeBypass()
-        || !paged.isUsedSinceOpenOf(node, handle)
-        || !vfs.files().isOpenToReadAndWritePages(vfs.files().inode(handle))) {
+    if (!mayHaveStores(node, handle)) {
       return;
     }
     // The kernel has waited for the write-backs before this request, but may have begun new ones.
-    if (!tryDrop(node, bytes)
+    if (!tryDrop(node, bytes, () -> false)
         || kernel.awaitWriteBack(node, leftNs()) == KernelCache.WriteBack.LATE) {
       throw lateWriteBack();
     }
@@ -155,14 +176,9 @@ final class BypassedPages {
     return new Outcome(ErrorCode.TIMED_OUT, "the kernel does not write back the file's pages");
   }
 
-  private boolean tryDrop(long node, Range bytes) {
+  private boolean tryDrop(long node, Range bytes, BooleanSupplier maySpare) {
     OperationLog.phase("pages");
-    boolean patient = waiting.incrementAndGet() <= PATIENT_MAX;
-    try {
-      return kernel.tryDrop(node, bytes, patient ? leftNs() : BRIEFLY_NS);
-    } finally {
-      waiting.decrementAndGet();
-    }
+    return kernel.tryDropOrSpare(node, bytes, maySpare, leftNs());
   }
 
   private long leftNs() {

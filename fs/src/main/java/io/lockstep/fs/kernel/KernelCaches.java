@@ -382,9 +382,10 @@ public final class KernelCaches {
    * To be called before each {@link #read}.
    *
    * @param direct whether the read bypasses the kernel's pages
+   * @return to be run when the read is answered, or has failed
    */
-  public void beforeRead(long node, long handle, Range bytes, boolean direct) throws Outcome {
-    bypassed.beforeRead(node, handle, bytes, direct);
+  public Runnable beforeRead(long node, long handle, Range bytes, boolean direct) throws Outcome {
+    return bypassed.beforeRead(node, handle, bytes, direct);
   }
 
   /**

@@ -8,11 +8,14 @@ import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.MemoryVfs;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.replication.pages.CoherenceRules;
 import io.lockstep.replication.pages.KernelCache;
 import io.lockstep.replication.pages.KernelCache.WriteBack;
 import io.lockstep.wire.message.Caller;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
@@ -30,8 +33,8 @@ final class OldKernel implements KernelCache.Invalidation, AutoCloseable {
 
   private final MemoryVfs memory = new MemoryVfs();
   private final Vfs vfs = memory.vfs();
-  private final KernelCache notices = new KernelCache(this);
-  final KernelCaches caches = new KernelCaches(vfs, notices, 0, () -> false, any -> true);
+  private final KernelCache notices;
+  final KernelCaches caches;
   final long node;
   final long plain;
 
@@ -44,7 +47,10 @@ final class OldKernel implements KernelCache.Invalidation, AutoCloseable {
   Step atAnswer = () -> {};
   boolean crowded;
   boolean writesBackItself;
-  int drops;
+  boolean awaitsCopies = true;
+
+  /** The ranges whose drops have ended. */
+  final Queue<Range> drops = new ConcurrentLinkedQueue<>();
 
   private byte @Nullable [] page;
   private byte @Nullable [] copy;
@@ -55,7 +61,9 @@ final class OldKernel implements KernelCache.Invalidation, AutoCloseable {
     void run() throws Outcome;
   }
 
-  OldKernel() throws Outcome {
+  OldKernel(CoherenceRules rules) throws Outcome {
+    notices = new KernelCache(this, Thread::start, rules);
+    caches = new KernelCaches(vfs, notices, 0, () -> false, any -> true);
     notices.start();
     KernelCaches.NewFile file =
         caches.create(ROOT, Nodes.ROOT, ByteString.copyFromUtf8("f"), 0644, OpenMode.READ_WRITE);
@@ -85,8 +93,9 @@ final class OldKernel implements KernelCache.Invalidation, AutoCloseable {
 
   private byte[] ask(long handle, boolean direct) throws Outcome {
     ByteBuffer target = ByteBuffer.allocate(PAGE);
-    caches.beforeRead(node, handle, new Range(0, PAGE), direct);
+    Runnable ended = caches.beforeRead(node, handle, new Range(0, PAGE), direct);
     caches.read(node, handle, 0, target, false);
+    ended.run();
     return target.array();
   }
 
@@ -152,7 +161,6 @@ final class OldKernel implements KernelCache.Invalidation, AutoCloseable {
 
   @Override
   public void pages(long node, Range pages) {
-    drops++;
     if (pages.offset() < PAGE) {
       pageLock.acquireUninterruptibly();
       if (dirty) {
@@ -161,6 +169,12 @@ final class OldKernel implements KernelCache.Invalidation, AutoCloseable {
       page = null;
       pageLock.release();
     }
+    drops.add(pages);
+  }
+
+  @Override
+  public boolean isAsleep(Thread caller) {
+    return caller.getState() == Thread.State.WAITING;
   }
 
   @Override
@@ -178,12 +192,15 @@ final class OldKernel implements KernelCache.Invalidation, AutoCloseable {
     if (crowded) {
       return WriteBack.UNSURE;
     }
-    deliverCopy();
+    if (awaitsCopies) {
+      deliverCopy();
+    }
     return WriteBack.DONE;
   }
 
   @Override
   public void close() {
+    pageLock.release();
     notices.stop();
     memory.close();
   }

@@ -1,11 +1,16 @@
 package io.lockstep.fs.kernel;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import io.lockstep.fs.vfs.Files;
-import java.util.concurrent.Semaphore;
+import io.lockstep.replication.pages.CoherenceRules;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -20,7 +25,11 @@ class OldKernelTest {
 
   @BeforeEach
   void open() throws Outcome {
-    kernel = new OldKernel();
+    openWith(CoherenceRules.PRODUCTION);
+  }
+
+  private void openWith(CoherenceRules rules) throws Outcome {
+    kernel = new OldKernel(rules);
     direct = kernel.open(OldKernel.DIRECT);
     appending = kernel.open(OldKernel.APPEND);
   }
@@ -110,24 +119,114 @@ class OldKernelTest {
     cache("old");
     kernel.write(kernel.open(OldKernel.APPEND), Files.APPEND, "er");
     kernel.write(kernel.open(OldKernel.DIRECT), 0, "new");
-    assertThat(kernel.drops).isZero();
+    assertThat(kernel.drops).isEmpty();
   }
 
-  /** The kernel has locked the page for a read, which it sends only after an answer. */
+  /** The kernel has locked the first page for a read, which it sends only after an answer. */
+  private CompletableFuture<Void> writeBesideLockedPage(long handle, long offset) throws Exception {
+    kernel.pageLock.acquire();
+    String text = "n".repeat(OldKernel.PAGE + 1);
+    return CompletableFuture.runAsync(
+        () -> OldKernel.run(() -> kernel.write(handle, offset, text)),
+        run -> new Thread(run).start());
+  }
+
   @Test
-  void writesDoNotAllWaitForAReadThatIsQueuedBehindThem() throws Exception {
+  void writeDropsItsOtherPagesAndDoesNotWaitForAReadBehindIt() throws Exception {
     kernel.writesBackItself = true;
     cache("old");
-    Semaphore answers = new Semaphore(0);
-    kernel.atAnswer = answers::release;
-    kernel.pageLock.acquire();
-    for (int i = 0; i <= BypassedPages.PATIENT_MAX; i++) {
-      new Thread(() -> OldKernel.run(() -> kernel.write(direct, 0, "new"))).start();
-    }
-    answers.acquire();
-    assertThat(answers.availablePermits()).isZero();
+    kernel.atAnswer =
+        () -> assertThat(kernel.drops).contains(new Range(OldKernel.PAGE, 2 * OldKernel.PAGE));
+    writeBesideLockedPage(direct, 0).get();
+  }
+
+  @Test
+  void writeWaitsForAReadThatMayBringOldBytes() throws Exception {
+    waitsForEarlierRead(600);
+  }
+
+  private void waitsForEarlierRead(long watchedMs) throws Exception {
+    kernel.writesBackItself = true;
+    Runnable ended =
+        kernel.caches.beforeRead(kernel.node, kernel.plain, new Range(0, OldKernel.PAGE), false);
+    CompletableFuture<Void> write = writeBesideLockedPage(direct, 0);
+    assertWaits(write, watchedMs);
+    ended.run();
+    write.get();
+  }
+
+  @Test
+  void appendWaitsForAPageThatIsBeingWrittenBack() throws Exception {
+    waitsForWriteBack(600);
+  }
+
+  private void waitsForWriteBack(long watchedMs) throws Exception {
+    cache("old");
+    kernel.storeThroughMapping(0, 'O');
+    CompletableFuture<Void> write = writeBesideLockedPage(appending, Files.APPEND);
+    assertWaits(write, watchedMs);
     kernel.pageLock.release();
-    assertThat(answers.tryAcquire(BypassedPages.PATIENT_MAX, 1, TimeUnit.MINUTES)).isTrue();
-    assertThat(kernel.drops).as("all but the first share a drop").isEqualTo(2);
+    write.get();
+  }
+
+  private static void assertWaits(CompletableFuture<Void> write, long watchedMs) {
+    assertThatThrownBy(() -> write.get(watchedMs, TimeUnit.MILLISECONDS))
+        .isInstanceOf(TimeoutException.class);
+  }
+
+  private void assertCaught(CoherenceRules mutant, ThrowingCallable test) throws Outcome {
+    close();
+    openWith(mutant);
+    assertThatThrownBy(test).isInstanceOf(AssertionError.class);
+  }
+
+  @Test
+  void keepingBypassedPagesIsCaught() throws Outcome {
+    CoherenceRules mutant =
+        new CoherenceRules() {
+          @Override
+          public boolean dropsBypassedPages() {
+            return false;
+          }
+        };
+    assertCaught(mutant, this::appendCanBeReadWhenItIsAnswered);
+    assertCaught(mutant, () -> laterStoreDoesNotUndoADirectWrite(true));
+  }
+
+  @Test
+  void keepingTheOldEndIsCaught() throws Outcome {
+    CoherenceRules mutant =
+        new CoherenceRules() {
+          @Override
+          public boolean dropsOldEnd() {
+            return false;
+          }
+        };
+    assertCaught(mutant, this::sizeOfAnUnansweredAppendShowsNoZeros);
+  }
+
+  @Test
+  void sparingEveryLockedPageIsCaught() throws Outcome {
+    CoherenceRules mutant =
+        new CoherenceRules() {
+          @Override
+          public boolean sparesLockedPages(boolean earlierRead, boolean mayBeDirty) {
+            return true;
+          }
+        };
+    assertCaught(mutant, () -> waitsForEarlierRead(20_000));
+    assertCaught(mutant, () -> waitsForWriteBack(20_000));
+  }
+
+  @Test
+  void leavingTheWriteBackToAnOldKernelIsCaught() {
+    kernel.writesBackItself = true;
+    assertThatThrownBy(this::directReadSeesAStore).isInstanceOf(AssertionError.class);
+  }
+
+  @Test
+  void overtakingAWriteBackIsCaught() {
+    kernel.awaitsCopies = false;
+    assertThatThrownBy(() -> storeThatIsOnItsWayIsData(false)).isInstanceOf(Outcome.class);
   }
 }

@@ -125,6 +125,26 @@ public class CoherenceRules {
     return true;
   }
 
+  /** Whether the pages of a write that has bypassed them are dropped before its answer. */
+  public boolean dropsBypassedPages() {
+    return true;
+  }
+
+  /** Whether the last page is dropped before the kernel learns the size of an unanswered write. */
+  public boolean dropsOldEnd() {
+    return true;
+  }
+
+  /**
+   * Whether such a write may be answered while some of its pages stay locked.
+   *
+   * @param earlierRead a read of them that may bring the old bytes is unanswered
+   * @param mayBeDirty the lock may be that of a write-back, during which a page can be read
+   */
+  public boolean sparesLockedPages(boolean earlierRead, boolean mayBeDirty) {
+    return !earlierRead && !mayBeDirty;
+  }
+
   /** Whether the next open empties the kernel's pages after a drop was due (P20). */
   public boolean distrustsPagesAfterDrop() {
     return true;

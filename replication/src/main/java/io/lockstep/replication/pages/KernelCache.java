@@ -10,6 +10,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -59,6 +60,11 @@ public final class KernelCache {
     default WriteBack awaitWriteBack(long node, long timeoutNs) {
       return WriteBack.DONE;
     }
+
+    /** Whether this thread waits for a locked page, in a call of {@link #pages}. */
+    default boolean isAsleep(Thread caller) {
+      return caller instanceof PageProbe probe && probe.isAsleep();
+    }
   }
 
   /** How a wait for write-backs has ended. */
@@ -83,6 +89,8 @@ public final class KernelCache {
   private final AtomicLong skipped = new AtomicLong();
   private final SharedDrops shared = new SharedDrops(this::offer);
 
+  private final StalledDrops stalled;
+  private final CoherenceRules rules;
   private volatile boolean stopped;
 
   /**
@@ -98,6 +106,15 @@ public final class KernelCache {
    * @param starter starts the threads of probes; tests have none
    */
   public KernelCache(Invalidation kernel, Consumer<Thread> starter) {
+    this(kernel, starter, CoherenceRules.PRODUCTION);
+  }
+
+  /** The same, with the rules of a test. */
+  public KernelCache(Invalidation kernel, Consumer<Thread> starter, CoherenceRules rules) {
+    // These calls must not use up the threads that a recall needs.
+    Semaphore free = new Semaphore(StalledDrops.CALLS_MAX);
+    this.stalled = new StalledDrops(kernel, call -> tryProbe(free, call));
+    this.rules = rules;
     this.kernel = kernel;
     this.starter = starter;
     for (int i = 1; i <= THREADS; i++) {
@@ -127,6 +144,26 @@ public final class KernelCache {
   /** The same for the pages of these bytes. False if it is not done in time; it is done later. */
   public boolean tryDrop(long node, Range bytes, long timeoutNs) {
     return bytes.isEmpty() || isOpenedInTime(shared.add(node, bytes), timeoutNs);
+  }
+
+  /**
+   * The same for a request that the kernel may have sent asynchronously, so that reads can be
+   * queued behind it.
+   *
+   * @param maySpare whether a page that stays locked from now on needs no drop
+   */
+  public boolean tryDropOrSpare(long node, Range bytes, BooleanSupplier maySpare, long timeoutNs) {
+    try {
+      return bytes.isEmpty()
+          || stalled.await(shared.add(node, bytes), node, bytes, maySpare, timeoutNs);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return false;
+    }
+  }
+
+  public CoherenceRules rules() {
+    return rules;
   }
 
   /** See {@link Invalidation#writesBackBeforeBypass}. */
@@ -197,7 +234,7 @@ public final class KernelCache {
    * Raises the size that the kernel knows to {@code atLeast}; false if no thread was free for it.
    */
   public boolean raiseSize(long node, long atLeast) {
-    PageProbe probe = tryProbe(() -> kernel.size(node, atLeast));
+    PageProbe probe = tryProbe(probesFree, () -> kernel.size(node, atLeast));
     if (probe == null) {
       return false;
     }
@@ -220,8 +257,8 @@ public final class KernelCache {
    * Starts the call on a new thread; null if there are too many such threads, or none can be
    * started. Calls nothing if the mount is gone.
    */
-  private @Nullable PageProbe tryProbe(Runnable call) {
-    if (!probesFree.tryAcquire()) {
+  private @Nullable PageProbe tryProbe(Semaphore free, Runnable call) {
+    if (!free.tryAcquire()) {
       skip("the kernel is not asked for a page: too many such calls");
       return null;
     }
@@ -233,7 +270,7 @@ public final class KernelCache {
                   call.run();
                 }
               } finally {
-                ended(me);
+                ended(free, me);
               }
             });
     probes.add(probe);
@@ -242,15 +279,15 @@ public final class KernelCache {
       return probe;
     } catch (OutOfMemoryError e) {
       // No thread can be made just now; there is memory enough.
-      ended(probe);
+      ended(free, probe);
       skip("the kernel is not asked for a page: " + e.getMessage());
       return null;
     }
   }
 
-  private void ended(PageProbe probe) {
+  private void ended(Semaphore free, PageProbe probe) {
     probes.remove(probe);
-    probesFree.release();
+    free.release();
   }
 
   /** Counts a skipped call, and logs the first, the second, the fourth and so on. */
@@ -291,7 +328,7 @@ public final class KernelCache {
     List<PageProbe> doubtful = new ArrayList<>();
     boolean all = true;
     for (Range pages : drop.plan().doubtful()) {
-      PageProbe probe = tryProbe(() -> kernel.pages(drop.node(), pages));
+      PageProbe probe = tryProbe(probesFree, () -> kernel.pages(drop.node(), pages));
       if (probe == null) {
         all = false;
       } else {

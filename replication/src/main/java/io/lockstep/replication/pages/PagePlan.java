@@ -17,7 +17,7 @@ import java.util.List;
 record PagePlan(List<Range> certain, List<Range> doubtful) {
   static final PagePlan NOTHING = new PagePlan(List.of(), List.of());
 
-  private static final long PAGE_BYTES = 4096;
+  static final long PAGE_BYTES = 4096;
   private static final int RANGES_MAX = 64;
 
   static PagePlan of(WaitingRequests waiting) {

@@ -50,7 +50,7 @@ final class PageProbe extends Thread {
     }
   }
 
-  private boolean isAsleep() {
+  boolean isAsleep() {
     Path file = stat;
     try {
       return file != null && Files.readString(file).contains(ASLEEP);
