@@ -4,10 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
+import io.lockstep.storage.store.OnDisk;
 import io.lockstep.wire.message.AllocateObject;
 import io.lockstep.wire.message.Request;
+import java.nio.file.Path;
 import java.util.Arrays;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Tests what a heal makes of files whose size or holes changed while a member was away. */
 class HealedFilesTest extends StorageCase {
@@ -23,11 +26,15 @@ class HealedFilesTest extends StorageCase {
   }
 
   private static void back(TestCluster cluster) throws Exception {
+    beginHeal(cluster);
+    cluster.awaitHealed();
+  }
+
+  private static void beginHeal(TestCluster cluster) throws Exception {
     cluster.startDaemon(3);
     cluster.become(3, MemberMode.WO);
     cluster.adopt(false, 1, 2, 3);
     cluster.adopt(true, 3);
-    cluster.awaitHealed();
   }
 
   @Test
@@ -70,6 +77,22 @@ class HealedFilesTest extends StorageCase {
       back(cluster);
       assertThat(cluster.stat(3, SHRUNK).getAllocated()).isZero();
       assertThat(cluster.stat(3, GROWN).getAllocated()).isEqualTo(MIB);
+    }
+  }
+
+  @Test
+  void healWaitsForRoomForAReservation(@TempDir(factory = OnDisk.class) Path disk)
+      throws Exception {
+    try (TestCluster cluster = new TestCluster(disk, 3).start()) {
+      away(cluster);
+      reserve(cluster, GROWN, 2);
+      cluster.reserve(Long.MAX_VALUE / 4);
+      beginHeal(cluster);
+      await(() -> cluster.hasNoted("no room for what fallocate has reserved"));
+      away(cluster);
+      cluster.reserve(MIB);
+      back(cluster);
+      assertThat(cluster.stat(3, GROWN).getReservedOnDisk()).isTrue();
     }
   }
 

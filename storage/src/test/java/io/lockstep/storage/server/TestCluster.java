@@ -46,7 +46,9 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -90,6 +92,7 @@ final class TestCluster implements AutoCloseable {
   private final StorageDaemon[] daemons;
   private final AtomicReference<Throwable> failure = new AtomicReference<>();
   private final CompletableFuture<Void>[] registered;
+  private final Set<String> notes = ConcurrentHashMap.newKeySet();
   private final CompletableFuture<Void> healed = new CompletableFuture<>();
   private final Map<Integer, ExecutorService> pools = new HashMap<>();
   private SetConfigMessage config;
@@ -321,11 +324,13 @@ final class TestCluster implements AutoCloseable {
         int member = Integer.parseInt(register.getAddress().substring("daemon:".length()));
         registered[member - 1].complete(null);
       }
-      case DAEMON_HEARTBEAT ->
-          responder.reply(
-              Reply.newBuilder()
-                  .setDaemonHeartbeat(DaemonHeartbeatReply.getDefaultInstance())
-                  .build());
+      case DAEMON_HEARTBEAT -> {
+        request.getDaemonHeartbeat().getReplicasList().forEach(row -> notes.add(row.getNote()));
+        responder.reply(
+            Reply.newBuilder()
+                .setDaemonHeartbeat(DaemonHeartbeatReply.getDefaultInstance())
+                .build());
+      }
       case GET_SET_CONFIGS -> responder.reply(configs());
       case REPORT_HEALED -> {
         if (request.getReportHealed().getEpoch() != config().getEpoch()) {
@@ -347,6 +352,11 @@ final class TestCluster implements AutoCloseable {
   void awaitHealed() throws Exception {
     healed.get(60, TimeUnit.SECONDS);
     checkFailure();
+  }
+
+  /** Whether a heartbeat has told of such a failure. */
+  boolean hasNoted(String text) {
+    return notes.stream().anyMatch(note -> note.contains(text));
   }
 
   /** Waits until a daemon stops itself, and returns why. */

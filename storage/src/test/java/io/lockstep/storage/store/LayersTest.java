@@ -29,10 +29,7 @@ import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.AnnotatedElementContext;
-import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.io.TempDirFactory;
 
 /** Tests shared blocks on a real disk, which has holes and times, and with RocksDB (I12). */
 class LayersTest {
@@ -75,15 +72,6 @@ class LayersTest {
   void close() {
     table.closeAll();
     db.close();
-  }
-
-  /** The usual directory may be in a tmpfs, which does not tell of preallocated blocks. */
-  static final class OnDisk implements TempDirFactory {
-    @Override
-    public Path createTempDirectory(AnnotatedElementContext element, ExtensionContext extension)
-        throws IOException {
-      return Files.createTempDirectory(Path.of("/var/tmp"), "layers");
-    }
   }
 
   private void moveTo(Path other) throws Exception {

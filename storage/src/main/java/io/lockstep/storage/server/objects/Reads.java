@@ -158,7 +158,9 @@ public final class Reads {
         state.setDiskFull(request.getSettling() && agent.space().isFull(agent.nowNs()));
         Regions reserved = object.reservation().regions();
         if (!reserved.isEmpty()) {
-          state.setReservedRegions(ByteString.copyFrom(reserved.encode()));
+          state
+              .setReservedRegions(ByteString.copyFrom(reserved.encode()))
+              .setReservedOnDisk(object.reservation().holds(reserved.ranges()));
         }
         if (agent.marksRegions()) {
           MarkedRegions regions = object.marks().regions();

@@ -92,7 +92,7 @@ final class RepairSteps {
   private final Map<Long, Long> badCopies = new HashMap<>();
 
   /** By inode: what fallocate(2) has reserved at the source, if anything. */
-  private final Map<Long, Regions> reserved = new HashMap<>();
+  private final Map<Long, RepairSync.Reserved> reserved = new HashMap<>();
 
   /**
    * @param seal the token of a settling, or null for a heal
@@ -140,7 +140,8 @@ final class RepairSteps {
     } else if (effect instanceof HealEffect.Copy copy) {
       copy(copy);
     } else if (effect instanceof HealEffect.SyncLocal sync) {
-      Regions regions = Objects.requireNonNullElse(reserved.remove(sync.inode()), Regions.NONE);
+      RepairSync.Reserved regions =
+          Objects.requireNonNullElse(reserved.remove(sync.inode()), RepairSync.Reserved.NONE);
       submit(
           sync.inode(),
           new RepairSync(owner(sync.task()), sync.inode(), regions, done(sync.task())));
@@ -263,7 +264,7 @@ final class RepairSteps {
                 StatObject.newBuilder().setSet(sourceSet).setInode(source.inode(effect.inode()))),
         reply -> {
           ObjectState state = reply.getObjectState();
-          noteReserved(effect.inode(), state.getReservedRegions());
+          noteReserved(effect.inode(), state);
           machine.onStat(
               effect.task(),
               answered(reply, reply.hasObjectState()),
@@ -281,12 +282,13 @@ final class RepairSteps {
   }
 
   /** A copy for a snapshot or a clone reserves nothing. */
-  private void noteReserved(long inode, ByteString encoded) {
+  private void noteReserved(long inode, ObjectState state) {
+    ByteString encoded = state.getReservedRegions();
     Regions regions = encoded.isEmpty() || copiesOther(inode) ? Regions.NONE : regions(encoded);
     if (regions.isEmpty() || regions.next(Limits.FILE_BYTES_MAX) != null) {
       reserved.remove(inode);
     } else {
-      reserved.put(inode, regions);
+      reserved.put(inode, new RepairSync.Reserved(regions, state.getReservedOnDisk()));
     }
   }
 

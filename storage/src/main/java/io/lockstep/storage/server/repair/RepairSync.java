@@ -1,5 +1,6 @@
 package io.lockstep.storage.server.repair;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
@@ -12,19 +13,29 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The step of a repair after the bytes are copied: reserves what fallocate(2) has reserved at the
- * source, and makes the copy durable. If the disk has no room for that, the repair goes on, because
- * a copy without its reservation is better than none. Confined to one disk agent once it is
- * submitted.
+ * source, and makes the copy durable.
+ *
+ * <p>A heal without room for that fails, as it does without room for bytes. So a move never trades
+ * a replica with the space for one without it. Settling goes on, or the file could not be deleted.
+ *
+ * <p>Confined to one disk agent once it is submitted.
  */
 final class RepairSync extends RepairOperation {
   private static final Logger LOG = LoggerFactory.getLogger(RepairSync.class);
 
-  private final Regions reserved;
+  /**
+   * @param onDisk whether the source has the blocks; after a snapshot it has not
+   */
+  record Reserved(Regions regions, boolean onDisk) {
+    static final Reserved NONE = new Reserved(Regions.NONE, false);
+  }
+
+  private final Reserved reserved;
 
   /** The reserved blocks before this offset are preallocated. */
   private long offset;
 
-  RepairSync(Owner owner, long inode, Regions reserved, Listener listener) {
+  RepairSync(Owner owner, long inode, Reserved reserved, Listener listener) {
     super(owner, inode, listener);
     this.reserved = reserved;
   }
@@ -48,7 +59,7 @@ final class RepairSync extends RepairOperation {
     }
     ReservedSpace reservation = object().reservation();
     if (offset == 0) {
-      reservation.adopt(reserved, owner.settling() ? 0 : owner.epoch());
+      reservation.adopt(reserved.regions(), owner.settling() ? 0 : owner.epoch());
     }
     Range next = reservation.regions().next(offset);
     if (next == null) {
@@ -63,6 +74,11 @@ final class RepairSync extends RepairOperation {
             || (needed <= agent.space().availableBytes(agent.nowNs())
                 && agent.space().tryTake(needed, agent.nowNs())
                 && reservation.tryPreallocate(step));
+    if (!held && reserved.onDisk && !owner.settling()) {
+      throw new Outcome(
+          ErrorCode.NO_SPACE,
+          "the disk of this member has no room for what fallocate has reserved");
+    }
     if (!held) {
       LOG.warn("object {}: the disk has no room for what fallocate has reserved", object().key());
     }
