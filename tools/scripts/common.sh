@@ -42,7 +42,7 @@ has_libc_headers() { [[ -e /usr/include/dlfcn.h ]]; }
 any_jdk='openjdk-17-jdk-headless | openjdk-21-jdk-headless | openjdk-25-jdk-headless'
 need_build_tools() { need has_javac "$any_jdk"; need has_mvn maven; }
 need_mount_tools() { need has_libfuse2 libfuse2; need has_fusermount fuse3; }
-need_backup_tools() { need "has restic" restic; need "has setpriv" util-linux; need "has curl" curl; }
+need_backup_tools() { need "has restic" restic; need "has setpriv" util-linux; }
 need_browser() { need "has chromium" chromium; need "has npm" npm; }
 need_test_tools() {
   need_backup_tools; need_browser

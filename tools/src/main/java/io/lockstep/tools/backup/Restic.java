@@ -106,6 +106,7 @@ final class Restic {
   private final Target target;
   private final Consumer<String> notes;
   private final Map<String, String> environment;
+  private final S3Keys.Found keys;
   private final OwnRestics own;
   private final StaleLocks stale;
   private final long stallNs;
@@ -122,7 +123,8 @@ final class Restic {
     this.stallNs = stallNs;
     this.target = target;
     this.notes = notes;
-    this.environment = target.environmentWithKeys();
+    this.keys = target.keys();
+    this.environment = target.environmentWith(keys);
     environment.put("RESTIC_PROGRESS_FPS", "0.2");
     environment.put("TZ", "UTC");
     String text = output("version");
@@ -209,12 +211,13 @@ final class Restic {
         if (target.directory().isPresent()) {
           Files.deleteIfExists(target.directory().get().resolve("locks").resolve(id));
         } else {
-          new S3Delete(target.location(), environment).delete("locks/" + id);
+          new S3Delete(target.location(), target.keys().variables(), new HttpRoute(environment))
+              .delete("locks/" + id, environment.getOrDefault("AWS_DEFAULT_REGION", "us-east-1"));
         }
       } catch (IOException e) {
         throw UserError.failed(
             "cannot remove the stale lock %s/locks/%s (%s): delete that file",
-            target.location(), id, target.withoutKeys(IoReason.withFile(e)));
+            target.location(), id, target.withoutKeys(IoReason.withFile(e), keys));
       }
     }
     return removable.size() == ids.size();
@@ -305,7 +308,7 @@ final class Restic {
         .errorReader(UTF_8)
         .lines()
         .map(Restic::plain)
-        .map(target::withoutKeys)
+        .map(line -> target.withoutKeys(line, keys))
         .filter(line -> !line.isEmpty())
         .forEach(
             line -> {

@@ -3,43 +3,60 @@ package io.lockstep.tools.backup;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
-import java.io.OutputStream;
+import java.io.InputStream;
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.net.URL;
+import java.security.GeneralSecurityException;
+import java.security.MessageDigest;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.HexFormat;
+import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import javax.crypto.Mac;
+import javax.crypto.spec.SecretKeySpec;
 
-/** Deletes one file of a repository in S3, with curl. restic has no command for that. Immutable. */
+/** Deletes one file of a repository in S3. restic has no command for that. Immutable. */
 final class S3Delete {
   private static final Pattern LOCATION = Pattern.compile("s3:(?:(https?):)?(?://)?([^/]+)(/.*)");
-  private static final Pattern REGION =
-      Pattern.compile("(?i)(?:<Region>|x-amz-bucket-region: *)([\\w-]+)");
-  private static final String EMPTY_SHA256 =
-      "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
-
-  private final String location;
-  private final Map<String, String> environment;
+  private static final Pattern REGION = Pattern.compile("<Region>([\\w-]+)");
+  private static final String ALGORITHM = "AWS4-HMAC-SHA256";
+  private static final DateTimeFormatter TIME =
+      DateTimeFormatter.ofPattern("yyyyMMdd'T'HHmmss'Z'").withZone(ZoneOffset.UTC);
 
   /**
-   * @param environment that of restic, with the keys
+   * @param region that of the bucket, as far as the server has told it
    */
-  S3Delete(String location, Map<String, String> environment) {
+  private record Answer(int status, String region) {
+    boolean isDone() {
+      return status == HttpURLConnection.HTTP_OK || status == HttpURLConnection.HTTP_NO_CONTENT;
+    }
+  }
+
+  private final String location;
+  private final Map<String, String> keys;
+  private final HttpRoute route;
+
+  S3Delete(String location, Map<String, String> keys, HttpRoute route) {
     this.location = location;
-    this.environment = environment;
+    this.keys = keys;
+    this.route = route;
   }
 
-  void delete(String name) throws IOException {
-    String answer = send(name, environment.getOrDefault("AWS_DEFAULT_REGION", "us-east-1"));
-    Matcher region = REGION.matcher(answer);
-    if (!isDone(answer) && region.find()) {
-      answer = send(name, region.group(1));
+  void delete(String name, String likelyRegion) throws IOException {
+    Answer answer = send(name, likelyRegion);
+    if (!answer.isDone() && !answer.region.equals(likelyRegion)) {
+      answer = send(name, answer.region);
     }
-    if (!isDone(answer)) {
-      throw new IOException(answer.lines().findFirst().orElse("curl has failed"));
+    if (!answer.isDone()) {
+      throw new IOException("HTTP status " + answer.status);
     }
-  }
-
-  private static boolean isDone(String answer) {
-    return answer.matches("(?s).*\n20[04]");
   }
 
   private String url(String name, String region) throws IOException {
@@ -62,38 +79,68 @@ final class S3Delete {
     return url.toString();
   }
 
-  /** Returns the server's answer or curl's error, and the status on the last line. */
-  private String send(String name, String region) throws IOException {
-    // On stdin, because others can read a command line.
-    String options =
-        option("url", url(name, region))
-            + option("request", "DELETE")
-            + option("max-time", "60")
-            + option("aws-sigv4", "aws:amz:" + region + ":s3")
-            + option("user", environment.get(S3Keys.ID) + ":" + environment.get(S3Keys.SECRET))
-            + option("header", "x-amz-content-sha256: " + EMPTY_SHA256);
-    if (environment.containsKey(S3Keys.TOKEN)) {
-      options += option("header", "x-amz-security-token: " + environment.get(S3Keys.TOKEN));
-    }
-    if (environment.containsKey("RESTIC_CACERT")) {
-      options += option("cacert", environment.get("RESTIC_CACERT"));
-    }
-    ProcessBuilder builder =
-        new ProcessBuilder("curl", "-q", "-sSig", "-w", "\\n%{http_code}", "-K", "-");
-    builder.environment().clear();
-    builder.environment().putAll(environment);
-    Process curl = builder.redirectErrorStream(true).start();
+  private Answer send(String name, String region) throws IOException {
+    HttpURLConnection connection;
     try {
-      try (OutputStream in = curl.getOutputStream()) {
-        in.write(options.getBytes(UTF_8));
-      }
-      return new String(curl.getInputStream().readNBytes(1 << 16), UTF_8);
+      URL url = new URI(url(name, region)).toURL();
+      connection = route.open(url);
+      signedHeaders(url, region).forEach(connection::setRequestProperty);
+    } catch (GeneralSecurityException | URISyntaxException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+    try {
+      connection.setRequestMethod("DELETE");
+      int status = connection.getResponseCode();
+      InputStream error = connection.getErrorStream();
+      Matcher inBody =
+          REGION.matcher(error == null ? "" : new String(error.readNBytes(1 << 16), UTF_8));
+      String told =
+          inBody.find() ? inBody.group(1) : connection.getHeaderField("x-amz-bucket-region");
+      return new Answer(status, told != null && told.matches("[\\w-]+") ? told : region);
     } finally {
-      curl.destroyForcibly();
+      connection.disconnect();
     }
   }
 
-  private static String option(String name, String value) {
-    return name + " = \"" + value.replaceAll("[\\\\\"]", "\\\\$0").replace("\n", "\\n") + "\"\n";
+  /** AWS Signature Version 4, for a request without query and body. */
+  private Map<String, String> signedHeaders(URL url, String region)
+      throws GeneralSecurityException {
+    String time = TIME.format(Instant.now());
+    Map<String, String> headers = new TreeMap<>();
+    headers.put("host", url.getPort() == url.getDefaultPort() ? url.getHost() : url.getAuthority());
+    headers.put("x-amz-content-sha256", sha256(""));
+    headers.put("x-amz-date", time);
+    if (keys.containsKey(S3Keys.TOKEN)) {
+      headers.put("x-amz-security-token", keys.get(S3Keys.TOKEN));
+    }
+    StringBuilder lines = new StringBuilder();
+    headers.forEach((name, value) -> lines.append(name).append(':').append(value).append('\n'));
+    String names = String.join(";", headers.keySet());
+    String request = String.join("\n", "DELETE", url.getPath(), "", lines, names, sha256(""));
+    List<String> parts =
+        List.of(time.substring(0, time.indexOf('T')), region, "s3", "aws4_request");
+    byte[] key = ("AWS4" + keys.get(S3Keys.SECRET)).getBytes(UTF_8);
+    for (String part : parts) {
+      key = hmac(key, part);
+    }
+    String scope = String.join("/", parts);
+    byte[] signature = hmac(key, String.join("\n", ALGORITHM, time, scope, sha256(request)));
+    headers.put(
+        "Authorization",
+        "%s Credential=%s/%s, SignedHeaders=%s, Signature=%s"
+            .formatted(
+                ALGORITHM, keys.get(S3Keys.ID), scope, names, HexFormat.of().formatHex(signature)));
+    return headers;
+  }
+
+  private static String sha256(String text) throws GeneralSecurityException {
+    return HexFormat.of()
+        .formatHex(MessageDigest.getInstance("SHA-256").digest(text.getBytes(UTF_8)));
+  }
+
+  private static byte[] hmac(byte[] key, String text) throws GeneralSecurityException {
+    Mac mac = Mac.getInstance("HmacSHA256");
+    mac.init(new SecretKeySpec(key, mac.getAlgorithm()));
+    return mac.doFinal(text.getBytes(UTF_8));
   }
 }

@@ -2,9 +2,6 @@ package io.lockstep.tools.backup;
 
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.HomePath;
-import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -24,7 +21,6 @@ public final class Target {
   private static final String KEYS_FILE = "AWS_SHARED_CREDENTIALS_FILE";
   private static final List<String> PASSWORDS =
       List.of("RESTIC_PASSWORD", PASSWORD_FILE, "RESTIC_PASSWORD_COMMAND");
-  private static final List<String> KEYS = List.of(S3Keys.ID, S3Keys.SECRET, S3Keys.TOKEN);
 
   private final String location;
   private final Map<String, String> environment;
@@ -51,7 +47,8 @@ public final class Target {
       variables.put(PASSWORD_FILE, passwordFile.toString());
     }
     if (keysFile != null) {
-      KEYS.forEach(variables::remove);
+      S3Keys.NAMES.forEach(variables::remove);
+      S3Keys.VARIABLES.forEach(pair -> pair.forEach(variables::remove));
       variables.put(KEYS_FILE, keysFile.toString());
     }
     // restic runs in another working directory.
@@ -91,12 +88,21 @@ public final class Target {
     return environment;
   }
 
-  /** The environment for restic. For S3 it has the keys themselves, see {@link S3Keys}. */
-  Map<String, String> environmentWithKeys() throws UserError {
+  /** The keys for S3 as they are now; none for a directory. */
+  S3Keys.Found keys() throws UserError {
+    return directory().isPresent()
+        ? new S3Keys.Found(Map.of(), false)
+        : S3Keys.find(environment, keysFile());
+  }
+
+  /** The environment for restic. */
+  Map<String, String> environmentWith(S3Keys.Found keys) {
     Map<String, String> variables = new HashMap<>(environment);
-    if (directory().isEmpty() && !variables.keySet().containsAll(KEYS.subList(0, 2))) {
-      KEYS.forEach(variables::remove);
-      variables.putAll(S3Keys.read(keysFile(), variables.getOrDefault("AWS_PROFILE", "default")));
+    if (directory().isEmpty()) {
+      S3Keys.NAMES.forEach(variables::remove);
+    }
+    if (!keys.expire()) {
+      variables.putAll(keys.variables());
     }
     return variables;
   }
@@ -111,17 +117,21 @@ public final class Target {
       return Stream.empty();
     }
     try {
-      String text = new String(Files.readAllBytes(keysFile()), StandardCharsets.UTF_8);
-      return S3Keys.LINE.matcher(text).results().map(line -> line.group(2));
-    } catch (IOException | UserError e) {
+      return S3Keys.profiles(keysFile()).values().stream()
+          .flatMap(profile -> S3Keys.NAMES.stream().map(profile::get));
+    } catch (UserError e) {
       // Then restic cannot read them either.
       return Stream.empty();
     }
   }
 
   /** Servers may quote a key in an error. */
-  String withoutKeys(String message) {
-    return Stream.concat(KEYS.stream().map(environment::get), keysInFile())
+  String withoutKeys(String message, S3Keys.Found used) {
+    return Stream.of(
+            S3Keys.NAMES.stream().map(environment::get),
+            keysInFile(),
+            used.variables().values().stream())
+        .flatMap(keys -> keys)
         .filter(Objects::nonNull)
         .sorted(Comparator.comparingInt(String::length).reversed())
         .reduce(message, (text, key) -> text.replace(key, "***"));

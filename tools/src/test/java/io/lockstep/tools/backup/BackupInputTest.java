@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.tools.UserError;
 import io.lockstep.wire.message.BackupRow;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -43,7 +44,7 @@ class BackupInputTest {
     assertThat(target.environment())
         .doesNotContainKey("RESTIC_PASSWORD_COMMAND")
         .containsEntry("RESTIC_PASSWORD_FILE", Path.of("pw").toAbsolutePath().toString());
-    assertThat(target.withoutKeys("no user hush")).isEqualTo("no user ***");
+    assertThat(target.withoutKeys("no user hush", target.keys())).isEqualTo("no user ***");
     assertThatThrownBy(() -> Target.of("/b", null, null, Map.of()))
         .hasMessageContaining("need a password");
   }
@@ -54,8 +55,8 @@ class BackupInputTest {
         Files.writeString(
             directory.resolve("keys"),
             "[default]\naws_access_key_id = hush\r\naws_secret_access_key=\"hush/+=\"\n");
-    assertThat(Target.of("s3:host/bucket", null, keys, PASSWORD).withoutKeys("hush has hush/+="))
-        .isEqualTo("*** has ***");
+    Target target = Target.of("s3:host/bucket", null, keys, PASSWORD);
+    assertThat(target.withoutKeys("hush has hush/+=", target.keys())).isEqualTo("*** has ***");
   }
 
   @Test
@@ -69,7 +70,7 @@ class BackupInputTest {
         # aws_secret_access_key = old
         [work]
         aws_access_key_id = id
-        aws_secret_access_key = "key"
+        aws_secret_access_key = "the key" # since May
         """);
     String location = "s3:http://127.0.0.1:1/bucket";
     // No restic is on this path.
@@ -81,9 +82,41 @@ class BackupInputTest {
 
     assertThatThrownBy(() -> new Restic(half, note -> {}))
         .hasMessageContaining("no profile [default]");
-    assertThat(whole.environmentWithKeys())
+    assertThat(whole.environmentWith(whole.keys()))
         .containsEntry(S3Keys.ID, "id")
-        .containsEntry(S3Keys.SECRET, "key");
+        .containsEntry(S3Keys.SECRET, "the key");
+  }
+
+  private static Target withProcess(Path directory, String output) throws Exception {
+    Path said = Files.writeString(directory.resolve("said"), output.replace('\'', '"'));
+    Path keys =
+        Files.writeString(directory.resolve("keys"), "[default]\ncredential_process = cat " + said);
+    return Target.of("s3:http://127.0.0.1:1/bucket", null, keys, PASSWORD);
+  }
+
+  @Test
+  void credentialProcessMustPrintKeysAndResticRenewsThem(@TempDir Path directory) throws Exception {
+    String keys = "{'AccessKeyId': 'id',\n'SecretAccessKey': 'hush'";
+    Target lasting = withProcess(directory, keys + "}");
+    assertThat(lasting.environmentWith(lasting.keys())).containsEntry(S3Keys.SECRET, "hush");
+    Target expiring = withProcess(directory, keys + ", 'Expiration': '2030-01-01T00:00:00Z'}");
+    assertThat(expiring.environmentWith(expiring.keys())).doesNotContainKey(S3Keys.SECRET);
+    assertThat(expiring.withoutKeys("hush", expiring.keys())).isEqualTo("***");
+    assertThatThrownBy(withProcess(directory, "hush")::keys)
+        .hasMessageContaining("no keys")
+        .hasMessageNotContaining("hush");
+  }
+
+  @Test
+  void proxyIsThatOfTheEnvironment() throws Exception {
+    HttpRoute route =
+        new HttpRoute(Map.of("https_proxy", "127.0.0.1:1", "NO_PROXY", "a, .near.invalid"));
+    assertThat(route.proxyFor(URI.create("https://unnear.invalid").toURL()))
+        .isEqualTo("127.0.0.1:1");
+    for (String url :
+        List.of("https://s3.near.invalid:9", "http://far.invalid", "https://localhost")) {
+      assertThat(route.proxyFor(URI.create(url).toURL())).as(url).isEmpty();
+    }
   }
 
   @Test

@@ -153,7 +153,12 @@ class BackupIT extends ClusterCase {
       String script = Shell.quote(Path.of("src/test/resources/backup-neighbours").toAbsolutePath());
       on(
           cluster,
-          server.keys() + " TARGET=" + server.target() + "/a+b " + script + " killed_restic");
+          server.expiringKeys(work)
+              + " TARGET="
+              + server.target()
+              + "/a+b "
+              + script
+              + " killed_restic");
     }
   }
 

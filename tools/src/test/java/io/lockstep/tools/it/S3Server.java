@@ -83,6 +83,22 @@ final class S3Server implements AutoCloseable {
     return "AWS_ACCESS_KEY_ID=test-id AWS_SECRET_ACCESS_KEY=test-key";
   }
 
+  /**
+   * The same through a credential_process. An address without a host keeps restic from asking for a
+   * role.
+   */
+  String expiringKeys(Path directory) throws IOException {
+    Path said =
+        Files.writeString(
+            directory.resolve("keys.json"),
+            """
+        {"Version": 1, "AccessKeyId": "test-id", "SecretAccessKey": "test-key", "Expiration": "2100-01-01T00:00:00Z"}
+        """);
+    return "AWS_CONTAINER_CREDENTIALS_FULL_URI=none AWS_SHARED_CREDENTIALS_FILE="
+        + Files.writeString(
+            directory.resolve("keys"), "[default]\ncredential_process = cat " + said);
+  }
+
   @Override
   public void close() {
     Uninterruptibles.waitFor(process.destroyForcibly());
