@@ -1,5 +1,6 @@
 package io.lockstep.replication.client;
 
+import io.lockstep.replication.buffer.BufferBudget;
 import io.lockstep.replication.leases.EagerLockHooks;
 import io.lockstep.replication.leases.FileLease;
 import io.lockstep.replication.leases.LeaseChannel;
@@ -39,6 +40,10 @@ final class Engine {
 
   private final ChunkCache chunks = ChunkCache.forReads();
   private final ChunkCache writtenFiles = ChunkCache.forWrittenFiles();
+
+  /** Apart from that of the buffers, so that a direct write does not queue behind a stream. */
+  private final BufferBudget directBudget;
+
   private final LongConsumer onConfigChanged;
 
   /**
@@ -54,6 +59,7 @@ final class Engine {
       LongConsumer onConfigChanged) {
     this.session = session;
     this.hooks = hooks;
+    this.directBudget = new BufferBudget(session.options().bufferBytesMax(), session.waits());
     this.onConfigChanged = onConfigChanged;
     this.members =
         new Members(peers, new ConfigCache(session, this::onConfigChanged), session.times());
@@ -82,6 +88,6 @@ final class Engine {
         new ReadSource(session, members, lease, written.buffer(), chunks, writtenFiles);
     FileReads reads = new FileReads(source, pages, hooks.coherence());
     written.writeBack().listen(reads::onWrittenWhole);
-    return new InodeContent(written, reads, quota, hooks, onClose);
+    return new InodeContent(written, reads, quota, directBudget, hooks, onClose);
   }
 }

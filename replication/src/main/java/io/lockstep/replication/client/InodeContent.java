@@ -44,6 +44,9 @@ final class InodeContent implements FileContent, Allocation.Content {
   private static final int NANOS = 1_000_000_000;
   private static final int SYNC_TRIES_MAX = 100;
 
+  /** Direct writes of this size need no budget, even if every thread of the mount has one. */
+  private static final int SMALL_BYTES = 64 << 10;
+
   /** Longer than {@code KernelPages} tries. */
   private static final long DROP_NS = TimeUnit.SECONDS.toNanos(2);
 
@@ -51,13 +54,20 @@ final class InodeContent implements FileContent, Allocation.Content {
   private final FileWrites file;
   private final FileReads reads;
   private final BufferBudget budget;
+  private final BufferBudget directBudget;
   private final QuotaBudget quota;
   private final EagerLockHooks hooks;
   private final Runnable onClose;
 
   InodeContent(
-      FileWrites file, FileReads reads, QuotaBudget quota, EagerLockHooks hooks, Runnable onClose) {
+      FileWrites file,
+      FileReads reads,
+      QuotaBudget quota,
+      BufferBudget directBudget,
+      EagerLockHooks hooks,
+      Runnable onClose) {
     this.quota = quota;
+    this.directBudget = directBudget;
     this.session = file.shared().session();
     this.file = file;
     this.reads = reads;
@@ -188,7 +198,7 @@ final class InodeContent implements FileContent, Allocation.Content {
       if (quota.tryTake(added)) {
         return;
       }
-      long vacant = vacantBytes(offset, length);
+      long vacant = quota.rules().charged(added, vacantBytes(offset, length));
       if (vacant > 0 && !quota.tryTakeExactly(vacant)) {
         throw new Outcome(ErrorCode.QUOTA_EXCEEDED, "");
       }
@@ -221,7 +231,7 @@ final class InodeContent implements FileContent, Allocation.Content {
       long put =
           buffered
               ? writeBuffered(offset, piece, begun)
-              : perform(directWrite(offset, piece, sync, begun));
+              : writeDirectly(offset, piece, sync, begun);
       first = first < 0 ? put : first;
       offset = put + length;
       descriptor.wrote(offset, length);
@@ -263,6 +273,27 @@ final class InodeContent implements FileContent, Allocation.Content {
     addWaitingWrite(write, offset, length);
     session.run(() -> file.writeBack().write(write));
     return session.await(write.writtenAt());
+  }
+
+  /** Each direct write has a copy of its bytes on the heap, so large ones take turns. */
+  private long writeDirectly(long offset, ByteBuffer piece, boolean sync, Descriptor.Begun begun)
+      throws Outcome {
+    int length = piece.remaining();
+    if (length <= SMALL_BYTES) {
+      return perform(directWrite(offset, piece, sync, begun));
+    }
+    long set = file.lease().file().set();
+    addWaitingWrite(piece, offset, length);
+    try {
+      directBudget.take(set, length, session.operationLeftNs());
+    } finally {
+      file.pages().waiters().remove(piece);
+    }
+    try {
+      return perform(directWrite(offset, piece, sync, begun));
+    } finally {
+      directBudget.give(set, length);
+    }
   }
 
   private DirectWrite directWrite(

@@ -1,6 +1,7 @@
 package io.lockstep.replication.client;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.core.QuotaRules;
 import io.lockstep.replication.buffer.WriteBuffer;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.writes.ClosedInodes;
@@ -34,16 +35,26 @@ final class QuotaBudget {
   private final MountSession session;
   private final Supplier<List<FileWrites>> files;
   private final ClosedInodes closed;
+  private final QuotaRules rules;
   private final AtomicLong leftBytes = new AtomicLong(UNLIMITED);
   private volatile boolean masterTakesClosed;
 
   /** Granted to calls of fallocate(2) that are under way, and not yet counted in their files. */
   private final AtomicLong claimedBytes = new AtomicLong();
 
-  QuotaBudget(MountSession session, Supplier<List<FileWrites>> files, ClosedInodes closed) {
+  QuotaBudget(
+      MountSession session,
+      Supplier<List<FileWrites>> files,
+      ClosedInodes closed,
+      QuotaRules rules) {
+    this.rules = rules;
     this.session = session;
     this.files = files;
     this.closed = closed;
+  }
+
+  QuotaRules rules() {
+    return rules;
   }
 
   void onRoom(QuotaRoom room) {
@@ -71,7 +82,7 @@ final class QuotaBudget {
 
   /** The last descriptor of the file was closed. */
   void onClosed(WriteBuffer file) {
-    if (masterTakesClosed && file.wasOwned()) {
+    if (masterTakesClosed && file.wasOwned() && rules.reportsClosedFiles()) {
       closed.onClosed(file.inode());
     }
   }
@@ -97,7 +108,7 @@ final class QuotaBudget {
    * may belong to deleted files, and buffered writes may add nothing.
    */
   boolean tryTakeExactly(long bytes) throws Outcome {
-    QuotaRoom room = exactRoom();
+    QuotaRoom room = rules.reportsBeforeRefusing() ? exactRoom() : ask(ASK).getQuotaRoom();
     onRoom(room);
     // Blocks that have become doubtful meanwhile do not count: an overwriter always has some.
     if (left(room) < bytes) {

@@ -133,7 +133,9 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
             lockSeam,
             inode -> attributesListener.accept(inode),
             this::onConfigChanged);
-    this.quota = new QuotaBudget(this.session, this::files, engine.writes.closed());
+    this.quota =
+        new QuotaBudget(
+            this.session, this::files, engine.writes.closed(), lockSeam.coherence().quota());
     this.objects = new ObjectReads(this.session, engine.members);
     this.pushes = new LeasePushes(this.session, rides, this::find, this::isOpen);
     this.wholeFiles = new WholeFiles(this.session, engine.members, lockSeam.coherence());

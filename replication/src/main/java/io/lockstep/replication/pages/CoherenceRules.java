@@ -1,5 +1,6 @@
 package io.lockstep.replication.pages;
 
+import io.lockstep.core.QuotaRules;
 import io.lockstep.core.SizeRules;
 import io.lockstep.core.Times;
 
@@ -27,6 +28,10 @@ public class CoherenceRules {
    */
   public boolean finishesWrite(boolean leaseValid) {
     return leaseValid;
+  }
+
+  public QuotaRules quota() {
+    return QuotaRules.PRODUCTION;
   }
 
   /** The decisions about sizes (I15). */

@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -69,6 +70,19 @@ class FsxIT extends ClusterCase {
   void descriptorsAndMappingsOfOneMountAgree() throws Exception {
     Path directory = Files.createDirectory(here.resolve("two-views"));
     TestCluster.shell("\"$@\" >&2", compile("two-views"), directory, directory, SEEDS);
+  }
+
+  /** Together, the requests that the kernel sends at once are larger than the heap. */
+  @Test
+  @Tag("soak")
+  void mountSurvivesHundredsOfLargeDirectRequests() throws Exception {
+    script(
+        here,
+        """
+        fio --filename=deep --size=4m --time_based --runtime=5 --bs=1m --ioengine=libaio --direct=1 --iodepth=600 \\
+          --norandommap --name=write --rw=randwrite --name=read --rw=randread --stonewall
+        rm deep
+        """);
   }
 
   /** See {@code move-bytes.c}. A failure shows its last steps. */
