@@ -16,11 +16,11 @@ import org.slf4j.LoggerFactory;
  * may wait in the kernel for a read, and the read waits for an answer of the mount. A process that
  * is killed then keeps its descriptors and does not end. So a child process watches, a shell that
  * waits on a pipe. The kernel sends it a signal when the <i>thread</i> that started it ends, and
- * the child aborts the connection. It holds the connection's file in {@code
- * /sys/fs/fuse/connections} open, so it never aborts a later connection of the same number.
+ * the child aborts the connection. It holds the connection's file of {@link FuseControl} open, so
+ * it never aborts a later connection of the same number.
  *
- * <p>If the kernel shows this user no connections, or {@code setpriv} is missing, there is no
- * child. The next mount there, or {@code umount --force}, then aborts the connection.
+ * <p>If this user cannot reach that file, or {@code setpriv} is missing, there is no child. The
+ * next mount there, or {@code umount --force}, then aborts the connection.
  *
  * <p>Runs on a thread of its own.
  */
@@ -49,7 +49,7 @@ final class DeathWatch implements AutoCloseable {
    * @param command of the child; tests have one that does nothing
    */
   static DeathWatch start(long connection, List<String> command) throws InterruptedException {
-    DeathWatch watch = new DeathWatch(FuseSystem.abortFile(connection), command);
+    DeathWatch watch = new DeathWatch(FuseControl.abortFile(connection), command);
     watch.thread.start();
     watch.started.await();
     return watch;

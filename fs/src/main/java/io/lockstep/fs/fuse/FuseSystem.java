@@ -19,7 +19,6 @@ final class FuseSystem {
   private static final Path DEVICE = Path.of("/dev/fuse");
   private static final Path CONFIGURATION = Path.of("/etc/fuse.conf");
   private static final Path APPARMOR = Path.of("/etc/apparmor.d/fusermount3");
-  private static final Path CONNECTIONS = Path.of("/sys/fs/fuse/connections");
   private static final List<String> BINARIES =
       List.of("/bin", "/usr/bin", "/usr/local/bin", "/sbin", "/usr/sbin");
 
@@ -88,7 +87,12 @@ final class FuseSystem {
 
   /** The path of the program, or empty. */
   static String fusermount() {
-    for (String name : List.of("fusermount", "fusermount3")) {
+    return program("fusermount", "fusermount3");
+  }
+
+  /** The path of the first of these that is installed, or empty. */
+  static String program(String... names) {
+    for (String name : names) {
       for (String directory : BINARIES) {
         if (Files.isExecutable(Path.of(directory, name))) {
           return directory + "/" + name;
@@ -106,24 +110,6 @@ final class FuseSystem {
     List<String> command =
         lazy ? List.of(fusermount(), "-u", "-z", path) : List.of(fusermount(), "-u", path);
     return run(command, timeoutNs) == 0;
-  }
-
-  /**
-   * The file that aborts the connection when it is written. Only the owner and root may write it.
-   */
-  static Path abortFile(long connection) {
-    return CONNECTIONS.resolve(connection + "/abort");
-  }
-
-  /** Makes every request of the connection fail, now and later. */
-  static boolean abort(long connection) {
-    try {
-      Files.writeString(abortFile(connection), "1");
-      return true;
-    } catch (IOException e) {
-      LOG.warn("connection {} could not be aborted: {}", connection, e.toString());
-      return false;
-    }
   }
 
   /** Lets the kernel read ahead a few whole requests; only root may. */

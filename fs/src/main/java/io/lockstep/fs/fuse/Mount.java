@@ -232,7 +232,7 @@ public final class Mount implements CacheDropper, AutoCloseable {
     long leftNs = Math.max(0, deadlineNs - vfs.clock().nowNs());
     if (!session.awaitEnded(Math.min(leftNs, IN_USE_NS)) && session.isConnected()) {
       LOG.warn("{} is still in use: aborting connection {}", path, connection);
-      FuseSystem.abort(connection);
+      FuseControl.abort(connection, session::isConnected);
       session.awaitEnded(ABORT_NS);
     }
   }

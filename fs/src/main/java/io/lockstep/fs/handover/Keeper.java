@@ -1,5 +1,6 @@
 package io.lockstep.fs.handover;
 
+import io.lockstep.fs.fuse.FuseControl;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -49,7 +50,7 @@ public record Keeper(ProcessHandle process) {
     words.add(Long.toString(memory.server().get()));
     words.add(Integer.toString(device));
     words.add(Integer.toString(memory.descriptor()));
-    words.add("/sys/fs/fuse/connections/" + memory.connection().get() + "/abort");
+    words.add(FuseControl.abortFile(memory.connection().get()).toString());
     words.add(line(program));
     words.addAll(arguments);
     SystemCalls.C.fcntl(device, F_SETFD, 0);

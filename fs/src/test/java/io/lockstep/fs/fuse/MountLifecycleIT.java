@@ -29,6 +29,8 @@ class MountLifecycleIT {
   private static final String SEEKER =
       """
       import os, sys, time
+      with open(sys.argv[1], "w") as file:
+          file.write("gate".ljust(4096))
       fd = os.open(sys.argv[1], os.O_RDWR)
       print(flush=True)
       while True:
@@ -37,8 +39,6 @@ class MountLifecycleIT {
       """;
 
   private static final String LOG_LINE = "\\d\\d:\\d\\d:\\d\\d\\.\\d{3} .*";
-
-  private static final String CONNECTIONS = "/sys/fs/fuse/connections";
 
   private static final int SIGKILL = 9;
 
@@ -279,56 +279,61 @@ class MountLifecycleIT {
    */
   @Test
   void whoReadsFromAMountThatIsKilledWhileItDropsPagesGetsAnError() throws Exception {
-    assertThat(readerEndsWhenItsMountIsKilled(10, mountPoint.toString())).isTrue();
+    assertThat(readerEndsWhenItsMountIsKilled(10, /* lazily= */ true, mountPoint.toString()))
+        .isTrue();
+  }
+
+  @Test
+  @Tag("soak")
+  @Timeout(1800)
+  void twentyKillsLeaveNoTaskWaiting() throws Exception {
+    for (int i = 0; i < 20; i++) {
+      assertThat(readerEndsWhenItsMountIsKilled(10, i % 2 == 1, mountPoint.toString())).isTrue();
+    }
   }
 
   @Test
   void withoutTheWatchingChildHeWaits() throws Exception {
-    assertThat(readerEndsWhenItsMountIsKilled(3, "unwatched", mountPoint.toString())).isFalse();
+    assertThat(
+            readerEndsWhenItsMountIsKilled(
+                3, /* lazily= */ false, "unwatched", mountPoint.toString()))
+        .isFalse();
   }
 
-  private boolean readerEndsWhenItsMountIsKilled(int seconds, String... arguments)
+  /**
+   * @param lazily whether the mount is unmounted lazily before the kill
+   */
+  private boolean readerEndsWhenItsMountIsKilled(int seconds, boolean lazily, String... arguments)
       throws Exception {
-    boolean shown = showConnections();
-    Path file = mountPoint.resolve("file");
-    try (MountProcess process = MountProcess.start(arguments)) {
-      long connection = MountTable.read().on(mountPoint).orElseThrow().device();
-      int fd = Posix.open(file.toString(), Posix.O_RDWR | Posix.O_CREAT | Posix.O_DIRECT);
-      Posix.pwrite(fd, Arrays.copyOf("gate".getBytes(US_ASCII), 4096), 0);
-      Posix.C.close(fd);
-      Process seeker = new ProcessBuilder("python3", "-c", SEEKER, file.toString()).start();
+    String file = mountPoint + "/file";
+    try (MountProcess process = MountProcess.startInContainer(arguments)) {
+      long connection = process.mounts().on(mountPoint).orElseThrow().device();
+      Process seeker = process.beside("python3", "-c", SEEKER, file).start();
       assertThat(seeker.getInputStream().read()).as("the seeker has opened the file").isPositive();
       Process reader =
-          new ProcessBuilder("cat", file.toString())
-              .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-              .start();
+          process.beside("cat", file).redirectOutput(ProcessBuilder.Redirect.DISCARD).start();
       try {
         Awaitility.await("a page is dropped while it is read, else INCONCLUSIVE")
             .atMost(20, TimeUnit.SECONDS)
             .until(() -> process.isStuck("fuse-invalidate"));
+        if (lazily) {
+          assertThat(process.beside("umount", "-icl", mountPoint.toString()).start().waitFor())
+              .isZero();
+        }
         process.signal(SIGKILL);
         boolean ends = reader.waitFor(seconds, TimeUnit.SECONDS);
         assertThat(ends && reader.exitValue() == 0).as("the reader got no error").isFalse();
+        if (ends) {
+          Awaitility.await("no task is left")
+              .atMost(seconds, TimeUnit.SECONDS)
+              .until(() -> !process.isAlive() && !seeker.isAlive());
+        }
         return ends;
       } finally {
-        FuseSystem.abort(connection);
+        FuseControl.abort(connection, reader::isAlive);
         seeker.destroyForcibly().waitFor(10, TimeUnit.SECONDS);
       }
-    } finally {
-      if (shown) {
-        run("umount", "-l", CONNECTIONS);
-      }
     }
-  }
-
-  /** As every machine that was booted by systemd has it; true if that was missing. */
-  private static boolean showConnections() {
-    return run("mountpoint", "-q", CONNECTIONS) != 0
-        && run("mount", "-t", "fusectl", "fusectl", CONNECTIONS) == 0;
-  }
-
-  private static int run(String... command) {
-    return FuseSystem.run(List.of(command), TimeUnit.SECONDS.toNanos(10));
   }
 
   @Test

@@ -36,7 +36,31 @@ final class MountProcess implements AutoCloseable {
 
   /** Starts it and waits until it is mounted. */
   static MountProcess start(String... arguments) throws IOException {
-    MountProcess started = launch(arguments);
+    return mounted(launch(arguments));
+  }
+
+  /** The same in a mount namespace of its own, which has no fusectl. */
+  static MountProcess startInContainer(String... arguments) throws IOException {
+    // Private copies of other mounts would keep those alive after their unmount.
+    String hide = "umount -aicl -t fuse.lockstep; mount -t tmpfs none /sys/fs/fuse && exec \"$@\"";
+    return mounted(
+        launch(
+            List.of("unshare", "--mount", "--propagation=private", "sh", "-c", hide, "sh"),
+            arguments));
+  }
+
+  /** A command that runs in the mount namespace of this process. */
+  ProcessBuilder beside(String... words) {
+    ProcessBuilder builder = new ProcessBuilder("nsenter", "--mount", "--target=" + process.pid());
+    builder.command().addAll(List.of(words));
+    return builder;
+  }
+
+  MountTable mounts() throws IOException {
+    return MountTable.read(Path.of("/proc/" + process.pid() + "/mountinfo"));
+  }
+
+  private static MountProcess mounted(MountProcess started) throws IOException {
     if (!started.awaitLine(MemoryMount.READY)) {
       started.close();
       throw new IOException("not mounted: " + started.said);
@@ -46,7 +70,11 @@ final class MountProcess implements AutoCloseable {
 
   /** Starts it only, with {@link MemoryMount}'s arguments, where all text is plain ASCII. */
   static MountProcess launch(String... arguments) throws IOException {
-    List<String> command = new ArrayList<>();
+    return launch(List.of(), arguments);
+  }
+
+  private static MountProcess launch(List<String> wrapper, String... arguments) throws IOException {
+    List<String> command = new ArrayList<>(wrapper);
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.add("-Xmx256m");
     // It lives for seconds: what the second compiler and a parallel collector do is half its work.

@@ -1,6 +1,7 @@
 package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.fuse.FuseControl;
 import io.lockstep.fs.fuse.Mount;
 import io.lockstep.fs.fuse.MountFailed;
 import io.lockstep.tools.UserError;
@@ -75,6 +76,7 @@ final class DoctorCommand implements Callable<Integer> {
   private void examineMachine() {
     try {
       Mount.checkMachine(false);
+      FuseControl.warning().ifPresent(text -> output.err().println("warning: " + text));
     } catch (MountFailed e) {
       String[] parts = e.getMessage().split(": ", 2);
       found.add(new Finding("this machine", "cannot mount", parts[0], parts[parts.length - 1]));

@@ -1,5 +1,6 @@
 package io.lockstep.tools.process;
 
+import io.lockstep.fs.fuse.FuseControl;
 import io.lockstep.fs.fuse.Mount;
 import io.lockstep.fs.fuse.MountFailed;
 import io.lockstep.fs.fuse.MountOptions;
@@ -171,6 +172,9 @@ public record MountFlags(
     KernelVersion.warning(System.getProperty("os.version")).ifPresent(LOG::warn);
     try {
       Mount.prepare(mount);
+      if (!handover()) {
+        FuseControl.warning().ifPresent(LOG::warn);
+      }
     } catch (MountFailed e) {
       throw UserError.failed("%s", e.getMessage());
     }

@@ -1,6 +1,7 @@
 package io.lockstep.tools.process;
 
 import io.lockstep.core.Shell;
+import io.lockstep.fs.fuse.FuseControl;
 import io.lockstep.fs.fuse.Liveness;
 import io.lockstep.fs.fuse.MountPath;
 import io.lockstep.fs.fuse.MountTable;
@@ -22,7 +23,6 @@ import java.util.stream.Stream;
 
 /** A directory to mount on. Checks its state, removes a dead mount, and unmounts. Immutable. */
 public final class MountPoint {
-  private static final Path CONNECTIONS = Path.of("/sys/fs/fuse/connections");
   private static final long UNMOUNT_TIMEOUT_S = 20;
 
   private final Path directory;
@@ -198,7 +198,7 @@ public final class MountPoint {
   private void abortConnection() throws IOException {
     Optional<MountTable.Row> row = MountTable.read().on(directory);
     if (row.isPresent()) {
-      Path abort = CONNECTIONS.resolve(row.get().device() + "/abort");
+      Path abort = FuseControl.abortFile(row.get().device());
       if (Files.isWritable(abort)) {
         Files.writeString(abort, "1");
       }

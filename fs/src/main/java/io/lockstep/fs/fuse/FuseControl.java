@@ -1,0 +1,105 @@
+package io.lockstep.fs.fuse;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.FileStore;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.Optional;
+import java.util.function.BooleanSupplier;
+import jnr.ffi.LibraryLoader;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Aborts connections to the kernel, through the filesystem fusectl. Containers and machines without
+ * systemd do not mount that. There, root gets a mount of it that is attached to no directory: no
+ * mount table shows it, and it ends with this process. Internal. Immutable.
+ */
+public final class FuseControl {
+  private static final Logger LOG = LoggerFactory.getLogger(FuseControl.class);
+  private static final Path USUAL = Path.of("/sys/fs/fuse/connections");
+
+  /** System calls of Linux 5.2 that older C libraries have no function for. */
+  public interface Calls {
+    int syscall(long number, Object... arguments);
+
+    int close(int fd);
+  }
+
+  /** Mounted at its first use. */
+  private static final class Detached {
+    private static final int FSOPEN = 430;
+    private static final int FSCONFIG = 431;
+    private static final int FSMOUNT = 432;
+    private static final int CLOSE_ON_EXEC = 1;
+    private static final int CREATE = 6;
+
+    static final Optional<Path> ROOT = tryMount();
+
+    private static Optional<Path> tryMount() {
+      Calls calls = LibraryLoader.create(Calls.class).failImmediately().load("c");
+      int context = calls.syscall(FSOPEN, "fusectl", CLOSE_ON_EXEC);
+      if (context < 0) {
+        return Optional.empty();
+      }
+      boolean created = calls.syscall(FSCONFIG, context, CREATE, 0L, 0L, 0L) == 0;
+      int mount = created ? calls.syscall(FSMOUNT, context, CLOSE_ON_EXEC, 0) : -1;
+      calls.close(context);
+      return mount < 0
+          ? Optional.empty()
+          : Optional.of(Path.of("/proc/" + ProcessHandle.current().pid() + "/fd/" + mount));
+    }
+  }
+
+  private FuseControl() {}
+
+  /**
+   * The file that aborts the connection when it is written; it may be missing. Only the owner and
+   * root may write it. Once opened, it never stands for a later connection of the same number.
+   */
+  public static Path abortFile(long connection) {
+    String name = connection + "/abort";
+    return (Files.isWritable(USUAL.resolve(name)) ? USUAL : Detached.ROOT.orElse(USUAL))
+        .resolve(name);
+  }
+
+  /**
+   * Makes every request of the connection fail, now and later.
+   *
+   * @param ours whether the number still stands for the same connection; asked once the file is
+   *     open
+   */
+  public static void abort(long connection, BooleanSupplier ours) {
+    try (OutputStream file =
+        Files.newOutputStream(abortFile(connection), StandardOpenOption.WRITE)) {
+      if (ours.getAsBoolean()) {
+        file.write('1');
+      }
+    } catch (IOException e) {
+      LOG.info("connection {} could not be aborted: {}", connection, e.toString());
+    }
+  }
+
+  /** Says why programs would hang after a kill of this user's mount, if they would. */
+  public static Optional<String> warning() {
+    String risk = "programs can hang if a mount without -o handover is killed, because ";
+    if (FuseSystem.program("setpriv").isEmpty()) {
+      return Optional.of(risk + "setpriv is missing: apt-get install util-linux");
+    }
+    return isMounted() || Detached.ROOT.isPresent()
+        ? Optional.empty()
+        : Optional.of(
+            risk + "fusectl is missing. Root can add it: mount -t fusectl fusectl " + USUAL);
+  }
+
+  private static boolean isMounted() {
+    try {
+      FileStore store = Files.getFileStore(USUAL);
+      return store.type().equals("fusectl") && !store.isReadOnly();
+    } catch (IOException e) {
+      return false;
+    }
+  }
+}
