@@ -79,7 +79,8 @@ class ModulesTest {
               "fs.snapshots",
               "fs.vfs",
               "fs.kernel",
-              "fs.fuse"));
+              "fs.fuse",
+              "fs.client"));
 
   /** Options and ports that any part may use. They are released, so they keep their package. */
   private static final Set<String> PORTS =

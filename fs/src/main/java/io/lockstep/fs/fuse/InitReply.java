@@ -97,7 +97,7 @@ final class InitReply {
     this.fuse = fuse;
     this.channel = channel;
     // Below that level, a successor may be of a release that knows neither of these (P17).
-    boolean mapsOwners = vfs.options().process() == 0 || vfs.level() >= FeatureLevel.THIRD;
+    boolean mapsOwners = !vfs.options().hasHandover() || vfs.level() >= FeatureLevel.THIRD;
     this.flags = request.offeredFlags() & (wanted(vfs.options()) | (mapsOwners ? SETXATTR_EXT : 0));
     int wanted2 = DIRECT_IO_ALLOW_MMAP | (mapsOwners ? ALLOW_IDMAP : 0);
     this.flags2 = (flags & INIT_EXT) == 0 ? 0 : request.offeredFlags2() & wanted2;
@@ -109,7 +109,7 @@ final class InitReply {
     // A successor may be of a release that does not know READDIRPLUS (P17).
     return WANTED
         | (options.acls() ? POSIX_ACL_AND_DONT_MASK : 0)
-        | (options.process() == 0 ? listings : 0);
+        | (options.hasHandover() ? 0 : listings);
   }
 
   /** Such a kernel also writes dirty pages back before a read or write bypasses them. */

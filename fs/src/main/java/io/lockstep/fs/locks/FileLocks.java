@@ -5,6 +5,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Times;
 import io.lockstep.fs.locks.LockOperation.State;
 import io.lockstep.fs.locks.LockSpec.Whose;
+import io.lockstep.replication.session.SessionClock;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.SessionEvents;
@@ -54,6 +55,7 @@ public final class FileLocks implements SessionEvents {
 
   private final Agent agent;
   private final Times times;
+  private final SessionClock life;
   private final LockQuestions questions;
   private final HeldLocks held = new HeldLocks();
   private final AbandonedLocks abandoned;
@@ -68,11 +70,8 @@ public final class FileLocks implements SessionEvents {
    */
   private LockdPosition newest = LockdPosition.FIRST;
 
-  private boolean ended;
-  private long untilNs;
-
-  /** What {@link #untilNs} becomes when lockd has the report: the life by the last renewal. */
-  private long renewedUntilNs;
+  /** When the last answered renewal was sent. It counts once lockd has the report. */
+  private long renewedNs;
 
   /** The locks are those of an earlier process, and no program runs until lockd has judged them. */
   private boolean inheriting;
@@ -93,7 +92,8 @@ public final class FileLocks implements SessionEvents {
     this.requests = new LockRequests(lockd, agent, times, this::onAnswer);
     this.reclaim = new LockReclaim(lockd, agent, times, abandoned::lose, this::onReclaimed);
     this.delegated = new DelegatedLocks(lockd, agent, times, held, rules);
-    this.untilNs = agent.clock().nowNs() + times.holderLifeNs() / 2;
+    this.life = new SessionClock(times, nowNs());
+    life.onOpened(nowNs());
     agent.deliver(this::tick);
   }
 
@@ -119,7 +119,7 @@ public final class FileLocks implements SessionEvents {
           held.inherit(inherited, journal, agent);
           inheriting = true;
           // Opening the handles may have taken long. lockd judges these locks before their use.
-          untilNs = nowNs() + times.holderLifeNs() / 2;
+          life.onOpened(nowNs());
         });
     return reported;
   }
@@ -401,14 +401,14 @@ public final class FileLocks implements SessionEvents {
     agent.deliver(
         () -> {
           boolean late = !isValid();
-          if (late && !ended) {
+          if (late && !life.hasEnded()) {
             loseAll();
           }
-          renewedUntilNs = sentNs + times.holderLifeNs();
+          renewedNs = sentNs;
           // A new lockd waits for the report only as long as earlier renewals last (P5).
           boolean known = term <= reclaim.term() && !reclaim.isUnderWay();
           if (known || inheriting || held.keys().isEmpty()) {
-            untilNs = Math.max(untilNs, renewedUntilNs);
+            life.extend(sentNs);
           }
           if (!isValid()) {
             return;
@@ -428,7 +428,7 @@ public final class FileLocks implements SessionEvents {
   public void onSessionEnded(String reason) {
     agent.deliver(
         () -> {
-          ended = true;
+          life.onEnded();
           delegated.clear();
           loseAll();
         });
@@ -436,20 +436,24 @@ public final class FileLocks implements SessionEvents {
 
   /** A new session replaces one that ended. It has no locks. */
   public void onSessionReopened() {
+    onSessionReopened(nowNs());
+  }
+
+  /** The same for a session that was opened at an earlier time. */
+  public void onSessionReopened(long openedNs) {
     agent.deliver(
         () -> {
           loseAll();
           abandoned.clear();
           delegated.clear();
-          ended = false;
           reclaim.reset();
           requests.resume();
-          untilNs = nowNs() + times.holderLifeNs() / 2;
+          life.onOpened(openedNs);
         });
   }
 
   private void tick() {
-    if (!ended && !isValid()) {
+    if (!life.hasEnded() && !isValid()) {
       loseAll();
     }
     // Not with an answer: while the requests are paused, none comes.
@@ -462,7 +466,7 @@ public final class FileLocks implements SessionEvents {
   }
 
   private boolean isValid() {
-    return !ended && untilNs - nowNs() > 0;
+    return life.isValid(nowNs());
   }
 
   private void loseAll() {
@@ -477,9 +481,7 @@ public final class FileLocks implements SessionEvents {
 
   /** The new lockd knows what this mount holds, so operations go on. */
   private void onReclaimed() {
-    if (isValid()) {
-      untilNs = Math.max(untilNs, renewedUntilNs);
-    }
+    life.tryExtend(renewedNs, nowNs());
     inheriting = false;
     reported.complete(null);
     requests.resume();

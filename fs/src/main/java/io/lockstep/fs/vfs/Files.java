@@ -61,19 +61,20 @@ public final class Files {
   Files(
       MasterCalls master,
       Contents contents,
-      Lookups lookups,
       Names names,
+      WriteBehind behind,
+      Opener opener,
       OpenInodes openInodes,
       VfsOptions options) {
     this.master = master;
     this.contents = contents;
     this.names = names;
     this.openInodes = openInodes;
-    this.behind = new WriteBehind(master, contents, names);
-    this.opener = new Opener(master, contents, lookups, names, behind, openInodes);
+    this.behind = behind;
+    this.opener = opener;
     this.readOnly = options.readOnly();
     this.handles = new HandleTable<>(options);
-    this.holdsTimes = options.process() == 0;
+    this.holdsTimes = !options.hasHandover();
   }
 
   /** Opens an existing file; the handle is good until {@link #release}. */

@@ -8,6 +8,7 @@ import io.lockstep.fs.behind.ChangeQueue;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.names.NameCache;
 import io.lockstep.fs.names.PendingLookup;
+import io.lockstep.replication.session.SessionClock;
 import io.lockstep.wire.SessionEvents;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Push;
@@ -46,12 +47,11 @@ public final class Names implements SessionEvents {
   private final NameCache cache;
   private final DirectoriesInUse inUse = new DirectoriesInUse();
   private final Clock clock;
+  private final SessionClock life;
   private final long holderLifeNs;
   private final Consumer<Request> tell;
   private final @Nullable ChangeQueue queue;
   private volatile LongConsumer kernel = inode -> {};
-  private volatile boolean counting;
-  private volatile long leaseUntilNs;
   private volatile long term;
 
   /**
@@ -70,6 +70,7 @@ public final class Names implements SessionEvents {
       NameCache cache) {
     this.cache = cache;
     this.clock = clock;
+    this.life = new SessionClock(times, clock.nowNs());
     this.holderLifeNs = times.holderLifeNs();
     this.tell = tell;
     this.queue = queue;
@@ -123,7 +124,7 @@ public final class Names implements SessionEvents {
 
   /** Whether the mount may rely on its session (P13). */
   boolean isValid() {
-    return counting && leaseUntilNs - clock.nowNs() > 0;
+    return life.isValid(clock.nowNs());
   }
 
   // ---- answers
@@ -156,7 +157,7 @@ public final class Names implements SessionEvents {
 
   /** Whether the leases outlast anything that is lent now. */
   boolean mayLend() {
-    return counting && leaseUntilNs - clock.nowNs() > holderLifeNs / 2;
+    return life.isValid(clock.nowNs() + holderLifeNs / 2);
   }
 
   /** See {@link KernelLoans#lend}. */
@@ -241,8 +242,9 @@ public final class Names implements SessionEvents {
       cache.dropOutdated(kernel);
     }
     term = lockdTerm;
-    leaseUntilNs = counting ? Math.max(leaseUntilNs, sentNs + holderLifeNs) : sentNs + holderLifeNs;
-    counting = true;
+    // For names, a session begins with its first renewal, which tells the term.
+    life.onOpened(sentNs);
+    life.extend(sentNs);
     cache.releaseRemoved();
     release();
   }
@@ -273,7 +275,7 @@ public final class Names implements SessionEvents {
 
   @Override
   public void onSessionEnded(String reason) {
-    counting = false;
+    life.onEnded();
     cache.clear(true);
     cache.dropOutdated(kernel);
     if (queue != null) {

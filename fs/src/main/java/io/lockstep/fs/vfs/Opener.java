@@ -56,13 +56,14 @@ final class Opener {
       Contents contents,
       Lookups lookups,
       Names names,
+      NameChanges changes,
       WriteBehind behind,
       OpenInodes openInodes) {
     this.master = master;
     this.contents = contents;
     this.lookups = lookups;
     this.names = names;
-    this.changes = new NameChanges(master, names);
+    this.changes = changes;
     this.behind = behind;
     this.openInodes = openInodes;
     this.ahead = new FilesAhead(master, contents, names, openInodes);

@@ -93,15 +93,16 @@ public final class Vfs implements AutoCloseable {
     this.names = names;
     this.lookups = new Lookups(this.master, contents, names, options.root());
     this.changes = new NameChanges(this.master, names);
-    this.behind = new WriteBehind(this.master, contents, names);
-    this.files = new Files(this.master, contents, lookups, names, openInodes, options);
+    this.behind = new WriteBehind(this.master, contents, names, changes);
+    Opener opener = new Opener(this.master, contents, lookups, names, changes, behind, openInodes);
+    this.files = new Files(this.master, contents, names, behind, opener, openInodes, options);
     this.directories = new Directories(lookups, contents, options);
     this.xattrs =
         new XattrCalls(
             this.master, lookups, changes, contents, this::setAttributes, options.acls());
     this.privileges = new PrivilegeRemoval(lookups, names, changes);
     this.locks = new Locks(fileLocks, files, this.master);
-    this.loans = new KernelLoans(names, lookups, contents, threads, options.process() == 0);
+    this.loans = new KernelLoans(names, lookups, contents, threads, !options.hasHandover());
     this.accessTimes = new AccessTimes(this.master, lookups, changes, options);
 
     closer.start();

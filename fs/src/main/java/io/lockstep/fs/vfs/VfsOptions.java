@@ -57,6 +57,14 @@ public record VfsOptions(
     return SnapshotTree.number(slot, directory);
   }
 
+  /**
+   * Whether the mount outlives its process (P17). It then lends the kernel no names of directories,
+   * holds back no times of closed files, and uses no request that an older successor may not know.
+   */
+  public boolean hasHandover() {
+    return process != 0;
+  }
+
   public boolean isSnapshot() {
     return SnapshotTree.contains(root);
   }

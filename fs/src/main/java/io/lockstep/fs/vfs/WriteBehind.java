@@ -69,11 +69,11 @@ final class WriteBehind {
   /** Null with {@code names=sync}. */
   private final @Nullable ChangeQueue queue;
 
-  WriteBehind(MasterCalls master, Contents contents, Names names) {
+  WriteBehind(MasterCalls master, Contents contents, Names names, NameChanges changes) {
     this.master = master;
     this.contents = contents;
     this.names = names;
-    this.changes = new NameChanges(master, names);
+    this.changes = changes;
     this.queue = names.queue();
   }
 

@@ -91,7 +91,10 @@ class OpenFilesFuzzTest {
       Names names = Names.none(time);
       Lookups lookups = new Lookups(calls, this, names, options.root());
       this.openInodes = new OpenInodes(threads);
-      this.files = new Files(calls, this, lookups, names, openInodes, options);
+      NameChanges changes = new NameChanges(calls, names);
+      WriteBehind behind = new WriteBehind(calls, this, names, changes);
+      Opener opener = new Opener(calls, this, lookups, names, changes, behind, openInodes);
+      this.files = new Files(calls, this, names, behind, opener, openInodes, options);
     }
 
     void run(int steps) throws Outcome {

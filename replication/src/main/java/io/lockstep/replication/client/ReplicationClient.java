@@ -139,7 +139,8 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     this.objects = new ObjectReads(this.session, engine.members);
     this.pushes = new LeasePushes(this.session, rides, this::find, this::isOpen);
     this.wholeFiles = new WholeFiles(this.session, engine.members, lockSeam.coherence());
-    begin(session);
+    this.session.onOpened();
+    learnSets(session);
     this.session.run(this::tick);
   }
 
@@ -363,18 +364,23 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     return session.isLeaseValid();
   }
 
-  private void begin(SessionReply opened) {
-    session.onOpened();
+  private void learnSets(SessionReply opened) {
     session.run(() -> opened.getSetsList().forEach(engine.members.configs()::learn));
   }
 
   /** A new session has replaced one that ended. Files can be used again. */
   public void onSessionReopened(SessionReply opened) {
+    onSessionReopened(opened, session.nowNs());
+  }
+
+  /** The same for a session that was opened at an earlier time. */
+  public void onSessionReopened(SessionReply opened, long openedNs) {
     session.run(
         () -> {
           rides.end();
           loseLeases();
-          begin(opened);
+          session.onOpened(openedNs);
+          learnSets(opened);
         });
   }
 

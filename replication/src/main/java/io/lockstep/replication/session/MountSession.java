@@ -30,11 +30,7 @@ public final class MountSession {
   private final ReplicationOptions options;
   private final Waits waits;
   private final Counters counters = new Counters();
-
-  /**
-   * All leases are valid until then (P13), counted from when the last answered renewal was sent.
-   */
-  private volatile long leaseUntilNs;
+  private final SessionClock life;
 
   private record Renewal(long sentNs, long lockdTerm) {}
 
@@ -44,7 +40,6 @@ public final class MountSession {
   /** The newest term of lockd that has taken or refused each lease of this mount. */
   private volatile long reportedTerm;
 
-  private volatile boolean ended;
   private volatile int leaseBudget;
 
   public MountSession(
@@ -54,6 +49,7 @@ public final class MountSession {
     this.times = times;
     this.options = options;
     this.waits = waits;
+    this.life = new SessionClock(times, nowNs());
   }
 
   public Times times() {
@@ -140,41 +136,31 @@ public final class MountSession {
 
   /** Whether the leases that this mount holds are still valid. */
   public boolean isLeaseValid() {
-    return !ended && leaseLeftNs() > 0;
+    return life.isValid(nowNs());
   }
 
   /** How long leases are still valid, if the session has not ended. Not positive: they are not. */
   public long leaseLeftNs() {
-    return leaseUntilNs - nowNs();
+    return life.leftNs(nowNs());
   }
 
   /** The master has ended the session: all leases are lost. */
   public boolean hasEnded() {
-    return ended;
+    return life.hasEnded();
   }
 
-  /**
-   * A session was opened. The mount does not know when the master began to count. Half of the life
-   * is safe, and the first renewal follows within a second.
-   */
   public void onOpened() {
-    leaseUntilNs = nowNs() + times.holderLifeNs() / 2;
-    ended = false;
+    onOpened(nowNs());
   }
 
-  /**
-   * A renewal was answered. Extends the life of the leases. Returns false if it was over already:
-   * they are lost then, whatever comes later (P5).
-   *
-   * @param sentNs when the renewal was sent
-   */
+  /** See {@link SessionClock#onOpened}. */
+  public void onOpened(long openedNs) {
+    life.onOpened(openedNs);
+  }
+
+  /** See {@link SessionClock#tryExtend}. */
   public boolean tryExtend(long sentNs) {
-    boolean valid = isLeaseValid();
-    long untilNs = sentNs + times.holderLifeNs();
-    if (valid && untilNs - leaseUntilNs > 0) {
-      leaseUntilNs = untilNs;
-    }
-    return valid;
+    return life.tryExtend(sentNs, nowNs());
   }
 
   /**
@@ -202,11 +188,11 @@ public final class MountSession {
 
   /** As {@link #tryExtend}, after all earlier leases were given up. */
   public void beginAnew(long sentNs) {
-    leaseUntilNs = sentNs + times.holderLifeNs();
+    life.extend(sentNs);
   }
 
   public void onEnded() {
-    ended = true;
+    life.onEnded();
   }
 
   /** How many leases the mount may keep unused (P20); 0 below feature level 2. */

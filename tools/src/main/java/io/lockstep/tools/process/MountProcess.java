@@ -9,14 +9,12 @@ import io.lockstep.core.Shell;
 import io.lockstep.core.SystemClock;
 import io.lockstep.core.Times;
 import io.lockstep.fs.behind.BehindRules;
-import io.lockstep.fs.behind.ChangeQueue;
+import io.lockstep.fs.client.MasterSession;
+import io.lockstep.fs.client.MountClient;
 import io.lockstep.fs.fuse.Mount;
 import io.lockstep.fs.fuse.MountFailed;
 import io.lockstep.fs.fuse.MountOptions;
 import io.lockstep.fs.handover.Handover;
-import io.lockstep.fs.locks.FileLocks;
-import io.lockstep.fs.vfs.Contents;
-import io.lockstep.fs.vfs.Names;
 import io.lockstep.fs.vfs.SlowOperations;
 import io.lockstep.fs.vfs.Threads;
 import io.lockstep.fs.vfs.Vfs;
@@ -31,32 +29,31 @@ import io.lockstep.tools.metrics.MountSampler;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.ProcessIdentity;
 import io.lockstep.tools.records.ReadyFile;
-import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerDirectory;
-import io.lockstep.wire.SessionEvents;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.GetVolume;
 import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionReply;
-import io.lockstep.wire.message.SetEpoch;
 import io.lockstep.wire.netty.ClientLimits;
 import io.lockstep.wire.netty.ClientOptions;
 import io.lockstep.wire.netty.Credentials;
 import io.lockstep.wire.netty.Identity;
 import io.lockstep.wire.netty.NettyPeers;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Random;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the process {@code lockstep mount}: builds session, files, vfs and mount, in this order. The
- * process ends when the directory is unmounted.
+ * Runs the process {@code lockstep mount}: connects a {@link MountClient} to the network and the
+ * kernel. The process ends when the directory is unmounted.
  *
  * <p>Confined to the main thread, but for the callbacks of the transport, which read one volatile
  * reference each.
@@ -142,44 +139,29 @@ public final class MountProcess {
                     ClientLimits.DEFAULT.withThreads(1))));
     Agent agent = transport.newAgent(SystemClock.INSTANCE, INBOX_MAX);
     PeerDirectory peers = parts.peers(transport, agent);
-    MasterSession session = new MasterSession(settings.masters(), peers, agent);
+    MasterSession session =
+        new MasterSession(settings.masters(), peers, agent, Threads.REAL, new Random());
     master = session;
     handover = handover(session);
     SessionReply opened = openSession(session);
-    lifetime.closes(session);
-    ReplicationClient files =
-        lifetime.closes(
-            new ReplicationClient(
-                parts.master(session, agent),
-                peers,
-                agent,
-                Times.DEFAULT,
-                flags.client(),
-                opened,
-                Threads.REAL.waits(),
-                parts.lockSeam()));
+    BehindRules behind = flags.namesBehind() ? BehindRules.PRODUCTION : null;
+    MountClient client = new MountClient(session, opened, flags.client(), behind, parts);
+    closeAtEnd(client, state, lifetime);
+    ReplicationClient files = client.files();
     files.cacheDropper(this::drop);
-    VfsOptions options = options(session, opened);
-    Contents contents = parts.contents(Contents.over(files));
-    FileLocks locks = new FileLocks(session, agent, Times.DEFAULT);
-    ChangeQueue queue =
-        flags.namesBehind() ? new ChangeQueue(session, agent, BehindRules.PRODUCTION) : null;
-    Names names =
-        new Names(SystemClock.INSTANCE, Times.DEFAULT, request -> tell(session, request), queue);
-    files.attributesListener(names::touched);
-    if (queue != null) {
-      noteLossAtEnd(queue, state, lifetime);
-    }
-    Vfs vfs = lifetime.closes(new Vfs(session, contents, locks, options, Threads.REAL, names));
-    serve(session, vfs, new SessionUsers(names, files, locks, handover));
+    long root =
+        inherited == null ? MountRoot.find(settings.source(), session, opened) : handover.root();
+    VfsOptions options =
+        client.options(root, flags.mount().relatime()).withReadOnly(flags.mount().readOnly());
+    Vfs vfs = handover == null ? client.serve(options) : client.serve(options, handover);
     renewCertificate(secret, transport, lifetime);
-    session.report(vfs.operations(), vfs.files()::keptInodes);
     MetricsPort.open(flags.metrics(), lifetime)
         .watch(new MountSampler(settings.source().volume(), vfs, files, agent));
     lifetime.closes(SlowOperations.watch(vfs, Fatal.INSTANCE));
     mount(vfs, lifetime);
     String address = settings.directory().toString();
-    MountAdmin admin = lifetime.closes(MountAdmin.start(files, locks, vfs, this::session, secret));
+    MountAdmin admin =
+        lifetime.closes(MountAdmin.start(files, client.locks(), vfs, this::session, secret));
     ReadyFile.Mounted mounted =
         new ReadyFile.Mounted(admin.address(), opened.getCluster(), settings.source().volume());
     ReadyFile ready =
@@ -205,22 +187,28 @@ public final class MountProcess {
     endWithMount(lifetime);
   }
 
-  /** Tells {@code lockstep umount}, after the vfs has written back what it could. */
-  private static void noteLossAtEnd(ChangeQueue queue, Path state, Lifetime lifetime)
-      throws IOException {
+  /** Files tell {@code lockstep umount} whether the write-back has ended, and with a loss. */
+  private void closeAtEnd(MountClient client, Path state, Lifetime lifetime) throws IOException {
     Path note = MountRecord.lossOf(state, ProcessHandle.current().pid());
-    Files.deleteIfExists(note);
     Path unfinished = MountRecord.unfinishedOf(state, ProcessHandle.current().pid());
-    Files.createDirectories(unfinished.getParent());
-    Files.writeString(unfinished, "");
-    lifetime.closes(
-        () -> {
-          if (queue.leavesLoss()) {
-            LOG.error("the mount ends, and changes that programs believe made may be lost");
-            Files.writeString(note, "");
-          }
-          Files.deleteIfExists(unfinished);
-        });
+    lifetime.closes(() -> client.close(lost -> noteEnd(lost, note, unfinished)));
+    if (flags.namesBehind()) {
+      Files.deleteIfExists(note);
+      Files.createDirectories(unfinished.getParent());
+      Files.writeString(unfinished, "");
+    }
+  }
+
+  private static void noteEnd(boolean lost, Path note, Path unfinished) {
+    try {
+      if (lost) {
+        LOG.error("the mount ends, and changes that programs believe made may be lost");
+        Files.writeString(note, "");
+      }
+      Files.deleteIfExists(unfinished);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   /** On a thread of its own, because it waits for the disk. */
@@ -249,28 +237,6 @@ public final class MountProcess {
     GetVolume volume = GetVolume.newBuilder().setName(settings.source().volume()).build();
     Request probe = Request.newBuilder().setGetVolume(volume).build();
     return Handover.inherit(inherited, () -> session.ask(probe, Times.DEFAULT.leaseLifeNs()));
-  }
-
-  private VfsOptions options(MasterSession session, SessionReply opened) throws UserError, Outcome {
-    long root =
-        inherited == null ? MountRoot.find(settings.source(), session, opened) : handover.root();
-    VfsOptions options =
-        VfsOptions.of(opened.getVolume(), root)
-            .withAcls(opened.getAcls())
-            .withRelatime(flags.mount().relatime() && session.level() >= FeatureLevel.SECOND)
-            .withReadOnly(flags.mount().readOnly());
-    return handover == null ? options : handover.options(options);
-  }
-
-  private void serve(MasterSession session, Vfs vfs, SessionUsers users) throws IOException {
-    if (handover != null) {
-      handover.restore(vfs, users.locks, session.client(), users.files::hasUnsentWrites);
-    }
-    session.serve(users, users::onReopened, vfs::openInodes);
-    if (inherited != null) {
-      // Programs wait until the locks are reported, which follows a renewal.
-      session.client().renewNow();
-    }
   }
 
   private @Nullable ProcessIdentity keeper() {
@@ -373,58 +339,5 @@ public final class MountProcess {
     Mount mounted = mount;
     CacheDropper dropper = mounted == null ? CacheDropper.NONE : mounted;
     dropper.drop(inode, waiting, dropped);
-  }
-
-  private static void tell(MasterSession session, Request request) {
-    session.call(
-        request,
-        Payload.EMPTY,
-        Times.DEFAULT.memberCallNs(),
-        (reply, payload) -> payload.release());
-  }
-
-  /**
-   * Passes the events of the session to its users. Names come first: they must be dropped before
-   * the files report to a new lockd that this session has reported everything. Immutable.
-   */
-  private record SessionUsers(
-      Names names, ReplicationClient files, FileLocks locks, @Nullable Handover handover)
-      implements SessionEvents {
-    void onReopened(SessionReply reopened) {
-      files.onSessionReopened(reopened);
-      locks.onSessionReopened();
-      if (handover != null) {
-        handover.onSessionOpened(reopened.getOrigin());
-      }
-    }
-
-    @Override
-    public void onRenewed(long sentNs, long lockdTerm, List<SetEpoch> epochs) {
-      // No name is cached before the first renewal.
-      if (handover == null || !handover.isRepeatingChanges()) {
-        names.onRenewed(sentNs, lockdTerm, epochs);
-      }
-      files.onRenewed(sentNs, lockdTerm, epochs);
-      locks.onRenewed(sentNs, lockdTerm, epochs);
-    }
-
-    @Override
-    public void onLeaseBudget(int leases) {
-      files.onLeaseBudget(leases);
-    }
-
-    @Override
-    public void onPush(Push push) {
-      names.onPush(push);
-      files.onPush(push);
-      locks.onPush(push);
-    }
-
-    @Override
-    public void onSessionEnded(String reason) {
-      names.onSessionEnded(reason);
-      files.onSessionEnded(reason);
-      locks.onSessionEnded(reason);
-    }
   }
 }

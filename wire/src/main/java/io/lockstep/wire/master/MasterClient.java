@@ -33,6 +33,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BiPredicate;
 import java.util.function.IntSupplier;
 import java.util.function.Supplier;
 
@@ -80,6 +81,7 @@ public final class MasterClient implements Peer, AutoCloseable {
   private volatile Supplier<? extends Collection<Long>> openInodes = List::of;
   private volatile Supplier<Optional<Totals>> activity = Optional::empty;
   private volatile IntSupplier keptInodes = () -> 0;
+  private volatile BiPredicate<CompletableFuture<?>, Long> waits = MasterClient::await;
   private volatile SessionRenewal renewal;
   private volatile long session;
   private volatile long origin;
@@ -135,6 +137,11 @@ public final class MasterClient implements Peer, AutoCloseable {
   /** Sets who counts the open inodes that no program has open (P20). */
   public void setKeptInodes(IntSupplier count) {
     keptInodes = count;
+  }
+
+  /** Sets how a caller waits for an answer, for so many nanoseconds; false = none came. */
+  public void setWaits(BiPredicate<CompletableFuture<?>, Long> await) {
+    waits = await;
   }
 
   private void describe(RenewSession.Builder renewal) {
@@ -323,13 +330,21 @@ public final class MasterClient implements Peer, AutoCloseable {
           payload.release();
           answer.complete(reply);
         });
+    if (!waits.test(answer, timeoutNs + SLACK_NS)) {
+      throw new Outcome(ErrorCode.TIMED_OUT, "the wait for the master ended without an answer");
+    }
+    return answer.join();
+  }
+
+  private static boolean await(CompletableFuture<?> answer, long timeoutNs) {
     try {
-      return answer.get(timeoutNs + SLACK_NS, TimeUnit.NANOSECONDS);
+      answer.get(timeoutNs, TimeUnit.NANOSECONDS);
+      return true;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new Outcome(ErrorCode.TIMED_OUT, "interrupted while the master was asked");
+      return false;
     } catch (ExecutionException | TimeoutException e) {
-      throw new Outcome(ErrorCode.TIMED_OUT, "no answer from the transport: " + e.getMessage());
+      return false;
     }
   }
 

@@ -1,13 +1,11 @@
-package io.lockstep.tools.process;
+package io.lockstep.fs.client;
 
 import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
-import io.lockstep.core.Totals;
-import io.lockstep.fs.handover.Handover;
 import io.lockstep.fs.vfs.MasterPort;
-import io.lockstep.fs.vfs.OperationLog;
+import io.lockstep.fs.vfs.Threads;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
@@ -22,32 +20,43 @@ import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SetEpoch;
 import java.util.Collection;
 import java.util.List;
-import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.Consumer;
-import java.util.function.IntSupplier;
-import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Connects a mount to the master through one session after another. If the master ends a session
  * because the mount was cut off for too long, this class opens the next one as soon as a master
- * answers. The listener handles what was lost with the old session. Any thread may call it; its
- * fields are volatile or thread-safe.
+ * answers. Its user handles what was lost with the old session. Any thread may call it; its fields
+ * are volatile or thread-safe.
  */
-final class MasterSession implements Peer, MasterPort, AutoCloseable {
+public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(MasterSession.class);
   private static final long TRY_NS = TimeUnit.SECONDS.toNanos(5);
   private static final long PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(200);
 
+  /** The parts of a mount, as their session sees them. */
+  interface User extends SessionEvents {
+    /** A new session has replaced one that ended. Called on the thread that opened it. */
+    void onReopened(SessionReply opened, long openedNs);
+
+    /** Lets the client of a session report what the mount has open, and what it does. */
+    void reportThrough(MasterClient client);
+
+    Collection<Long> openInodes();
+
+    /** May give a change its sequence number. Otherwise the client does. */
+    Request number(MasterClient client, Request change) throws Outcome;
+  }
+
   private final List<String> masters;
-  private final PeerDirectory peers;
-  private final Agent agent;
+  private final Random random;
+  final PeerDirectory peers;
+  final Agent agent;
+  final Threads threads;
 
   /** Requests since the start, by kind: shows what an operation costs in messages. */
   private final ConcurrentHashMap<Request.BodyCase, LongAdder> asked = new ConcurrentHashMap<>();
@@ -55,25 +64,23 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
   private volatile OpenSession request;
   private volatile MasterClient current;
   private volatile boolean closed;
-  private volatile SessionEvents listener;
-  private volatile Consumer<SessionReply> onReopened;
-  private volatile Supplier<? extends Collection<Long>> openInodes = List::of;
-  private volatile Supplier<Optional<Totals>> activity = Optional::empty;
-  private volatile IntSupplier keptInodes = () -> 0;
+  private volatile User user;
 
-  MasterSession(List<String> masters, PeerDirectory peers, Agent agent) {
+  public MasterSession(
+      List<String> masters, PeerDirectory peers, Agent agent, Threads threads, Random random) {
     this.masters = List.copyOf(masters);
     this.peers = peers;
     this.agent = agent;
+    this.threads = threads;
+    this.random = random;
     this.current = newClient();
   }
 
   private MasterClient newClient() {
-    MasterClient client = new MasterClient(masters, peers, agent, Times.DEFAULT, new Random());
+    MasterClient client =
+        new MasterClient(masters, peers, agent, Times.DEFAULT, new Random(random.nextLong()));
     client.addListener(new Events(client));
-    client.setOpenInodes(() -> openInodes.get());
-    client.setActivity(() -> activity.get());
-    client.setKeptInodes(() -> keptInodes.getAsInt());
+    client.setWaits(threads.waits()::await);
     return client;
   }
 
@@ -82,16 +89,12 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
   }
 
   /** The session id that connections to servers announce; 0 = none yet. */
-  long session() {
-    MasterClient client = current;
-    return client == null ? 0 : client.session();
+  public long session() {
+    return current.session();
   }
 
-  void onPush(Push push) {
-    MasterClient client = current;
-    if (client != null) {
-      client.onPush(push);
-    }
+  public void onPush(Push push) {
+    current.onPush(push);
   }
 
   /**
@@ -100,36 +103,31 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
    * @param waitNs 0 = fail if the volume does not exist now
    * @param inherited the inodes that are open already
    */
-  SessionReply open(OpenSession asked, long waitNs, List<Long> inherited) throws Outcome {
+  public SessionReply open(OpenSession asked, long waitNs, List<Long> inherited) throws Outcome {
     request = asked;
-    openInodes = () -> inherited;
-    long deadlineNs = System.nanoTime() + waitNs;
+    current.setOpenInodes(() -> inherited);
+    long deadlineNs = nowNs() + waitNs;
     while (true) {
       try {
-        return current.openSession(request, Math.max(TRY_NS, deadlineNs - System.nanoTime()));
+        return current.openSession(request, Math.max(TRY_NS, deadlineNs - nowNs()));
       } catch (Outcome e) {
         boolean wait = e.code() == ErrorCode.NOT_FOUND || e.code() == ErrorCode.NOT_ENOUGH_REPLICAS;
-        if (!wait || System.nanoTime() - deadlineNs >= 0) {
+        if (!wait || nowNs() - deadlineNs >= 0) {
           throw e;
         }
-        LockSupport.parkNanos(PAUSE_NS);
+        threads.pause(PAUSE_NS);
       }
     }
   }
 
-  /**
-   * Sets the users of the session.
-   *
-   * @param reopened called with each new session, on the thread that opened it
-   * @param inodes the open inodes, which each new session reports to the master
-   */
-  void serve(
-      SessionEvents events,
-      Consumer<SessionReply> reopened,
-      Supplier<? extends Collection<Long>> inodes) {
-    onReopened = reopened;
-    openInodes = inodes;
-    listener = events;
+  private long nowNs() {
+    return threads.clock().nowNs();
+  }
+
+  /** Passes the events of this session and all later ones to {@code parts}. */
+  void serve(User parts) {
+    parts.reportThrough(current);
+    user = parts;
   }
 
   @Override
@@ -154,13 +152,8 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
   public Reply mutate(Request.Builder mutation, long timeoutNs) throws Outcome {
     count(mutation.getBodyCase());
     MasterClient client = current;
-    return client.ask(Handover.number(client, mutation.build()), timeoutNs);
-  }
-
-  /** Sends these figures with each renewal, for {@code lockstep top} and the list of mounts. */
-  void report(OperationLog operations, IntSupplier kept) {
-    keptInodes = kept;
-    activity = () -> Optional.of(Totals.sum(operations.totals().values()));
+    Request change = mutation.build();
+    return client.ask(user == null ? change : user.number(client, change), timeoutNs);
   }
 
   private void count(Request.BodyCase kind) {
@@ -187,14 +180,17 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
 
   private void reopen() {
     MasterClient next = newClient();
+    user.reportThrough(next);
     OpenSession again = request.toBuilder().setFormerSession(current.session()).build();
     while (!closed) {
       try {
         SessionReply opened = next.openSession(again, TRY_NS);
+        // The session ages while the open inodes are reported (P13).
+        long openedNs = nowNs();
         current = next;
         LOG.info("session {} is open in place of the one that ended", opened.getSession());
         tellOpenInodes(next);
-        onReopened.accept(opened);
+        user.onReopened(opened, openedNs);
         return;
       } catch (Outcome e) {
         if (e.code() == ErrorCode.STALE_HANDLE) {
@@ -202,13 +198,13 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
           return;
         }
         LOG.warn("no new session yet: {}", e.getMessage());
-        LockSupport.parkNanos(PAUSE_NS);
+        threads.pause(PAUSE_NS);
       }
     }
   }
 
   private void tellOpenInodes(MasterClient client) {
-    for (long inode : openInodes.get()) {
+    for (long inode : user.openInodes()) {
       try {
         OpenInode open = OpenInode.newBuilder().setInode(inode).build();
         client.ask(Request.newBuilder().setOpenInode(open).build(), TRY_NS);
@@ -228,27 +224,27 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
     }
 
     private boolean isCurrent() {
-      return client == current && listener != null;
+      return client == current && user != null;
     }
 
     @Override
     public void onRenewed(long sentNs, long lockdTerm, List<SetEpoch> epochs) {
       if (isCurrent()) {
-        listener.onRenewed(sentNs, lockdTerm, epochs);
+        user.onRenewed(sentNs, lockdTerm, epochs);
       }
     }
 
     @Override
     public void onLeaseBudget(int leases) {
       if (isCurrent()) {
-        listener.onLeaseBudget(leases);
+        user.onLeaseBudget(leases);
       }
     }
 
     @Override
     public void onPush(Push push) {
       if (isCurrent()) {
-        listener.onPush(push);
+        user.onPush(push);
       }
     }
 
@@ -256,12 +252,13 @@ final class MasterSession implements Peer, MasterPort, AutoCloseable {
     public void onSessionEnded(String reason) {
       if (isCurrent()) {
         LOG.warn("the master has ended session {}: {}", client.session(), reason);
-        listener.onSessionEnded(reason);
+        user.onSessionEnded(reason);
         if (!closed) {
-          Thread opener = new Thread(MasterSession.this::reopen, "session");
-          opener.setDaemon(true);
-          opener.start();
+          threads.starter().accept("session", MasterSession.this::reopen);
         }
+      } else if (!closed) {
+        // The session has ended before it came into use, and its client says so only once.
+        agent.schedule(PAUSE_NS, () -> onSessionEnded(reason));
       }
     }
   }

@@ -1,0 +1,195 @@
+package io.lockstep.fs.client;
+
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Times;
+import io.lockstep.core.Totals;
+import io.lockstep.fs.behind.BehindRules;
+import io.lockstep.fs.behind.ChangeQueue;
+import io.lockstep.fs.handover.Handover;
+import io.lockstep.fs.locks.FileLocks;
+import io.lockstep.fs.vfs.Contents;
+import io.lockstep.fs.vfs.Names;
+import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.fs.vfs.VfsOptions;
+import io.lockstep.replication.client.ReplicationClient;
+import io.lockstep.replication.session.ReplicationOptions;
+import io.lockstep.wire.master.MasterClient;
+import io.lockstep.wire.message.Push;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SessionReply;
+import io.lockstep.wire.message.SetEpoch;
+import java.io.IOException;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One mount without its kernel: builds files, file locks, names and vfs on a session, passes them
+ * the session's events, and closes them. Confined to its maker until {@link #serve} returns. Any
+ * thread may call it afterwards.
+ */
+public final class MountClient {
+  private final MasterSession session;
+  private final SessionReply opened;
+  private final MountRules rules;
+  private final ReplicationClient files;
+  private final FileLocks locks;
+  private final @Nullable ChangeQueue queue;
+  private final Names names;
+  private volatile Vfs vfs;
+  private @Nullable Handover handover;
+
+  /**
+   * Takes over a session that has just been opened: its life counts from now (P13).
+   *
+   * @param behind null = the mount answers no change of names itself (P18)
+   */
+  public MountClient(
+      MasterSession session,
+      SessionReply opened,
+      ReplicationOptions options,
+      @Nullable BehindRules behind,
+      MountRules rules) {
+    this.session = session;
+    this.opened = opened;
+    this.rules = rules;
+    this.files =
+        new ReplicationClient(
+            rules.master(session, session.agent),
+            session.peers,
+            session.agent,
+            rules.times(),
+            options,
+            opened,
+            session.threads.waits(),
+            rules.lockSeam());
+    this.locks = new FileLocks(session, session.agent, rules.times(), rules.lockDelegation());
+    this.queue = behind == null ? null : new ChangeQueue(session, session.agent, behind);
+    this.names = rules.names(session.threads.clock(), this::tell, queue);
+    files.attributesListener(names::touched);
+  }
+
+  private void tell(Request request) {
+    session.call(request, Times.DEFAULT.memberCallNs(), (reply, payload) -> payload.release());
+  }
+
+  /** The options for a mount of this directory, as far as volume and feature level allow them. */
+  public VfsOptions options(long root, boolean relatime) {
+    return VfsOptions.of(opened.getVolume(), root)
+        .withAcls(opened.getAcls())
+        .withRelatime(relatime && session.level() >= FeatureLevel.SECOND);
+  }
+
+  /** Builds the vfs. From now on the parts get the events of the session. Call this once. */
+  public Vfs serve(VfsOptions options) {
+    buildVfs(options);
+    session.serve(new Parts());
+    return vfs;
+  }
+
+  /** The same for a mount that outlives its process (P17). */
+  public Vfs serve(VfsOptions options, Handover kept) throws IOException {
+    handover = kept;
+    buildVfs(kept.options(options));
+    kept.restore(vfs, locks, session.client(), files::hasUnsentWrites);
+    session.serve(new Parts());
+    if (vfs.options().process() > 1) {
+      // Programs wait until the inherited locks are reported, which follows a renewal.
+      session.client().renewNow();
+    }
+    return vfs;
+  }
+
+  private void buildVfs(VfsOptions options) {
+    Contents contents = rules.contents(Contents.over(files));
+    vfs = new Vfs(session, contents, locks, options, session.threads, names);
+  }
+
+  public ReplicationClient files() {
+    return files;
+  }
+
+  public FileLocks locks() {
+    return locks;
+  }
+
+  /**
+   * Writes back, releases all leases and ends the session, each within a limited time.
+   *
+   * @param afterWriteBack gets whether changes that programs believe made may be lost
+   */
+  public void close(Consumer<Boolean> afterWriteBack) {
+    try (session;
+        files) {
+      if (vfs != null) {
+        vfs.close();
+      }
+      afterWriteBack.accept(queue != null && queue.leavesLoss());
+    }
+  }
+
+  /**
+   * Names get each event first: they must be dropped before the files report to a new lockd that
+   * this session has reported everything. Immutable.
+   */
+  private final class Parts implements MasterSession.User {
+    @Override
+    public void reportThrough(MasterClient client) {
+      client.setOpenInodes(vfs::openInodes);
+      client.setKeptInodes(vfs.files()::keptInodes);
+      client.setActivity(() -> Optional.of(Totals.sum(vfs.operations().totals().values())));
+    }
+
+    @Override
+    public Collection<Long> openInodes() {
+      return vfs.openInodes();
+    }
+
+    @Override
+    public Request number(MasterClient client, Request change) throws Outcome {
+      return handover == null ? change : Handover.number(client, change);
+    }
+
+    @Override
+    public void onReopened(SessionReply reopened, long openedNs) {
+      files.onSessionReopened(reopened, openedNs);
+      locks.onSessionReopened(openedNs);
+      if (handover != null) {
+        handover.onSessionOpened(reopened.getOrigin());
+      }
+    }
+
+    @Override
+    public void onRenewed(long sentNs, long lockdTerm, List<SetEpoch> epochs) {
+      // No name is cached before the first renewal.
+      if (handover == null || !handover.isRepeatingChanges()) {
+        names.onRenewed(sentNs, lockdTerm, epochs);
+      }
+      files.onRenewed(sentNs, lockdTerm, epochs);
+      locks.onRenewed(sentNs, lockdTerm, epochs);
+    }
+
+    @Override
+    public void onLeaseBudget(int leases) {
+      files.onLeaseBudget(leases);
+    }
+
+    @Override
+    public void onPush(Push push) {
+      names.onPush(push);
+      files.onPush(push);
+      locks.onPush(push);
+    }
+
+    @Override
+    public void onSessionEnded(String reason) {
+      rules.onSessionEnded(reason);
+      names.onSessionEnded(reason);
+      files.onSessionEnded(reason);
+      locks.onSessionEnded(reason);
+    }
+  }
+}
