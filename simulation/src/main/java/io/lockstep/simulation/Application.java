@@ -9,6 +9,7 @@ import io.lockstep.simulation.check.History;
 import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.simulation.world.VirtualTime;
 import io.lockstep.wire.message.Caller;
+import java.nio.ByteBuffer;
 import java.util.Random;
 
 /**
@@ -78,6 +79,11 @@ final class Application {
       fail("open of " + name, e);
       return null;
     }
+  }
+
+  /** As {@link Files#write}, on the way that a request of the kernel takes. */
+  long write(long handle, long offset, ByteBuffer bytes, boolean sync) throws Outcome {
+    return mount.kernel(() -> {}).write(handle, offset, bytes, sync);
   }
 
   /** Does random steps until the workload is done, then closes everything. */

@@ -207,7 +207,7 @@ final class Burst {
     Arrays.fill(bytes, begin(kind, offset, length));
     boolean sync = app.chance.nextInt(8) == 0;
     long where = kind == Kind.APPEND ? Files.APPEND : offset;
-    int start = (int) files.write(handle, where, ByteBuffer.wrap(bytes), sync);
+    int start = (int) app.write(handle, where, ByteBuffer.wrap(bytes), sync);
     model.onDone(start, sync ? Promise.DURABLE : Promise.ACCEPTED);
     size = Math.max(size, start + length);
     note("wrote at " + start + (sync ? " with O_SYNC" : ""));

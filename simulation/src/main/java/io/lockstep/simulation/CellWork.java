@@ -110,7 +110,7 @@ final class CellWork implements Application.Work {
     History.Write write = app.history.begin(app.client, file.name, first, cells, app.time.nowNs());
     try {
       ByteBuffer bytes = Cells.fill(write.value(), first, cells);
-      app.vfs().files().write(file.handle, (long) first * Cells.BYTES, bytes, sync);
+      app.write(file.handle, (long) first * Cells.BYTES, bytes, sync);
       Promise promise = sync ? Promise.DURABLE : file.direct ? Promise.RECEIVED : Promise.ACCEPTED;
       app.history.end(write, promise, app.time.nowNs());
       note(file, "wrote " + write.value() + " to " + cells + " cells from " + first);

@@ -141,7 +141,7 @@ final class LockWork implements Application.Work {
       Result result = Result.UNKNOWN;
       try {
         ByteBuffer bytes = ByteBuffer.allocate(4).putInt(next).flip();
-        app.vfs().files().write(handle, 0, bytes, false);
+        app.write(handle, 0, bytes, false);
         locks.held(hold, writeNs);
         app.vfs().files().fsync(handle, app.chance.nextBoolean());
         result = Result.DONE;

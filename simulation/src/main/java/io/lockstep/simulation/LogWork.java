@@ -75,7 +75,7 @@ final class LogWork implements Application.Work {
     AppendHistory.Append append = app.history.appends().begin(app.client, NAME, app.time.nowNs());
     try {
       ByteBuffer record = Records.fill(append.value(), 1);
-      long at = app.vfs().files().write(handle, Files.APPEND, record, sync);
+      long at = app.write(handle, Files.APPEND, record, sync);
       append.standsAt(at);
       app.history.end(append, sync ? Promise.DURABLE : Promise.ACCEPTED, app.time.nowNs());
       app.note(NAME + ": appended " + append.value() + " at byte " + at);

@@ -2,7 +2,6 @@ package io.lockstep.simulation;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
-import io.lockstep.fs.names.NameCacheRules;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
@@ -42,14 +41,8 @@ final class ScanWork implements Application.Work {
 
     private final List<Long> files = new ArrayList<>();
     private final List<Long> directories = new ArrayList<>();
-    private final Map<String, ModelKernel> kernels = new HashMap<>();
-    private final NameCacheRules loans;
     private long top;
     private int lastOwner;
-
-    Board(NameCacheRules loans) {
-      this.loans = loans;
-    }
   }
 
   private static final Caller CALLER = Application.CALLER;
@@ -67,9 +60,7 @@ final class ScanWork implements Application.Work {
     this.app = app;
     this.vfs = app.vfs();
     this.board = board;
-    this.kernel =
-        board.kernels.computeIfAbsent(
-            app.client, client -> new ModelKernel(vfs, board.loans, this::maybeDelay));
+    this.kernel = app.mount.kernel(this::maybeDelay);
   }
 
   private void maybeDelay() {

@@ -257,7 +257,7 @@ public final class Simulation {
       workload.buildTrees();
     }
     if (scans) {
-      workload.scanTree(variants.loans());
+      workload.scanTree();
     }
     if (bursts) {
       cluster

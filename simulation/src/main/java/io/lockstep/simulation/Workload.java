@@ -1,6 +1,5 @@
 package io.lockstep.simulation;
 
-import io.lockstep.fs.names.NameCacheRules;
 import io.lockstep.simulation.check.History;
 import io.lockstep.simulation.check.Violation;
 import io.lockstep.simulation.cluster.Cluster;
@@ -67,8 +66,8 @@ final class Workload {
     images = true;
   }
 
-  void scanTree(NameCacheRules loans) {
-    scans = new ScanWork.Board(loans);
+  void scanTree() {
+    scans = new ScanWork.Board();
   }
 
   void buildTrees() {

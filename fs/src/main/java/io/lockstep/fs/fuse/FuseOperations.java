@@ -1,23 +1,20 @@
 package io.lockstep.fs.fuse;
 
 import com.google.protobuf.ByteString;
-import io.lockstep.core.ErrorCode;
-import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.fs.kernel.KernelCaches;
 import io.lockstep.fs.kernel.KernelCaches.Answer;
 import io.lockstep.fs.kernel.KernelCaches.Name;
 import io.lockstep.fs.kernel.KernelCaches.NewFile;
+import io.lockstep.fs.kernel.KernelWrites;
 import io.lockstep.fs.kernel.Write;
 import io.lockstep.fs.kernel.Write.Route;
-import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.RenameMode;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
-import io.lockstep.wire.posix.Rights;
 import java.nio.ByteBuffer;
 
 /**
@@ -35,6 +32,7 @@ final class FuseOperations {
   private final FuseLibrary fuse;
   private final Vfs vfs;
   private final KernelCaches caches;
+  private final KernelWrites writes;
   private final LockOperations locks;
   private final XattrOperations xattrs;
   private final AttributeOperations changes;
@@ -45,6 +43,7 @@ final class FuseOperations {
     this.fuse = fuse;
     this.vfs = vfs;
     this.caches = caches;
+    this.writes = new KernelWrites(vfs, caches, journal);
     this.journal = journal;
     this.frame = new RequestFrame(fuse, vfs, caches);
     this.locks = new LockOperations(fuse, frame, vfs.locks(), journal);
@@ -251,10 +250,7 @@ final class FuseOperations {
           maybeMarkRead(node, fileInfo);
           OpenMode how = LinuxFlags.mode(flags);
           boolean kills = how.truncate() && t.memory().openKillsPrivileges();
-          if (kills) {
-            vfs.dropPrivileges(inode(node), t.memory()::lostBits);
-          }
-          long handle = caches.open(kills ? Rights.NOBODY : CallerRights.ROOT, node, how, false);
+          long handle = writes.open(node, how, kills ? t.memory()::lostBits : null);
           journal.onOpened(handle);
           int keep = caches.tryKeepPages(handle) ? LinuxFlags.FOPEN_KEEP_CACHE : 0;
           if (replyOpened(t, handle, keep | LinuxFlags.openReply(flags)) == -ENOENT) {
@@ -301,31 +297,13 @@ final class FuseOperations {
               t.memory().write(FuseRequest.handle(fileInfo), new Range(offset, offset + size));
           ByteBuffer bytes = t.memory().view(buffer, (int) size);
           boolean sync = LinuxFlags.isSync(FuseRequest.flags(fileInfo));
-          caches.write(write, () -> store(t, write, bytes, sync), () -> written(t, size));
+          boolean kills = t.memory().writeKillsPrivileges();
+          if (write.route() == Route.MAPPING) {
+            t.keepWholeTime();
+          }
+          writes.write(
+              write, bytes, sync, kills ? t.memory()::lostBits : null, () -> written(t, size));
         });
-  }
-
-  private long store(FuseThread t, Write write, ByteBuffer bytes, boolean sync) throws Outcome {
-    if (write.route() == Route.MAPPING) {
-      t.keepWholeTime();
-    }
-    if (t.memory().writeKillsPrivileges()) {
-      vfs.dropPrivileges(vfs.files().get(write.handle()), t.memory()::lostBits);
-    }
-    long offset = write.bytes().offset();
-    if (!write.append()) {
-      vfs.files().write(write.handle(), offset, bytes, sync, write.route() == Route.MAPPING);
-    } else if (!journal.wasAppended(bytes, sync)) {
-      offset =
-          write.route() == Route.PAGES
-              ? vfs.files().appendPaged(write.handle(), write.bytes(), bytes, sync)
-              : vfs.files().write(write.handle(), Files.APPEND, bytes, sync);
-    }
-    if (write.route() != Route.MAPPING) {
-      vfs.dropCapability(vfs.files().get(write.handle()));
-    }
-    journal.onWritten();
-    return offset;
   }
 
   void flush(long request, long node, long fileInfo) {
@@ -376,21 +354,8 @@ final class FuseOperations {
         request,
         node,
         t -> {
-          int known =
-              LinuxFlags.FALLOC_KEEP_SIZE
-                  | LinuxFlags.FALLOC_PUNCH_HOLE
-                  | LinuxFlags.FALLOC_ZERO_RANGE;
-          if ((mode & ~known) != 0) {
-            throw new Outcome(ErrorCode.NOT_SUPPORTED, "fallocate mode " + mode);
-          }
           long handle = FuseRequest.handle(fileInfo);
-          vfs.dropPrivileges(vfs.files().get(handle), t.memory()::lostBitsUnlessCapable);
-          boolean keep = (mode & LinuxFlags.FALLOC_KEEP_SIZE) != 0;
-          boolean punch = (mode & LinuxFlags.FALLOC_PUNCH_HOLE) != 0;
-          boolean zero = (mode & LinuxFlags.FALLOC_ZERO_RANGE) != 0;
-          caches.allocate(handle, offset, length, keep, punch, zero);
-          journal.onChanged(inode(node));
-          vfs.dropCapability(vfs.files().get(handle));
+          writes.allocate(handle, mode, offset, length, t.memory()::lostBitsUnlessCapable);
           ok(t);
         });
   }

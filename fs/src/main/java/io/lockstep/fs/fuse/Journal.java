@@ -3,14 +3,14 @@ package io.lockstep.fs.fuse;
 import com.google.protobuf.ByteString;
 import com.kenai.jffi.MemoryIO;
 import io.lockstep.core.Outcome;
-import java.nio.ByteBuffer;
+import io.lockstep.fs.kernel.KernelWrites;
 
 /**
  * Notes what another process needs to go on with this mount (P17). The default methods note
  * nothing, for a mount that ends with its process. Methods about a request are called on its
  * thread, before the kernel has the answer. Safe for threads.
  */
-public interface Journal {
+public interface Journal extends KernelWrites.Notes {
   Journal NONE = new Journal() {};
 
   /** The room that one request needs. */
@@ -69,17 +69,4 @@ public interface Journal {
   default void onOpened(long handle) throws Outcome {}
 
   default void onDirectoryOpened(long handle, long inode) {}
-
-  /**
-   * Whether an earlier process has appended these bytes for this request. If not, the caller does.
-   */
-  default boolean wasAppended(ByteBuffer bytes, boolean sync) throws Outcome {
-    return false;
-  }
-
-  /** A write, flush or fsync has succeeded. */
-  default void onWritten() {}
-
-  /** A truncation or an fallocate may have changed the bytes of this file. */
-  default void onChanged(long inode) {}
 }

@@ -27,10 +27,6 @@ public final class LinuxFlags {
   static final int SET_ATIME_NOW = 1 << 7;
   static final int SET_MTIME_NOW = 1 << 8;
 
-  static final int FALLOC_KEEP_SIZE = 1;
-  static final int FALLOC_PUNCH_HOLE = 2;
-  static final int FALLOC_ZERO_RANGE = 0x10;
-
   static final int SEEK_DATA = 3;
   static final int SEEK_HOLE = 4;
 

@@ -6,10 +6,14 @@ import io.lockstep.core.Range;
 import io.lockstep.fs.kernel.KernelCaches;
 import io.lockstep.fs.kernel.KernelCaches.Answer;
 import io.lockstep.fs.kernel.KernelCaches.Name;
+import io.lockstep.fs.kernel.KernelWrites;
+import io.lockstep.fs.kernel.Write;
 import io.lockstep.fs.names.NameCacheRules;
+import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.pages.KernelCache;
 import io.lockstep.wire.message.Attributes;
+import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -32,6 +36,7 @@ public final class ModelKernel {
 
   private final Vfs vfs;
   private final KernelCaches caches;
+  final KernelWrites writes;
   private final Runnable delay;
   private final Map<Name, Dentry> dentries = new HashMap<>();
   private final Map<Long, Inode> inodes = new HashMap<>();
@@ -47,6 +52,19 @@ public final class ModelKernel {
     this.delay = delay;
     KernelCache notices = new KernelCache(new Notices());
     this.caches = new KernelCaches(vfs, notices, 0, () -> false, inodes::containsKey, rules);
+    this.writes = new KernelWrites(vfs, caches, new KernelWrites.Notes() {});
+  }
+
+  /** As {@link Files#write}, by root. The model has no pages, so each write bypasses them. */
+  public long write(long handle, long offset, ByteBuffer bytes, boolean sync) throws Outcome {
+    return writes.write(request(handle, offset, bytes), bytes, sync, null, () -> {});
+  }
+
+  Write request(long handle, long offset, ByteBuffer bytes) throws Outcome {
+    long node = caches.node(vfs.files().inode(handle));
+    long start = Math.max(0, offset);
+    Range range = new Range(start, start + bytes.remaining());
+    return new Write(NO_THREAD, node, handle, range, Write.Route.DIRECT, offset == Files.APPEND);
   }
 
   /** Lists a directory with READDIRPLUS. */

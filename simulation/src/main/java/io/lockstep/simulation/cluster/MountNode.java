@@ -54,6 +54,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   private MasterSession master;
   private MountClient client;
   private Vfs vfs;
+  private ModelKernel kernel;
   private int run;
 
   MountNode(
@@ -94,6 +95,14 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   /** Everything that applications can do, in the present run. */
   public Vfs vfs() {
     return vfs;
+  }
+
+  /** The kernel of the present run. The first caller says how it delays answers about names. */
+  public ModelKernel kernel(Runnable delay) {
+    if (kernel == null) {
+      kernel = new ModelKernel(vfs, variants.loans(), delay);
+    }
+    return kernel;
   }
 
   /** How often this run has lost accepted writes. */
@@ -155,6 +164,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
 
   private void forget() {
     vfs = null;
+    kernel = null;
     client = null;
   }
 

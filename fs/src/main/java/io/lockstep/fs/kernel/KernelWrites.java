@@ -1,0 +1,124 @@
+package io.lockstep.fs.kernel;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.fs.kernel.Write.Route;
+import io.lockstep.fs.vfs.Files;
+import io.lockstep.fs.vfs.OpenFile;
+import io.lockstep.fs.vfs.OpenMode;
+import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.posix.Rights;
+import java.nio.ByteBuffer;
+import java.util.function.ToIntFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Executes the kernel's requests that change the bytes of an open file. A file loses setuid and
+ * setgid before the change. Its capabilities are checked afterwards, when the lease shows them.
+ * Immutable.
+ */
+public final class KernelWrites {
+  /** What a mount notes of changes for its successor (P17). By default, nothing. */
+  public interface Notes {
+    /**
+     * Whether an earlier process has appended these bytes for this request. If not, the caller
+     * does.
+     */
+    default boolean wasAppended(ByteBuffer bytes, boolean sync) throws Outcome {
+      return false;
+    }
+
+    /** A write, flush or fsync has succeeded. */
+    default void onWritten() {}
+
+    /** A truncation or an fallocate may have changed the bytes of this file. */
+    default void onChanged(long inode) {}
+  }
+
+  // The modes of fallocate(2).
+  public static final int KEEP_SIZE = 1;
+  public static final int PUNCH_HOLE = 2;
+  public static final int ZERO_RANGE = 0x10;
+
+  private final Vfs vfs;
+  private final KernelCaches caches;
+  private final Notes notes;
+
+  public KernelWrites(Vfs vfs, KernelCaches caches, Notes notes) {
+    this.vfs = vfs;
+    this.caches = caches;
+    this.notes = notes;
+  }
+
+  /**
+   * Opens a file, and returns the handle.
+   *
+   * @param lost gives the bits that the file loses if it is truncated; null = the caller keeps them
+   */
+  public long open(long node, OpenMode mode, @Nullable ToIntFunction<Attributes> lost)
+      throws Outcome {
+    if (lost == null || !mode.truncate()) {
+      return caches.open(Caller.getDefaultInstance(), node, mode, false);
+    }
+    vfs.dropPrivileges(caches.inode(node), lost);
+    return caches.open(Rights.NOBODY, node, mode, false);
+  }
+
+  /**
+   * Stores the bytes and then runs {@code answer}. Returns where the first one went.
+   *
+   * @param lost gives the bits that the file loses; null = the writer keeps them
+   */
+  public long write(
+      Write write,
+      ByteBuffer bytes,
+      boolean sync,
+      @Nullable ToIntFunction<Attributes> lost,
+      Runnable answer)
+      throws Outcome {
+    long[] offset = new long[1];
+    caches.write(write, () -> offset[0] = store(write, bytes, sync, lost), answer);
+    return offset[0];
+  }
+
+  private long store(
+      Write write, ByteBuffer bytes, boolean sync, @Nullable ToIntFunction<Attributes> lost)
+      throws Outcome {
+    OpenFile file = vfs.files().get(write.handle());
+    if (lost != null) {
+      vfs.dropPrivileges(file, lost);
+    }
+    long offset = write.bytes().offset();
+    if (!write.append()) {
+      vfs.files().write(write.handle(), offset, bytes, sync, write.route() == Route.MAPPING);
+    } else if (!notes.wasAppended(bytes, sync)) {
+      offset =
+          write.route() == Route.PAGES
+              ? vfs.files().appendPaged(write.handle(), write.bytes(), bytes, sync)
+              : vfs.files().write(write.handle(), Files.APPEND, bytes, sync);
+    }
+    if (write.route() != Route.MAPPING) {
+      vfs.dropCapability(file);
+    }
+    notes.onWritten();
+    return offset;
+  }
+
+  /** fallocate(2); {@code lost} gives the bits that the file loses. */
+  public void allocate(
+      long handle, int mode, long offset, long length, ToIntFunction<Attributes> lost)
+      throws Outcome {
+    if ((mode & ~(KEEP_SIZE | PUNCH_HOLE | ZERO_RANGE)) != 0) {
+      throw new Outcome(ErrorCode.NOT_SUPPORTED, "fallocate mode " + mode);
+    }
+    OpenFile file = vfs.files().get(handle);
+    vfs.dropPrivileges(file, lost);
+    boolean keep = (mode & KEEP_SIZE) != 0;
+    boolean punch = (mode & PUNCH_HOLE) != 0;
+    caches.allocate(handle, offset, length, keep, punch, (mode & ZERO_RANGE) != 0);
+    notes.onChanged(file.inode());
+    vfs.dropCapability(file);
+  }
+}
