@@ -35,6 +35,7 @@ public final class Callbacks {
   }
 
   /** With three arguments, an int at the end. */
+  @Deprecated
   public interface With3Int {
     @Delegate
     void call(long request, long a, int b);
@@ -53,12 +54,14 @@ public final class Callbacks {
   }
 
   /** With four arguments, an int in the third place. */
+  @Deprecated
   public interface With4IntThird {
     @Delegate
     void call(long request, long a, int b, long c);
   }
 
   /** With five arguments. */
+  @Deprecated
   public interface With5 {
     @Delegate
     void call(long request, long a, long b, long c, long d);
@@ -77,6 +80,7 @@ public final class Callbacks {
   }
 
   /** With six arguments. */
+  @Deprecated
   public interface With6 {
     @Delegate
     void call(long request, long a, long b, long c, long d, long e);
@@ -89,6 +93,7 @@ public final class Callbacks {
   }
 
   /** With six arguments, an int in the third place. */
+  @Deprecated
   public interface With6IntThird {
     @Delegate
     void call(long request, long a, int b, long c, long d, long e);

@@ -1,7 +1,7 @@
 package io.lockstep.fs.fuse;
 
 import com.google.protobuf.ByteString;
-import io.lockstep.core.Range;
+import io.lockstep.core.Outcome;
 import io.lockstep.fs.kernel.KernelCaches;
 import io.lockstep.fs.kernel.KernelCaches.Answer;
 import io.lockstep.fs.kernel.KernelCaches.Name;
@@ -11,7 +11,6 @@ import io.lockstep.fs.kernel.Write;
 import io.lockstep.fs.kernel.Write.Route;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.OperationLog.Kind;
-import io.lockstep.fs.vfs.RenameMode;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
@@ -26,17 +25,17 @@ import java.nio.ByteBuffer;
 final class FuseOperations {
   private static final int ENOENT = 2;
 
-  /** See {@link FuseRequest#maybeTurnIntoCreate}. */
+  /** See {@link KernelRequest#maybeTurnIntoCreate}. */
   private static final ByteString NO_NAME = ByteString.copyFromUtf8("/");
 
+  final RequestFrame frame;
+  final LockOperations locks;
+  final XattrOperations xattrs;
+  final AttributeOperations changes;
   private final FuseLibrary fuse;
   private final Vfs vfs;
   private final KernelCaches caches;
   private final KernelWrites writes;
-  private final LockOperations locks;
-  private final XattrOperations xattrs;
-  private final AttributeOperations changes;
-  private final RequestFrame frame;
   private final Journal journal;
 
   FuseOperations(FuseLibrary fuse, Vfs vfs, KernelCaches caches, Journal journal) {
@@ -51,27 +50,10 @@ final class FuseOperations {
     this.xattrs = new XattrOperations(fuse, frame, vfs, caches);
   }
 
-  RequestFrame frame() {
-    return frame;
-  }
-
-  LockOperations locks() {
-    return locks;
-  }
-
-  AttributeOperations changes() {
-    return changes;
-  }
-
-  XattrOperations xattrs() {
-    return xattrs;
-  }
-
   // ---- names and attributes
 
-  void lookup(long request, long parent, long name) {
-    serve(
-        Kind.LOOKUP, request, parent, t -> entry(t, caches.lookup(t.pid(), parent, t.name(name))));
+  void lookup(FuseThread t, FuseRequest in) throws Outcome {
+    entry(t, caches.lookup(t.pid(), in.node(), in.name()));
   }
 
   /** Does nothing, because the mount keeps nothing for a node. */
@@ -79,56 +61,33 @@ final class FuseOperations {
     fuse.fuse_reply_none(request);
   }
 
-  void getattr(long request, long node, long fileInfo) {
+  void getattr(FuseThread t, FuseRequest in) throws Outcome {
     // The kernel sends a descriptor when a program reads behind the end that the kernel knows.
-    boolean readsOn = fileInfo != 0;
-    serve(
-        Kind.GETATTR, request, node, t -> attributes(t, caches.attributes(t.pid(), node, readsOn)));
+    attributes(t, caches.attributes(t.pid(), in.node(), in.namesHandle()));
   }
 
-  void readlink(long request, long node) {
-    serve(
-        Kind.READLINK,
-        request,
-        node,
-        t -> {
-          ByteString target = vfs.readLink(inode(node));
-          ByteBuffer buffer = t.memory().data(target.size() + 1);
-          target.copyTo(buffer);
-          buffer.put((byte) 0);
-          t.replied(fuse.fuse_reply_readlink(request, t.memory().dataAddress()));
-        });
+  void readlink(FuseThread t, FuseRequest in) throws Outcome {
+    ByteString target = vfs.readLink(inode(in));
+    ByteBuffer buffer = in.data(target.size() + 1);
+    target.copyTo(buffer);
+    buffer.put((byte) 0);
+    t.replied(fuse.fuse_reply_readlink(t.request(), in.dataAddress()));
   }
 
-  void mknod(long request, long parent, long name, int mode, long device) {
-    serve(
-        Kind.MKNOD,
-        request,
-        parent,
-        t ->
-            made(
-                t,
-                parent,
-                vfs.makeCheckedNode(
-                    creator(t, t.caller()),
-                    inode(parent),
-                    t.name(name),
-                    StatLayout.type(mode),
-                    mode & 07777,
-                    StatLayout.rdev(device))));
+  void mknod(FuseThread t, FuseRequest in) throws Outcome {
+    made(
+        t,
+        vfs.makeCheckedNode(
+            creator(t, t.caller()),
+            inode(in),
+            in.name(),
+            StatLayout.type(in.mode()),
+            in.mode() & 07777,
+            StatLayout.rdev(in.device())));
   }
 
-  void mkdir(long request, long parent, long name, int mode) {
-    serve(
-        Kind.MKDIR,
-        request,
-        parent,
-        t ->
-            made(
-                t,
-                parent,
-                vfs.makeDirectory(
-                    creator(t, t.caller()), inode(parent), t.name(name), mode & 07777)));
+  void mkdir(FuseThread t, FuseRequest in) throws Outcome {
+    made(t, vfs.makeDirectory(creator(t, t.caller()), inode(in), in.name(), in.mode() & 07777));
   }
 
   /** Without access control lists, the kernel has applied the umask. */
@@ -136,84 +95,51 @@ final class FuseOperations {
     return vfs.options().acls() ? caller.toBuilder().setUmask(t.memory().umask()).build() : caller;
   }
 
-  void unlink(long request, long parent, long name) {
-    serve(
-        Kind.UNLINK,
-        request,
-        parent,
-        t -> {
-          vfs.unlink(t.caller(), inode(parent), t.name(name));
-          ok(t);
-        });
+  void unlink(FuseThread t, FuseRequest in) throws Outcome {
+    vfs.unlink(t.caller(), inode(in), in.name());
+    ok(t);
   }
 
-  void rmdir(long request, long parent, long name) {
-    serve(
-        Kind.RMDIR,
-        request,
-        parent,
-        t -> {
-          caches.removeDirectory(t.caller(), parent, t.name(name));
-          ok(t);
-        });
+  void rmdir(FuseThread t, FuseRequest in) throws Outcome {
+    caches.removeDirectory(t.caller(), in.node(), in.name());
+    ok(t);
   }
 
-  void symlink(long request, long target, long parent, long name) {
-    serve(
-        Kind.SYMLINK,
-        request,
-        parent,
-        t -> made(t, parent, vfs.symlink(t.caller(), inode(parent), t.name(name), t.name(target))));
+  void symlink(FuseThread t, FuseRequest in) throws Outcome {
+    made(t, vfs.symlink(t.caller(), inode(in), in.name(), in.secondName()));
   }
 
-  void rename(long request, long parent, long name, long newParent, long newName) {
-    serve(
-        Kind.RENAME,
-        request,
-        parent,
-        t -> {
-          Name from = new Name(parent, t.name(name));
-          Name to = new Name(newParent, t.name(newName));
-          caches.rename(t.pid(), t.caller(), from, to, RenameMode.PLAIN);
-          ok(t);
-        });
+  void rename(FuseThread t, FuseRequest in) throws Outcome {
+    Name from = new Name(in.node(), in.name());
+    Name to = new Name(in.newParent(), in.secondName());
+    caches.rename(t.pid(), t.caller(), from, to, in.renameMode());
+    ok(t);
   }
 
   void link(long request, long node, long newParent, long newName) {
-    serve(
+    frame.serve(
         Kind.LINK,
         request,
         node,
         t ->
             made(
                 t,
-                newParent,
-                vfs.link(t.caller(), inode(node), inode(newParent), t.name(newName))));
+                vfs.link(t.caller(), frame.inode(node), frame.inode(newParent), t.name(newName))));
   }
 
-  void access(long request, long node, int wanted) {
-    serve(
-        Kind.ACCESS,
-        request,
-        node,
-        t -> {
-          vfs.access(t.memory().callerWithGroups(), inode(node), wanted);
-          ok(t);
-        });
+  void access(FuseThread t, FuseRequest in) throws Outcome {
+    vfs.access(in.callerWithGroups(), inode(in), in.mode());
+    ok(t);
   }
 
-  void statfs(long request, long node) {
-    serve(
-        Kind.STATFS,
-        request,
-        node,
-        t -> t.replied(fuse.fuse_reply_statfs(request, t.statvfs(vfs.statFilesystem()))));
+  void statfs(FuseThread t, FuseRequest in) throws Outcome {
+    t.replied(fuse.fuse_reply_statfs(t.request(), t.statvfs(vfs.statFilesystem())));
   }
 
   // ---- files
 
   void create(long request, long parent, long name, int mode, long fileInfo) {
-    serve(
+    frame.serve(
         Kind.CREATE,
         request,
         parent,
@@ -240,181 +166,111 @@ final class FuseOperations {
         });
   }
 
-  void open(long request, long node, long fileInfo) {
-    serve(
-        Kind.OPEN,
-        request,
-        node,
-        t -> {
-          int flags = FuseRequest.flags(fileInfo);
-          maybeMarkRead(node, fileInfo);
-          OpenMode how = LinuxFlags.mode(flags);
-          boolean kills = how.truncate() && t.memory().openKillsPrivileges();
-          long handle = writes.open(node, how, kills ? t.memory()::lostBits : null);
-          journal.onOpened(handle);
-          int keep = caches.tryKeepPages(handle) ? LinuxFlags.FOPEN_KEEP_CACHE : 0;
-          if (replyOpened(t, handle, keep | LinuxFlags.openReply(flags)) == -ENOENT) {
-            vfs.files().release(handle);
-          }
-        });
-  }
-
-  void read(long request, long node, long size, long offset, long fileInfo) {
-    serve(
-        Kind.READ,
-        request,
-        node,
-        t -> {
-          maybeMarkRead(node, fileInfo);
-          ByteBuffer target = t.memory().data((int) size);
-          long handle = FuseRequest.handle(fileInfo);
-          Runnable ended =
-              caches.beforeRead(
-                  node, handle, new Range(offset, offset + size), !t.memory().readsPages());
-          try {
-            int count = caches.read(node, handle, offset, target, t.memory().readsAhead(size));
-            t.replied(fuse.fuse_reply_buf(request, t.memory().dataAddress(), count));
-            vfs.operations().onRead(count);
-          } finally {
-            ended.run();
-          }
-        });
-  }
-
-  private void maybeMarkRead(long node, long fileInfo) {
-    if (LinuxFlags.movesAtime(FuseRequest.flags(fileInfo))) {
-      vfs.markRead(inode(node));
+  void open(FuseThread t, FuseRequest in) throws Outcome {
+    int flags = in.openFlags();
+    maybeMarkRead(in);
+    OpenMode how = LinuxFlags.mode(flags);
+    boolean kills = how.truncate() && in.openKillsPrivileges();
+    long handle = writes.open(in.node(), how, kills ? in::lostBits : null);
+    journal.onOpened(handle);
+    int keep = caches.tryKeepPages(handle) ? LinuxFlags.FOPEN_KEEP_CACHE : 0;
+    if (replyOpened(t, handle, keep | LinuxFlags.openReply(flags)) == -ENOENT) {
+      vfs.files().release(handle);
     }
   }
 
-  void write(long request, long node, long buffer, long size, long offset, long fileInfo) {
-    serve(
-        Kind.WRITE,
-        request,
-        node,
-        t -> {
-          Write write =
-              t.memory().write(FuseRequest.handle(fileInfo), new Range(offset, offset + size));
-          ByteBuffer bytes = t.memory().view(buffer, (int) size);
-          boolean sync = LinuxFlags.isSync(FuseRequest.flags(fileInfo));
-          boolean kills = t.memory().writeKillsPrivileges();
-          if (write.route() == Route.MAPPING) {
-            t.keepWholeTime();
-          }
-          writes.write(
-              write, bytes, sync, kills ? t.memory()::lostBits : null, () -> written(t, size));
-        });
+  void read(FuseThread t, FuseRequest in) throws Outcome {
+    maybeMarkRead(in);
+    ByteBuffer target = in.data(in.askedBytes());
+    long handle = in.handle();
+    caches.beforeRead(in.node(), handle, in.range(), !in.usesPages());
+    int count = caches.read(in.node(), handle, in.offset(), target, in.readsAhead());
+    t.replied(fuse.fuse_reply_buf(t.request(), in.dataAddress(), count));
+    vfs.operations().onRead(count);
   }
 
-  void flush(long request, long node, long fileInfo) {
-    serve(
-        Kind.FLUSH,
-        request,
-        node,
-        t -> {
-          try {
-            vfs.files().flush(FuseRequest.handle(fileInfo));
-            journal.onWritten();
-          } finally {
-            // Only after the flush: the next holder of the locks must see what was written under
-            // them.
-            locks.onFlush(node, fileInfo);
-          }
-          ok(t);
-        });
+  private void maybeMarkRead(FuseRequest in) {
+    if (LinuxFlags.movesAtime(in.openFlags())) {
+      vfs.markRead(inode(in));
+    }
   }
 
-  void release(long request, long node, long fileInfo) {
-    serve(
-        Kind.RELEASE,
-        request,
-        node,
-        t -> {
-          locks.onRelease(fileInfo);
-          vfs.files().release(FuseRequest.handle(fileInfo));
-          ok(t);
-        });
+  void write(FuseThread t, FuseRequest in) throws Outcome {
+    Write write = in.write();
+    ByteBuffer bytes = in.writtenBytes();
+    boolean sync = LinuxFlags.isSync(in.openFlags());
+    boolean kills = in.writeKillsPrivileges();
+    if (write.route() == Route.MAPPING) {
+      t.keepWholeTime();
+    }
+    writes.write(
+        write, bytes, sync, kills ? in::lostBits : null, () -> written(t, in.askedBytes()));
   }
 
-  void fsync(long request, long node, int dataOnly, long fileInfo) {
-    serve(
-        Kind.FSYNC,
-        request,
-        node,
-        t -> {
-          vfs.files().fsync(FuseRequest.handle(fileInfo), dataOnly == 0);
-          journal.onWritten();
-          ok(t);
-        });
+  void flush(FuseThread t, FuseRequest in) throws Outcome {
+    try {
+      vfs.files().flush(in.handle());
+      journal.onWritten();
+    } finally {
+      // Only after the flush: the next holder of the locks must see what was written under them.
+      locks.onFlush(in);
+    }
+    ok(t);
   }
 
-  void fallocate(long request, long node, int mode, long offset, long length, long fileInfo) {
-    serve(
-        Kind.FALLOCATE,
-        request,
-        node,
-        t -> {
-          long handle = FuseRequest.handle(fileInfo);
-          writes.allocate(handle, mode, offset, length, t.memory()::lostBitsUnlessCapable);
-          ok(t);
-        });
+  void release(FuseThread t, FuseRequest in) throws Outcome {
+    vfs.locks().close(in.handle());
+    vfs.files().release(in.handle());
+    ok(t);
+  }
+
+  void fsync(FuseThread t, FuseRequest in) throws Outcome {
+    vfs.files().fsync(in.handle(), !in.syncsDataOnly());
+    journal.onWritten();
+    ok(t);
+  }
+
+  void fallocate(FuseThread t, FuseRequest in) throws Outcome {
+    writes.allocate(
+        in.handle(),
+        in.allocateMode(),
+        in.offset(),
+        in.allocatedBytes(),
+        in::lostBitsUnlessCapable);
+    ok(t);
   }
 
   // ---- directories
 
-  void opendir(long request, long node, long fileInfo) {
-    serve(
-        Kind.OPENDIR,
-        request,
-        node,
-        t -> {
-          maybeMarkRead(node, fileInfo);
-          long handle = vfs.directories().open(inode(node));
-          journal.onDirectoryOpened(handle, inode(node));
-          if (replyOpened(t, handle, 0) == -ENOENT) {
-            vfs.directories().release(handle);
-          }
-        });
+  void opendir(FuseThread t, FuseRequest in) throws Outcome {
+    maybeMarkRead(in);
+    long handle = vfs.directories().open(inode(in));
+    journal.onDirectoryOpened(handle, inode(in));
+    if (replyOpened(t, handle, 0) == -ENOENT) {
+      vfs.directories().release(handle);
+    }
   }
 
-  void readdir(long request, long node, long size, long cursor, long fileInfo) {
-    serve(
-        Kind.READDIR,
-        request,
-        node,
-        t -> {
-          DirectoryBuffer buffer = new DirectoryBuffer(t.memory().data((int) size), caches::shown);
-          vfs.directories().read(FuseRequest.handle(fileInfo), cursor, false, buffer);
-          t.replied(fuse.fuse_reply_buf(request, t.memory().dataAddress(), buffer.sizeBytes()));
-        });
+  void readdir(FuseThread t, FuseRequest in) throws Outcome {
+    DirectoryBuffer buffer = new DirectoryBuffer(in.data(in.askedBytes()), caches::shown);
+    vfs.directories().read(in.handle(), in.offset(), false, buffer);
+    t.replied(fuse.fuse_reply_buf(t.request(), in.dataAddress(), buffer.sizeBytes()));
   }
 
-  void releasedir(long request, long node, long fileInfo) {
-    serve(
-        Kind.RELEASEDIR,
-        request,
-        node,
-        t -> {
-          vfs.directories().release(FuseRequest.handle(fileInfo));
-          ok(t);
-        });
+  void releasedir(FuseThread t, FuseRequest in) throws Outcome {
+    vfs.directories().release(in.handle());
+    ok(t);
   }
 
-  void fsyncdir(long request, long node, int dataOnly, long fileInfo) {
-    serve(
-        Kind.FSYNCDIR,
-        request,
-        node,
-        t -> {
-          vfs.fsyncDirectory(inode(node));
-          ok(t);
-        });
+  void fsyncdir(FuseThread t, FuseRequest in) throws Outcome {
+    vfs.fsyncDirectory(inode(in));
+    ok(t);
   }
 
   // ---- replies
 
-  private void made(FuseThread t, long parent, Attributes made) {
-    entry(t, caches.made(t.pid(), parent, made));
+  private void made(FuseThread t, Attributes made) {
+    entry(t, caches.made(t.pid(), t.memory().node(), made));
   }
 
   private void entry(FuseThread t, Answer answer) {
@@ -444,11 +300,7 @@ final class FuseOperations {
     t.replied(fuse.fuse_reply_err(t.request(), 0));
   }
 
-  private void serve(Kind kind, long request, long node, RequestFrame.Body body) {
-    frame.serve(kind, request, node, body);
-  }
-
-  private long inode(long node) {
-    return frame.inode(node);
+  private long inode(FuseRequest in) {
+    return frame.inode(in.node());
   }
 }

@@ -4,7 +4,6 @@ import com.google.protobuf.ByteString;
 import com.kenai.jffi.MemoryIO;
 import com.kenai.jffi.PageManager;
 import io.lockstep.core.Check;
-import io.lockstep.core.Range;
 import io.lockstep.fs.kernel.KernelCaches.Answer;
 import io.lockstep.fs.kernel.Write;
 import io.lockstep.fs.kernel.Write.Route;
@@ -20,44 +19,13 @@ import java.nio.ByteOrder;
  * Holds the memory of one request and its reply: the kernel's message as it was received, and room
  * for the structures that libfuse's reply functions take.
  *
- * <pre>
- *   struct fuse_in_header: length 4 | opcode 4 | unique 8 | node 8 | uid 4 | gid 4 | pid 4 | pad 4
- * </pre>
- *
  * <p>Names and data to be written are read in place.
  *
  * <p>Confined to one FUSE thread.
  */
-final class FuseRequest implements AutoCloseable {
+final class FuseRequest extends KernelRequest implements AutoCloseable {
   private static final MemoryIO MEMORY = MemoryIO.getInstance();
   private static final long PAGE_BYTES = PageManager.getInstance().pageSize();
-  private static final int OPCODE = 4;
-  private static final int UNIQUE = 8;
-  private static final int NODE = 16;
-  private static final int UID = 24;
-  private static final int GID = 28;
-  private static final int PID = 32;
-  private static final int HEADER_BYTES = 40;
-  private static final int OPCODE_MKDIR = 9;
-  private static final int OPCODE_WRITE = 16;
-  private static final int OPCODE_CREATE = 35;
-  private static final int OPCODE_TMPFILE = 51;
-
-  // Offsets of fields that libfuse 2 does not hand on, by kind of request.
-  private static final int INIT_MINOR = 44;
-  private static final int INIT_FLAGS = 52;
-  private static final int INIT_FLAGS2 = 56;
-  private static final int MKDIR_UMASK = 44;
-  private static final int CREATE_UMASK = 48;
-  private static final int SETATTR_VALID = 40;
-  private static final int SETATTR_KILLS = 1 << 11;
-  private static final int OPEN_FLAGS = 44;
-  private static final int OPEN_KILLS = 1;
-  private static final int READ_FLAGS = 60;
-  private static final int WRITE_FLAGS = 60;
-  private static final int WRITE_MAPPED = 1;
-  private static final int WRITE_KILLS = 1 << 2;
-  private static final int WRITE_OPEN_FLAGS = 72;
 
   // struct fuse_entry_param
   private static final int ENTRY_NODE = 0;
@@ -96,8 +64,6 @@ final class FuseRequest implements AutoCloseable {
           .newDirectByteBuffer(structs + NOTICE, STRUCT_BYTES - NOTICE)
           .order(ByteOrder.nativeOrder());
   private final long request;
-  private final int requestBytes;
-  private final ByteBuffer requestBuffer;
   private long data;
   private ByteBuffer dataBuffer;
   private Caller caller = Caller.getDefaultInstance();
@@ -106,10 +72,9 @@ final class FuseRequest implements AutoCloseable {
    * @param request the address of the kernel's message; the caller owns that memory
    */
   FuseRequest(long request, int requestBytes) {
+    super(MEMORY.newDirectByteBuffer(request, requestBytes));
     Check.that(ENTRY_BYTES <= REPLY, "an entry takes %d bytes", ENTRY_BYTES);
-    this.requestBytes = requestBytes;
     this.request = request;
-    this.requestBuffer = MEMORY.newDirectByteBuffer(request, requestBytes);
     growData(DATA_BYTES);
   }
 
@@ -123,120 +88,31 @@ final class FuseRequest implements AutoCloseable {
   }
 
   int sizeBytes() {
-    return requestBytes;
-  }
-
-  /** Bytes of the message that was received. */
-  int length() {
-    return MEMORY.getInt(request);
-  }
-
-  int opcode() {
-    return MEMORY.getInt(request + OPCODE);
-  }
-
-  /** The kernel's number of this request. */
-  long number() {
-    return MEMORY.getLong(request + UNIQUE);
-  }
-
-  long node() {
-    return MEMORY.getLong(request + NODE);
-  }
-
-  /** The address behind the header. */
-  long bodyAddress() {
-    return request + HEADER_BYTES;
-  }
-
-  /** A number that follows the header at this distance. */
-  int intAt(int offset) {
-    return MEMORY.getInt(request + HEADER_BYTES + offset);
-  }
-
-  long longAt(int offset) {
-    return MEMORY.getLong(request + HEADER_BYTES + offset);
-  }
-
-  /** FUSE_INIT: the version 7.x that the kernel speaks. */
-  int offeredMinor() {
-    return MEMORY.getInt(request + INIT_MINOR);
-  }
-
-  /** FUSE_INIT: what the kernel can do. */
-  int offeredFlags() {
-    return MEMORY.getInt(request + INIT_FLAGS);
-  }
-
-  int offeredFlags2() {
-    return MEMORY.getInt(request + INIT_FLAGS2);
-  }
-
-  /** FUSE_CREATE, FUSE_MKNOD and FUSE_MKDIR. */
-  int umask() {
-    return MEMORY.getInt(request + (opcode() == OPCODE_MKDIR ? MKDIR_UMASK : CREATE_UMASK));
-  }
-
-  /** libfuse 2 does not know FUSE_TMPFILE, which is a FUSE_CREATE of the name "/". */
-  void maybeTurnIntoCreate() {
-    if (opcode() == OPCODE_TMPFILE) {
-      MEMORY.putInt(request + OPCODE, OPCODE_CREATE);
-    }
-  }
-
-  /** FUSE_SETATTR: whether the file has to lose setuid and setgid. */
-  boolean setattrKillsPrivileges() {
-    return (MEMORY.getInt(request + SETATTR_VALID) & SETATTR_KILLS) != 0;
+    return bytes().capacity();
   }
 
   /** FUSE_OPEN that truncates: whether the file has to lose setuid and setgid. */
   boolean openKillsPrivileges() {
     // Before Linux 5.11, there is no such flag.
-    return (MEMORY.getInt(request + OPEN_FLAGS) & OPEN_KILLS) != 0
+    return openHasKillFlag()
         || (!isRoot()
             && !caller().equals(Rights.NOBODY)
             && !rights().hasEverywhere(CallerRights.CAP_FSETID));
   }
 
-  /** FUSE_WRITE: whether the file has to lose setuid and setgid. */
-  boolean writeKillsPrivileges() {
-    return (MEMORY.getInt(request + WRITE_FLAGS) & WRITE_KILLS) != 0;
-  }
-
   /** FUSE_WRITE: what the kernel asks for. */
-  Write write(long handle, Range bytes) {
-    return new Write(pid(), node(), handle, bytes, writeRoute(), isAppend());
-  }
-
-  private Route writeRoute() {
-    int flags = MEMORY.getInt(request + WRITE_FLAGS);
-    if ((flags & WRITE_MAPPED) != 0) {
-      return Route.MAPPING;
-    }
-    return LinuxFlags.usesPages(flags) ? Route.PAGES : Route.DIRECT;
+  Write write() {
+    Route route = isMappedWrite() ? Route.MAPPING : usesPages() ? Route.PAGES : Route.DIRECT;
+    return new Write(pid(), node(), handle(), range(), route, isAppend());
   }
 
   /** FUSE_READ: whether it fills several pages of the kernel. */
-  boolean readsAhead(long sizeBytes) {
-    return sizeBytes > PAGE_BYTES && readsPages();
-  }
-
-  /** FUSE_READ: whether it fills pages of the kernel. */
-  boolean readsPages() {
-    return LinuxFlags.usesPages(MEMORY.getInt(request + READ_FLAGS));
-  }
-
-  boolean isMappedWrite() {
-    return opcode() == OPCODE_WRITE && writeRoute() == Route.MAPPING;
-  }
-
-  boolean isAppend() {
-    return opcode() == OPCODE_WRITE
-        && LinuxFlags.isAppend(MEMORY.getInt(request + WRITE_OPEN_FLAGS));
+  boolean readsAhead() {
+    return askedBytes() > PAGE_BYTES && usesPages();
   }
 
   private boolean isRoot() {
-    return MEMORY.getInt(request + UID) == 0;
+    return uid() == 0;
   }
 
   /**
@@ -244,8 +120,8 @@ final class FuseRequest implements AutoCloseable {
    * only in requests that make an inode, and else {@link Rights#NOBODY}.
    */
   Caller caller() {
-    int uid = MEMORY.getInt(request + UID);
-    int gid = MEMORY.getInt(request + GID);
+    int uid = uid();
+    int gid = gid();
     if (caller.getUid() != uid || caller.getGid() != gid || caller.getGroupsCount() != 0) {
       caller = Caller.newBuilder().setUid(uid).setGid(gid).build();
     }
@@ -286,27 +162,11 @@ final class FuseRequest implements AutoCloseable {
 
   /** The bytes up to the next zero. */
   ByteString name(long address) {
-    int length = 0;
-    int max = (int) (request + requestBytes - address);
-    while (length < max && MEMORY.getByte(address + length) != 0) {
-      length++;
-    }
-    return bytes(address, length);
+    return nameAt(Math.toIntExact(address - request));
   }
 
   ByteString bytes(long address, int sizeBytes) {
-    return ByteString.copyFrom(view(address, sizeBytes));
-  }
-
-  /** The bytes in place, without a copy. Valid until the reply. */
-  ByteBuffer view(long address, int sizeBytes) {
-    long at = address - request;
-    Check.that(
-        at >= 0 && sizeBytes >= 0 && at + sizeBytes <= requestBytes,
-        "%d bytes at %d are not in the request",
-        sizeBytes,
-        at);
-    return requestBuffer.slice((int) at, sizeBytes);
+    return ByteString.copyFrom(bytes().slice(Math.toIntExact(address - request), sizeBytes));
   }
 
   /** An empty buffer of this size, whose address is {@link #dataAddress}. */
@@ -342,7 +202,7 @@ final class FuseRequest implements AutoCloseable {
     long header = structs + REPLY;
     MEMORY.putInt(header, REPLY_BYTES + dataBytes);
     MEMORY.putInt(header + 4, -errno);
-    MEMORY.putLong(header + 8, number());
+    MEMORY.putLong(header + 8, unique());
     long parts = structs + PARTS;
     MEMORY.putLong(parts, header);
     MEMORY.putLong(parts + 8, REPLY_BYTES);
@@ -368,15 +228,7 @@ final class FuseRequest implements AutoCloseable {
     return structs + ENTRY_STAT;
   }
 
-  /** The process that asks. */
-  int pid() {
-    return MEMORY.getInt(request + PID);
-  }
-
-  /**
-   * The kernel's number of the lock owner. Set in requests for locks and when a descriptor is
-   * closed.
-   */
+  /** The kernel's number of the lock owner. Set in requests for locks. */
   static long lockOwner(long fileInfo) {
     return MEMORY.getLong(fileInfo + FILE_LOCK_OWNER);
   }

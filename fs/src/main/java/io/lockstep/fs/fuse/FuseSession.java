@@ -13,7 +13,6 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.ReentrantLock;
 import jnr.ffi.LastError;
 import jnr.ffi.Pointer;
 import jnr.ffi.Runtime;
@@ -66,7 +65,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   /** Memory that libfuse may read until its session is destroyed. */
   private final List<Pointer> kept = new ArrayList<>();
 
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private int threadsStarted;
@@ -127,7 +126,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
     // libfuse serves nothing before FUSE_INIT. The kernel ignores the second answer to it.
     int sizeBytes = connection.init().size();
     try (FuseRequest init = new FuseRequest(memory(sizeBytes).address(), sizeBytes)) {
-      connection.init().copyTo(init.view(init.address(), sizeBytes));
+      connection.init().copyTo(init.bytes().slice());
       serveInit(init);
     }
     startServing(options.threads() + connection.requests());
@@ -147,7 +146,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
       throw new MountFailed("libfuse refused its session options: " + sessionOptions);
     }
     fuse.fuse_session_add_chan(session, channel);
-    rawRequests = new RawRequests(fuse, channel, operations.frame(), caches, vfs.directories());
+    rawRequests = new RawRequests(fuse, channel, operations.frame, caches, vfs.directories());
   }
 
   private void startServing(int count) {
@@ -192,8 +191,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   }
 
   private void addThreads(int count) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       List<FuseThread> added = new ArrayList<>();
       while (added.size() < count && !noMoreThreads && threadsAlive < options.threadsMax()) {
         threadsStarted++;
@@ -206,8 +204,6 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
       added.forEach(appends::add);
       added.forEach(mappedWrites::add);
       added.forEach(Thread::start);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -232,7 +228,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   }
 
   private void serve(FuseRequest request) {
-    if (request.opcode() == InitReply.OPCODE) {
+    if (request.opcode() == KernelRequest.INIT) {
       serveInit(request);
     } else if (!rawRequests.serve(request)) {
       request.maybeTurnIntoCreate();
@@ -254,14 +250,11 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   public void onThreadEnd(FuseThread thread, boolean spare) {
     mappedWrites.remove(thread);
     boolean last;
-    lock.lock();
-    try {
+    synchronized (lock) {
       noMoreThreads |= !spare;
       threadsAlive--;
       Check.that(threadsAlive >= 0, "thread %s ended twice", thread.getName());
       last = threadsAlive == 0;
-    } finally {
-      lock.unlock();
     }
     if (last) {
       try {
@@ -360,11 +353,8 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
 
   /** False once the kernel has ended the connection. Threads may still be busy then. */
   boolean isConnected() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return !noMoreThreads;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -375,7 +365,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   /** Waits a few seconds for background calls. A user who stays longer tears the session down. */
   @Override
   public void close() {
-    operations.locks().interruptAll();
+    operations.locks.interruptAll();
     try {
       life.close();
     } finally {
@@ -386,7 +376,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   }
 
   private void tearDown() {
-    if (!operations.locks().awaitIdle(LOCKS_NS)) {
+    if (!operations.locks.awaitIdle(LOCKS_NS)) {
       LOG.warn("a request for a lock is not answered yet; the mount's memory is not freed");
       return;
     }

@@ -126,12 +126,12 @@ final class FuseThread extends Thread implements MappedWrites.Receiver {
 
   private void awaitTurn() {
     if (memory.isAppend()) {
-      append = appends.announceAppend(memory.node(), memory.number());
+      append = appends.announceAppend(memory.node(), memory.unique());
     } else {
-      appends.announce(memory.number());
+      appends.announce(memory.unique());
     }
     if (memory.isMappedWrite()) {
-      mappedWrite = new MappedWrite(memory.node(), memory.number());
+      mappedWrite = new MappedWrite(memory.node(), memory.unique());
     }
     receiving = false;
     if (append != null) {

@@ -26,9 +26,6 @@ import jnr.ffi.Runtime;
  * <p>Confined to the thread that takes the kernel's first request.
  */
 final class InitReply {
-  /** FUSE_INIT. */
-  static final int OPCODE = 26;
-
   /**
    * The minor version of protocol 7, the first with HANDLE_KILLPRIV_V2. From 23 on the kernel sends
    * rename flags.

@@ -233,17 +233,12 @@ final class LockOperations {
 
   /**
    * A descriptor is closed, which ends all fcntl locks of its process on the file. If it is the
-   * last descriptor, the locks of the open file end too, but the kernel calls {@link #onRelease}
-   * for that only after close(2) has returned.
+   * last descriptor, the locks of the open file end too, but the kernel sends RELEASE for that only
+   * after close(2) has returned.
    */
-  void onFlush(long node, long fileInfo) {
-    locks.drop(frame.inode(node), FuseRequest.lockOwner(fileInfo));
-    locks.descriptorClosed(FuseRequest.handle(fileInfo));
-  }
-
-  /** The last descriptor of an open file is closed, which ends the locks of the open file. */
-  void onRelease(long fileInfo) {
-    locks.close(FuseRequest.handle(fileInfo));
+  void onFlush(KernelRequest flush) {
+    locks.drop(frame.inode(flush.node()), flush.closingOwner());
+    locks.descriptorClosed(flush.handle());
   }
 
   // ---- the end

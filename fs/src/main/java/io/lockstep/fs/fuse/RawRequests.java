@@ -1,6 +1,5 @@
 package io.lockstep.fs.fuse;
 
-import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.kernel.KernelCaches;
@@ -8,7 +7,6 @@ import io.lockstep.fs.kernel.KernelCaches.Answer;
 import io.lockstep.fs.kernel.KernelCaches.Name;
 import io.lockstep.fs.vfs.Directories;
 import io.lockstep.fs.vfs.OperationLog.Kind;
-import io.lockstep.fs.vfs.RenameMode;
 import java.nio.ByteBuffer;
 import jnr.ffi.Pointer;
 
@@ -21,15 +19,10 @@ import jnr.ffi.Pointer;
  * <p>An interrupt of a request that is served here reaches libfuse, too. libfuse does not find the
  * request, and has the kernel send the interrupt again until the request is answered.
  *
- * <p>To add one: its number, a line in {@link #serve}, and a method that decodes, calls the vfs
- * once, and replies. Immutable.
+ * <p>To add one: its number and fields in {@link KernelRequest}, a line in {@link #serve}, and a
+ * method that decodes, calls the vfs once, and replies. Immutable.
  */
 final class RawRequests {
-  private static final int READDIRPLUS = 44;
-  private static final int RENAME2 = 45;
-  private static final int LSEEK = 46;
-  private static final int STATX = 52;
-
   private final FuseLibrary fuse;
   private final Pointer channel;
   private final RequestFrame frame;
@@ -52,10 +45,10 @@ final class RawRequests {
   /** Serves the request on the thread that received it; false if libfuse has to. */
   boolean serve(FuseRequest request) {
     switch (request.opcode()) {
-      case READDIRPLUS -> readdirplus(request);
-      case RENAME2 -> rename2(request);
-      case LSEEK -> lseek(request);
-      case STATX -> statx(request);
+      case KernelRequest.READDIRPLUS -> serve(Kind.READDIR, request, this::readdirplus);
+      case KernelRequest.RENAME2 -> serve(Kind.RENAME, request, this::rename2);
+      case KernelRequest.LSEEK -> serve(Kind.LSEEK, request, this::lseek);
+      case KernelRequest.STATX -> serve(Kind.GETATTR, request, this::statx);
       default -> {
         return false;
       }
@@ -63,75 +56,48 @@ final class RawRequests {
     return true;
   }
 
-  /** {@code fuse_read_in: handle 8 | cursor 8 | size 4 | ...}. */
-  private void readdirplus(FuseRequest request) {
-    serve(
-        Kind.READDIR,
-        request,
-        t -> {
-          DirectoryPlusBuffer entries =
-              new DirectoryPlusBuffer(request.data(request.intAt(16)), caches);
-          directories.read(request.longAt(0), request.longAt(8), false, entries);
-          reply(t, entries.finish(request.node()));
-        });
+  private void readdirplus(FuseThread t, FuseRequest request) throws Outcome {
+    DirectoryPlusBuffer entries =
+        new DirectoryPlusBuffer(request.data(request.askedBytes()), caches);
+    directories.read(request.handle(), request.offset(), false, entries);
+    reply(t, entries.finish(request.node()));
   }
 
-  /** {@code fuse_rename2_in: new parent 8 | flags 4 | pad 4}, then both names. */
-  private void rename2(FuseRequest request) {
-    serve(
-        Kind.RENAME,
-        request,
-        t -> {
-          long newParent = request.longAt(0);
-          RenameMode mode = LinuxFlags.renameMode(request.intAt(8));
-          ByteString name = request.name(request.bodyAddress() + 16);
-          ByteString newName = request.name(request.bodyAddress() + 16 + name.size() + 1);
-          Name from = new Name(request.node(), name);
-          caches.rename(t.pid(), t.caller(), from, new Name(newParent, newName), mode);
-          reply(t, 0);
-        });
+  private void rename2(FuseThread t, FuseRequest request) throws Outcome {
+    Name from = new Name(request.node(), request.name());
+    Name to = new Name(request.newParent(), request.secondName());
+    caches.rename(t.pid(), t.caller(), from, to, request.renameMode());
+    reply(t, 0);
   }
 
-  /**
-   * {@code fuse_lseek_in: handle 8 | offset 8 | whence 4 | pad 4}; answered with an offset. The
-   * kernel asks only for data and holes.
-   */
-  private void lseek(FuseRequest request) {
-    serve(
-        Kind.LSEEK,
-        request,
-        t -> {
-          int whence = request.intAt(16);
-          if (whence != LinuxFlags.SEEK_DATA && whence != LinuxFlags.SEEK_HOLE) {
-            throw new Outcome(ErrorCode.INVALID_ARGUMENT, "lseek with " + whence);
-          }
-          boolean hole = whence == LinuxFlags.SEEK_HOLE;
-          long found = caches.seek(request.node(), request.longAt(0), request.longAt(8), hole);
-          request.data(Long.BYTES).putLong(found);
-          reply(t, Long.BYTES);
-        });
+  /** Answered with an offset. The kernel asks only for data and holes. */
+  private void lseek(FuseThread t, FuseRequest request) throws Outcome {
+    int whence = request.whence();
+    if (whence != LinuxFlags.SEEK_DATA && whence != LinuxFlags.SEEK_HOLE) {
+      throw new Outcome(ErrorCode.INVALID_ARGUMENT, "lseek with " + whence);
+    }
+    boolean hole = whence == LinuxFlags.SEEK_HOLE;
+    long found = caches.seek(request.node(), request.handle(), request.offset(), hole);
+    request.data(Long.BYTES).putLong(found);
+    reply(t, Long.BYTES);
   }
 
   /**
    * A stat that asks for the time of birth. {@code fuse_statx_out: seconds 8 | nanoseconds 4 |
    * unused 20 | fuse_statx}.
    */
-  private void statx(FuseRequest request) {
-    serve(
-        Kind.GETATTR,
-        request,
-        t -> {
-          Answer answer = caches.attributes(t.pid(), request.node(), false);
-          double seconds = answer.attributeSeconds();
-          ByteBuffer out = request.data(32 + StatLayout.STATX_BYTES);
-          out.putLong((long) seconds).putInt((int) (seconds % 1 * 1e9)).put(new byte[20]);
-          StatLayout.putStatx(out, answer.attributes());
-          reply(t, out.position());
-        });
+  private void statx(FuseThread t, FuseRequest request) throws Outcome {
+    Answer answer = caches.attributes(t.pid(), request.node(), false);
+    double seconds = answer.attributeSeconds();
+    ByteBuffer out = request.data(32 + StatLayout.STATX_BYTES);
+    out.putLong((long) seconds).putInt((int) (seconds % 1 * 1e9)).put(new byte[20]);
+    StatLayout.putStatx(out, answer.attributes());
+    reply(t, out.position());
   }
 
-  private void serve(Kind kind, FuseRequest request, RequestFrame.Body body) {
-    frame.serve(kind, 0, request.node(), body, (t, errno) -> send(t, errno, 0));
+  private void serve(Kind kind, FuseRequest request, RequestFrame.Operation operation) {
+    frame.serve(
+        kind, 0, request.node(), t -> operation.run(t, request), (t, errno) -> send(t, errno, 0));
   }
 
   /** Success, with the first {@code sizeBytes} of {@link FuseRequest#data} behind the header. */

@@ -25,6 +25,11 @@ final class RequestFrame {
     void run(FuseThread thread) throws Outcome;
   }
 
+  /** The same, given the request of the thread. */
+  interface Operation {
+    void run(FuseThread thread, FuseRequest request) throws Outcome;
+  }
+
   /** Tells the kernel that the request of a thread failed. */
   interface Refusal {
     void send(FuseThread thread, int errno);

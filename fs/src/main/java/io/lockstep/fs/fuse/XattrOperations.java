@@ -18,11 +18,6 @@ final class XattrOperations {
   private static final ByteString TRUSTED = ByteString.copyFromUtf8("trusted.");
   private static final ByteString USER = ByteString.copyFromUtf8("user.");
 
-  // The long form of fuse_setxattr_in: size 4 | flags 4 | more flags 4 | pad 4
-  private static final int MORE_FLAGS = 8;
-  private static final int LONG_FORM_BYTES = 16;
-  private static final int KILLS_SETGID = 1;
-
   private final FuseLibrary fuse;
   private final RequestFrame frame;
   private final Vfs vfs;
@@ -47,7 +42,7 @@ final class XattrOperations {
           // libfuse 2 knows only the short form. The value is at the end of both.
           long valueAt = in.address() + in.length() - size;
           boolean longForm = valueAt != value;
-          ByteString key = t.name(longForm ? in.bodyAddress() + LONG_FORM_BYTES : name);
+          ByteString key = longForm ? in.name() : t.name(name);
           ByteString bytes = in.bytes(valueAt, (int) size);
           boolean create = (flags & LinuxFlags.XATTR_CREATE) != 0;
           boolean replace = (flags & LinuxFlags.XATTR_REPLACE) != 0;
@@ -63,61 +58,43 @@ final class XattrOperations {
         });
   }
 
-  void getxattr(long request, long node, long name, long size) {
-    frame.serve(
-        Kind.GETXATTR,
-        request,
-        node,
-        t -> {
-          InlineXattr inline = InlineXattr.named(t.name(name));
-          if (size == 0 && inline == InlineXattr.CAPABILITY) {
-            caches.onChangeAnnounced(t.pid(), node);
-            if (vfs.files().awaitsLeaseWithoutCapability(frame.inode(node))) {
-              throw new Outcome(ErrorCode.NO_ATTRIBUTE, "the file has no capabilities");
-            }
-          }
-          if (inline == InlineXattr.ACCESS_ACL && vfs.options().acls()) {
-            acl(t, caches.accessAcl(node), size);
-          } else {
-            xattr(t, vfs.getXattr(frame.inode(node), t.name(name)), size);
-          }
-        });
+  void getxattr(FuseThread t, FuseRequest in) throws Outcome {
+    InlineXattr inline = InlineXattr.named(in.name());
+    if (in.xattrBytes() == 0 && inline == InlineXattr.CAPABILITY) {
+      caches.onChangeAnnounced(t.pid(), in.node());
+      if (vfs.files().awaitsLeaseWithoutCapability(frame.inode(in.node()))) {
+        throw new Outcome(ErrorCode.NO_ATTRIBUTE, "the file has no capabilities");
+      }
+    }
+    if (inline == InlineXattr.ACCESS_ACL && vfs.options().acls()) {
+      acl(t, caches.accessAcl(in.node()), in.xattrBytes());
+    } else {
+      xattr(t, vfs.getXattr(frame.inode(in.node()), in.name()), in.xattrBytes());
+    }
   }
 
-  void listxattr(long request, long node, long size) {
-    frame.serve(
-        Kind.LISTXATTR,
-        request,
-        node,
-        t -> {
-          ByteString.Output names = ByteString.newOutput();
-          for (ByteString name : vfs.listXattr(CallerRights.ROOT, frame.inode(node))) {
-            if (!name.startsWith(TRUSTED) || listsTrusted(t.memory().rights())) {
-              names.write(name.toByteArray(), 0, name.size());
-              names.write(0);
-            }
-          }
-          xattr(t, names.toByteString(), size);
-        });
+  void listxattr(FuseThread t, FuseRequest in) throws Outcome {
+    ByteString.Output names = ByteString.newOutput();
+    for (ByteString name : vfs.listXattr(CallerRights.ROOT, frame.inode(in.node()))) {
+      if (!name.startsWith(TRUSTED) || listsTrusted(in.rights())) {
+        names.write(name.toByteArray(), 0, name.size());
+        names.write(0);
+      }
+    }
+    xattr(t, names.toByteString(), in.xattrBytes());
   }
 
-  void removexattr(long request, long node, long name) {
-    frame.serve(
-        Kind.REMOVEXATTR,
-        request,
-        node,
-        t -> {
-          ByteString key = t.name(name);
-          Action removal = caller -> vfs.removeXattr(caller, frame.inode(node), key);
-          if (InlineXattr.named(key) == InlineXattr.CAPABILITY) {
-            // The kernel also sends this before a write by any user.
-            removal.run(CallerRights.ROOT);
-          } else {
-            change(t.memory(), key, owner -> true, removal);
-          }
-          caches.onXattrChanged(node, t.name(name));
-          t.replied(fuse.fuse_reply_err(request, 0));
-        });
+  void removexattr(FuseThread t, FuseRequest in) throws Outcome {
+    ByteString key = in.name();
+    Action removal = caller -> vfs.removeXattr(caller, frame.inode(in.node()), key);
+    if (InlineXattr.named(key) == InlineXattr.CAPABILITY) {
+      // The kernel also sends this before a write by any user.
+      removal.run(CallerRights.ROOT);
+    } else {
+      change(in, key, owner -> true, removal);
+    }
+    caches.onXattrChanged(in.node(), in.name());
+    t.replied(fuse.fuse_reply_err(t.request(), 0));
   }
 
   /**
@@ -125,7 +102,7 @@ final class XattrOperations {
    * too, unless its ids are mapped: they then do not explain why the kernel has let it set a list.
    */
   private static boolean aclKeepsSetgid(FuseRequest request, boolean longForm, Owner owner) {
-    if (longForm && (request.intAt(MORE_FLAGS) & KILLS_SETGID) != 0) {
+    if (longForm && request.aclKillsSetgid()) {
       return false;
     }
     CallerRights rights = request.rights();

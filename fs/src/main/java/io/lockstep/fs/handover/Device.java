@@ -3,6 +3,7 @@ package io.lockstep.fs.handover;
 import io.lockstep.core.Check;
 import io.lockstep.core.Range;
 import io.lockstep.fs.fuse.Journal;
+import io.lockstep.fs.fuse.KernelRequest;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;

@@ -1,5 +1,6 @@
 package io.lockstep.fs.handover;
 
+import io.lockstep.fs.fuse.KernelRequest;
 import io.lockstep.replication.pages.KernelCache;
 import java.io.IOException;
 

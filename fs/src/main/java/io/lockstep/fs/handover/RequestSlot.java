@@ -2,6 +2,7 @@ package io.lockstep.fs.handover;
 
 import com.kenai.jffi.MemoryIO;
 import io.lockstep.fs.fuse.Journal;
+import io.lockstep.fs.fuse.KernelRequest;
 import java.nio.ByteBuffer;
 
 /**

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.Check;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.fuse.Journal;
+import io.lockstep.fs.fuse.KernelRequest;
 import io.lockstep.fs.vfs.OpenFile;
 import io.lockstep.wire.master.MasterClient;
 import io.lockstep.wire.message.KeptEntry;
@@ -102,7 +103,7 @@ final class Requests implements Journal {
 
   @Override
   public Runnable onDeferred() {
-    KeptEntry entry = CURRENT.get().slot.request.entry();
+    KeptEntry entry = KeptEntry.newBuilder().setRequest(CURRENT.get().slot.request.copy()).build();
     log.put(entry);
     return () -> log.remove(entry);
   }
@@ -191,7 +192,8 @@ final class Requests implements Journal {
     private void begin(KernelRequest request) {
       slot.tries.set(slot.tries.get() + 1);
       switch (request.opcode()) {
-        case KernelRequest.INIT -> log.put(request.entry());
+        case KernelRequest.INIT ->
+            log.put(KeptEntry.newBuilder().setRequest(request.copy()).build());
         case KernelRequest.READ -> awaitInheritedWrites(request.node());
         case KernelRequest.RELEASE -> handles.onReleased(request.handle());
         case KernelRequest.RELEASEDIR -> handles.onDirectoryReleased(request.handle());

@@ -2,6 +2,7 @@ package io.lockstep.fs.handover;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Range;
+import io.lockstep.fs.fuse.KernelRequest;
 import io.lockstep.replication.pages.KernelCache;
 import io.lockstep.replication.pages.WaitingRequests;
 import io.lockstep.wire.message.KeptEntry;

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.Range;
+import io.lockstep.fs.fuse.KernelRequest;
 import io.lockstep.wire.message.KeptEntry;
 import io.lockstep.wire.message.KeptHandle;
 import java.io.IOException;

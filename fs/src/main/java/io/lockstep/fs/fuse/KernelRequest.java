@@ -1,0 +1,274 @@
+package io.lockstep.fs.fuse;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
+import io.lockstep.fs.vfs.RenameMode;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+
+/**
+ * Reads a request of the kernel in place. No other class knows where its fields are. Internal.
+ *
+ * <pre>
+ *   fuse_in_header    length 4 | opcode 4 | unique 8 | node 8 | uid 4 | gid 4 | pid 4 | pad 4
+ *
+ *   fuse_init_in      major 4 | minor 4 | max_readahead 4 | flags 4 | flags2 4
+ *   fuse_read_in,
+ *   fuse_write_in     handle 8 | offset 8 | size 4 | flags 4 | lock owner 8 | flags of open 4 | pad 4
+ *   fuse_lseek_in     handle 8 | offset 8 | whence 4
+ *   fuse_rename_in    new parent 8 | in RENAME2: flags 4 | pad 4 | names
+ *   fuse_setxattr_in  size 4 | flags 4 | in the long form: more flags 4 | pad 4 | name
+ *   fuse_setattr_in   valid 4
+ *   fuse_open_in      flags 4 | more flags 4
+ *   fuse_create_in    flags 4 | mode 4 | umask 4
+ *   fuse_mkdir_in     mode 4 | umask 4 | name
+ *   fuse_mknod_in     mode 4 | device 4 | umask 4 | pad 4 | name
+ *   fuse_access_in    mode 4
+ *   fuse_getattr_in   flags 4
+ *   fuse_getxattr_in  size 4 | pad 4 | name
+ *   fuse_flush_in     handle 8 | pad 8 | lock owner 8
+ *   fuse_fsync_in     handle 8 | flags 4
+ *   fuse_fallocate_in handle 8 | offset 8 | length 8 | mode 4
+ * </pre>
+ *
+ * <p>Confined to the owner of its bytes.
+ */
+public class KernelRequest {
+  public static final int READ = 15;
+  public static final int WRITE = 16;
+  public static final int RELEASE = 18;
+  public static final int FSYNC = 20;
+  public static final int FLUSH = 25;
+  public static final int INIT = 26;
+  public static final int RELEASEDIR = 29;
+  public static final int SETLK = 32;
+  public static final int SETLKW = 33;
+  static final int FORGET = 2;
+  static final int MKNOD = 8;
+  static final int MKDIR = 9;
+  static final int RENAME = 12;
+  static final int SETXATTR = 21;
+  static final int GETXATTR = 22;
+  static final int CREATE = 35;
+  static final int INTERRUPT = 36;
+  static final int BATCH_FORGET = 42;
+  static final int READDIRPLUS = 44;
+  static final int RENAME2 = 45;
+  static final int LSEEK = 46;
+  static final int TMPFILE = 51;
+  static final int STATX = 52;
+
+  private static final int BODY = 40;
+
+  private static final int SETATTR_KILLS = 1 << 11;
+  private static final int OPEN_KILLS = 1;
+  private static final int WRITE_KILLS = 1 << 2;
+  private static final int ACL_KILLS = 1;
+  private static final int WRITE_MAPPED = 1;
+
+  private final ByteBuffer bytes;
+
+  public KernelRequest(ByteBuffer bytes) {
+    this.bytes = bytes.order(ByteOrder.nativeOrder());
+  }
+
+  public static KernelRequest of(ByteString kept) {
+    return new KernelRequest(kept.asReadOnlyByteBuffer().slice());
+  }
+
+  public ByteBuffer bytes() {
+    return bytes;
+  }
+
+  public ByteString copy() {
+    return ByteString.copyFrom(bytes.slice(0, length()));
+  }
+
+  int length() {
+    return bytes.getInt(0);
+  }
+
+  public int opcode() {
+    return bytes.getInt(4);
+  }
+
+  /** libfuse 2 does not know TMPFILE, which is a CREATE of the name "/". */
+  void maybeTurnIntoCreate() {
+    if (opcode() == TMPFILE) {
+      bytes.putInt(4, CREATE);
+    }
+  }
+
+  /** The kernel's number of the request, which it never uses again. */
+  public long unique() {
+    return bytes.getLong(8);
+  }
+
+  public long node() {
+    return bytes.getLong(16);
+  }
+
+  int uid() {
+    return bytes.getInt(24);
+  }
+
+  int gid() {
+    return bytes.getInt(28);
+  }
+
+  int pid() {
+    return bytes.getInt(32);
+  }
+
+  public boolean needsAnswer() {
+    return opcode() != FORGET && opcode() != BATCH_FORGET && opcode() != INTERRUPT;
+  }
+
+  /** INIT: the version 7.x that the kernel speaks. */
+  int offeredMinor() {
+    return bytes.getInt(BODY + 4);
+  }
+
+  int offeredFlags() {
+    return bytes.getInt(BODY + 12);
+  }
+
+  int offeredFlags2() {
+    return bytes.getInt(BODY + 16);
+  }
+
+  /** Of CREATE, MKNOD and MKDIR. */
+  int umask() {
+    return bytes.getInt(BODY + (opcode() == MKDIR ? 4 : 8));
+  }
+
+  int mode() {
+    return bytes.getInt(BODY);
+  }
+
+  long device() {
+    return Integer.toUnsignedLong(bytes.getInt(BODY + 4));
+  }
+
+  /** The first name. That of SETXATTR is found only in the long form. */
+  ByteString name() {
+    return nameAt(namesStart());
+  }
+
+  /** The new name of a rename, or the target of a symbolic link. */
+  ByteString secondName() {
+    return nameAt(namesStart() + name().size() + 1);
+  }
+
+  private int namesStart() {
+    return switch (opcode()) {
+      case MKDIR, RENAME, GETXATTR -> BODY + 8;
+      case MKNOD, RENAME2, SETXATTR -> BODY + 16;
+      default -> BODY;
+    };
+  }
+
+  ByteString nameAt(int start) {
+    int end = start;
+    while (bytes.get(end) != 0) {
+      end++;
+    }
+    return ByteString.copyFrom(bytes.slice(start, end - start));
+  }
+
+  long newParent() {
+    return bytes.getLong(BODY);
+  }
+
+  RenameMode renameMode() throws Outcome {
+    return opcode() == RENAME ? RenameMode.PLAIN : LinuxFlags.renameMode(bytes.getInt(BODY + 8));
+  }
+
+  /** Of a request about an open file or directory. */
+  public long handle() {
+    return bytes.getLong(BODY);
+  }
+
+  long offset() {
+    return bytes.getLong(BODY + 8);
+  }
+
+  int askedBytes() {
+    return bytes.getInt(BODY + 16);
+  }
+
+  int whence() {
+    return bytes.getInt(BODY + 16);
+  }
+
+  long allocatedBytes() {
+    return bytes.getLong(BODY + 16);
+  }
+
+  int allocateMode() {
+    return bytes.getInt(BODY + 24);
+  }
+
+  int xattrBytes() {
+    return bytes.getInt(BODY);
+  }
+
+  long closingOwner() {
+    return bytes.getLong(BODY + 16);
+  }
+
+  /** Of GETATTR. */
+  boolean namesHandle() {
+    return (bytes.getInt(BODY) & 1) != 0;
+  }
+
+  boolean syncsDataOnly() {
+    return (bytes.getInt(BODY + 8) & 1) != 0;
+  }
+
+  /** The flags of the descriptor in an open, read or write. */
+  int openFlags() {
+    return bytes.getInt(opcode() == READ || opcode() == WRITE ? BODY + 32 : BODY);
+  }
+
+  /** The data of a write, without a copy. Valid until the reply. */
+  ByteBuffer writtenBytes() {
+    return bytes.slice(BODY + 40, askedBytes());
+  }
+
+  /** Of a read or write. */
+  public Range range() {
+    return new Range(offset(), offset() + askedBytes());
+  }
+
+  /** Whether this is a read or write through the kernel's pages. */
+  public boolean usesPages() {
+    return (opcode() == READ || opcode() == WRITE) && LinuxFlags.usesPages(bytes.getInt(BODY + 20));
+  }
+
+  boolean isMappedWrite() {
+    return opcode() == WRITE && (bytes.getInt(BODY + 20) & WRITE_MAPPED) != 0;
+  }
+
+  boolean isAppend() {
+    return opcode() == WRITE && LinuxFlags.isAppend(openFlags());
+  }
+
+  /** Whether the file has to lose setuid and setgid. */
+  boolean writeKillsPrivileges() {
+    return (bytes.getInt(BODY + 20) & WRITE_KILLS) != 0;
+  }
+
+  boolean setattrKillsPrivileges() {
+    return (bytes.getInt(BODY) & SETATTR_KILLS) != 0;
+  }
+
+  boolean openHasKillFlag() {
+    return (bytes.getInt(BODY + 4) & OPEN_KILLS) != 0;
+  }
+
+  boolean aclKillsSetgid() {
+    return (bytes.getInt(BODY + 8) & ACL_KILLS) != 0;
+  }
+}
