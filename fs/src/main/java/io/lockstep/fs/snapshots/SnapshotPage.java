@@ -5,8 +5,8 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.Limits;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.DirectoryEntry;
-import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.ReadDirectoryReply;
+import io.lockstep.wire.posix.Inodes;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -19,9 +19,6 @@ import java.util.Set;
  * incremental backup reads scattered files, and so causes no guesses. Guarded by its own monitor.
  */
 final class SnapshotPage {
-  static final int SMALL_BYTES_MAX = 128 << 10;
-  private static final int GUESSES_MAX = Limits.AHEAD_MAX;
-
   /** How many files are guessed for each one that was read in a row. */
   private static final int GROWTH = 8;
 
@@ -36,12 +33,6 @@ final class SnapshotPage {
 
   ReadDirectoryReply listing() {
     return listing;
-  }
-
-  static boolean isSmall(Attributes file) {
-    return file.getType() == FileType.REGULAR
-        && file.getSize() > 0
-        && file.getSize() <= SMALL_BYTES_MAX;
   }
 
   synchronized boolean wasRead(long inode) {
@@ -60,7 +51,7 @@ final class SnapshotPage {
    */
   synchronized List<Attributes> guess(long inode, boolean sweeping) {
     List<DirectoryEntry> files = new ArrayList<>(listing.getEntriesList());
-    files.removeIf(entry -> !isSmall(entry.getAttributes()));
+    files.removeIf(entry -> !Inodes.isSmallFile(entry.getAttributes()));
     List<Attributes> listed = following(files, inode, sweeping);
     files.sort(
         Comparator.comparing(
@@ -72,11 +63,11 @@ final class SnapshotPage {
   @GuardedBy("this")
   private List<Attributes> following(List<DirectoryEntry> files, long inode, boolean sweeping) {
     int at = 0;
-    int inARow = sweeping ? GUESSES_MAX : 0;
+    int inARow = sweeping ? Limits.AHEAD_MAX : 0;
     for (; files.get(at).getInode() != inode; at++) {
       inARow = read.contains(files.get(at).getInode()) ? inARow + 1 : 0;
     }
-    int max = inARow < 2 ? 0 : Math.min(GUESSES_MAX, GROWTH * inARow);
+    int max = inARow < 2 ? 0 : Math.min(Limits.AHEAD_MAX, GROWTH * inARow);
     long set = files.get(at).getAttributes().getSet();
     List<Attributes> guesses = new ArrayList<>();
     long bytes = 0;

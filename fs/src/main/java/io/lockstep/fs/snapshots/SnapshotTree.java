@@ -23,6 +23,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SnapshotRow;
 import io.lockstep.wire.message.Timestamp;
 import io.lockstep.wire.message.Walk;
+import io.lockstep.wire.posix.Inodes;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -338,7 +339,7 @@ public final class SnapshotTree {
           @Override
           public byte @Nullable [] readAhead() throws Outcome {
             SnapshotCache.Known listed =
-                SnapshotPage.isSmall(file.getAttributes()) ? cache.find(inode) : null;
+                Inodes.isSmallFile(file.getAttributes()) ? cache.find(inode) : null;
             return listed == null ? null : ahead.read(listed.page(), inode);
           }
 

@@ -7,11 +7,11 @@ import io.lockstep.fs.handles.OpenInodes;
 import io.lockstep.replication.client.FileContent;
 import io.lockstep.replication.leases.LeaseProposal;
 import io.lockstep.wire.message.Attributes;
-import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.LeaseGrant;
 import io.lockstep.wire.message.LeaseMode;
 import io.lockstep.wire.message.OpenAhead;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.posix.Inodes;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -70,11 +70,7 @@ final class FilesAhead {
   /** The size of a small file that no other mount is writing; 0 for anything else. */
   private long smallSize(long inode) {
     Attributes file = names.attributes(inode);
-    return file != null
-            && file.getType() == FileType.REGULAR
-            && file.getSize() <= Limits.AHEAD_FILE_BYTES_MAX
-        ? file.getSize()
-        : 0;
+    return file != null && Inodes.isSmallFile(file) ? file.getSize() : 0;
   }
 
   /** Begins to open this file and those that follow it. */

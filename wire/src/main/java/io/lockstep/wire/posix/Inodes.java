@@ -145,6 +145,12 @@ public final class Inodes {
     return mode & ((mode & GROUP_EXECUTE) != 0 ? SETUID | SETGID : SETUID);
   }
 
+  /** Whether a mount may read all of this file before a program asks (P20). */
+  public static boolean isSmallFile(Attributes file) {
+    long size = file.getSize();
+    return file.getType() == FileType.REGULAR && size > 0 && size <= Limits.AHEAD_FILE_BYTES_MAX;
+  }
+
   /** Whether a write by some user removes a bit of this mode. */
   public static boolean hasSetId(int mode) {
     return (mode & (SETUID | SETGID)) != 0;
