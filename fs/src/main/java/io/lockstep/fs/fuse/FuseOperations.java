@@ -183,10 +183,14 @@ final class FuseOperations {
     maybeMarkRead(in);
     ByteBuffer target = in.data(in.askedBytes());
     long handle = in.handle();
-    caches.beforeRead(in.node(), handle, in.range(), !in.usesPages());
-    int count = caches.read(in.node(), handle, in.offset(), target, in.readsAhead());
-    t.replied(fuse.fuse_reply_buf(t.request(), in.dataAddress(), count));
-    vfs.operations().onRead(count);
+    Runnable ended = caches.beforeRead(in.node(), handle, in.range(), !in.usesPages());
+    try {
+      int count = caches.read(in.node(), handle, in.offset(), target, in.readsAhead());
+      t.replied(fuse.fuse_reply_buf(t.request(), in.dataAddress(), count));
+      vfs.operations().onRead(count);
+    } finally {
+      ended.run();
+    }
   }
 
   private void maybeMarkRead(FuseRequest in) {
