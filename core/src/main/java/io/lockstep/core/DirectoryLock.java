@@ -16,6 +16,10 @@ import java.nio.file.attribute.BasicFileAttributes;
  * syncs as before, but nobody finds them again. Immutable but for {@link #close}.
  */
 public final class DirectoryLock implements AutoCloseable {
+  /** Ends the message of {@link #check}. */
+  public static final String GONE =
+      " was removed or replaced while it was in use, or its disk was unmounted";
+
   private final Path directory;
   private final FileChannel channel;
   private final Object file;
@@ -58,8 +62,7 @@ public final class DirectoryLock implements AutoCloseable {
       same = false;
     }
     if (!same) {
-      throw new IOException(
-          "data directory " + directory + " was removed or replaced while it was in use");
+      throw new IOException("data directory " + directory + GONE);
     }
   }
 

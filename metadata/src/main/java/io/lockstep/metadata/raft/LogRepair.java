@@ -64,6 +64,12 @@ public final class LogRepair {
 
   /** Returns the first damage, or null if every entry can be read. */
   public static @Nullable Damage find(MasterDirectory directory) throws IOException {
+    return find(directory, true);
+  }
+
+  /** The same, and leaves the state alone if that is known to be unreadable. */
+  public static @Nullable Damage find(MasterDirectory directory, boolean readsState)
+      throws IOException {
     NavigableMap<Long, Path> segments = segments(directory);
     for (long first : segments.keySet()) {
       Path file = segments.get(first);
@@ -78,6 +84,7 @@ public final class LogRepair {
         boolean isUnfinished =
             first == segments.lastKey()
                 && hasUnwrittenSector(bytes, at)
+                && readsState
                 && index > applied(directory);
         return new Damage(index, file, at, isUnfinished, following(bytes, at));
       }

@@ -62,6 +62,7 @@ final class Control {
       case REPORT_MEMBER ->
           lead.reports.onReport(request.getSession(), request.getReportMember(), then);
       case REGISTER_DAEMON -> heartbeats.register(request.getRegisterDaemon(), then);
+      case REPORT_DOWN -> heartbeats.down(request.getReportDown(), then);
       case DAEMON_HEARTBEAT -> heartbeats.heartbeat(request.getDaemonHeartbeat(), then);
       case REPORT_HEALED -> lead.sets.onHealed(request.getReportHealed(), then);
       case CREATE_VOLUME ->

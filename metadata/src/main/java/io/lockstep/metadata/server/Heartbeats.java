@@ -14,6 +14,7 @@ import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.RegisterDaemon;
 import io.lockstep.wire.message.RegisterDaemonReply;
 import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.ReportDown;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -136,5 +137,27 @@ final class Heartbeats {
     }
     reply.addAllEpochs(lead.sets.epochsOf(id));
     then.accept(outcome.toBuilder().setDaemonHeartbeat(reply).build());
+  }
+
+  /** Keeps why a daemon is down in its record. Below feature level 3, only this leader knows it. */
+  void down(ReportDown said, Consumer<Reply> then) {
+    if (said.getDaemon().size() != 16 || said.getReason().getText().isEmpty()) {
+      then.accept(Replies.failure(ErrorCode.BAD_REQUEST, "a daemon reports its id and a reason"));
+      return;
+    }
+    DaemonRecord record = daemons.recordWith(said, context.nowNs());
+    if (record == null) {
+      then.accept(Replies.OK);
+      return;
+    }
+    LOG.info("{} is down: {}", record.getName(), said.getReason().getText());
+    if (context.level() < FeatureLevel.THIRD) {
+      daemons.onRegistered(record);
+      then.accept(Replies.OK);
+    } else {
+      // The log keeps its own order to retire, and refuses this if a newer run has registered.
+      context.log(
+          LogOperation.newBuilder().setRegisterDaemon(record.toBuilder().clearRetirement()), then);
+    }
   }
 }

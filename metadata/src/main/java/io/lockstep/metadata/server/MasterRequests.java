@@ -37,6 +37,7 @@ final class MasterRequests {
           BodyCase.REPORT_MEMBER,
           BodyCase.REGISTER_DAEMON,
           BodyCase.DAEMON_HEARTBEAT,
+          BodyCase.REPORT_DOWN,
           BodyCase.REPORT_HEALED,
           BodyCase.CREATE_VOLUME,
           BodyCase.LIST_VOLUMES,

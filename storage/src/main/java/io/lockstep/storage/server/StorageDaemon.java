@@ -64,6 +64,7 @@ import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import org.slf4j.Logger;
@@ -105,6 +106,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
   private Registration registration;
   private volatile LongConsumer whenRegistered = cluster -> {};
   private volatile Consumer<List<String>> whenRevoked = names -> {};
+  private volatile BooleanSupplier down = () -> false;
   private volatile String announced = "";
   private volatile boolean registered;
   private volatile boolean closing;
@@ -294,6 +296,11 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     whenRevoked = listener;
   }
 
+  /** Sets when the daemon sends no heartbeats, as its disk hangs. Call it before {@link #start}. */
+  public void holdHeartbeatsWhile(BooleanSupplier isDown) {
+    down = isDown;
+  }
+
   /**
    * Registers with the master, and serves requests from then on. Masters and members reach the
    * daemon at {@code address}.
@@ -314,6 +321,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
             this::onRegistered,
             names -> whenRevoked.accept(names),
             onFatal);
+    registration.holdWhile(down);
     registration.start();
     leftovers.start();
     new SpaceGauge(context).start();

@@ -22,6 +22,11 @@ public final class DiskSpace {
     default long unusedBytes() throws IOException {
       return freeBytes();
     }
+
+    /** The size of the disk, which may have been changed since it was {@code formerBytes}. */
+    default long capacityBytes(long formerBytes) throws IOException {
+      return formerBytes;
+    }
   }
 
   private static final long FRESH_NS = 200_000_000L;
@@ -29,7 +34,7 @@ public final class DiskSpace {
 
   private final Probe probe;
   private final InodeSpace inodes;
-  private final long capacityBytes;
+  private volatile long capacityBytes;
   private final long reserveBytes;
   private final ReentrantLock lock = new ReentrantLock();
 
@@ -57,6 +62,11 @@ public final class DiskSpace {
           @Override
           public long unusedBytes() throws IOException {
             return store.getUnallocatedSpace();
+          }
+
+          @Override
+          public long capacityBytes(long formerBytes) throws IOException {
+            return store.getTotalSpace();
           }
         };
     this.inodes = InodeSpace.of(directory, store);
@@ -130,7 +140,9 @@ public final class DiskSpace {
       boolean near = freeBytes < 2 * reserveBytes && nowNs - askedAtNs > FRESH_NS / 20;
       if (!asked || near || nowNs - askedAtNs > FRESH_NS) {
         freeBytes = probe.freeBytes() - taking;
-        usedBytes = capacityBytes - probe.unusedBytes();
+        long sizeBytes = probe.capacityBytes(capacityBytes);
+        capacityBytes = sizeBytes;
+        usedBytes = sizeBytes - probe.unusedBytes();
         askedAtNs = nowNs;
         asked = true;
       }

@@ -54,7 +54,7 @@ public final class InodeSpace {
     this.disk = disk;
   }
 
-  static InodeSpace of(Path directory, FileStore store) {
+  public static InodeSpace of(Path directory, FileStore store) {
     if (directory.getFileSystem() != FileSystems.getDefault()) {
       return new InodeSpace(() -> simulated(store), "");
     }
@@ -68,7 +68,7 @@ public final class InodeSpace {
   }
 
   /** Names a filesystem by the running kernel and its device there. Copied images share a UUID. */
-  private static String disk(Path directory) {
+  public static String disk(Path directory) {
     try {
       return Files.readAllLines(Path.of("/proc/sys/kernel/random/boot_id")).get(0)
           + "/"

@@ -102,7 +102,7 @@ class DamagedFilesTest {
   void damagedDatabaseIsRefused(Harm harm) throws IOException {
     for (String kind : List.of(".log", ".sst", "MANIFEST", "CURRENT")) {
       if (harm == Harm.MISPLACED && kind.equals("MANIFEST")) {
-        // Its bytes are random, and a few patterns make RocksDB spin (docs/limits.md).
+        // Its bytes are random, and a few patterns make RocksDB spin (see FailingDisksIT).
         continue;
       }
       Path db = database("db" + kind);

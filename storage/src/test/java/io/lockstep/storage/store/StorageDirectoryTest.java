@@ -126,4 +126,24 @@ class StorageDirectoryTest {
     assertThatThrownBy(() -> Checksummed.content(raised, "STIN", 1, "incarnation"))
         .hasMessageContaining("use a newer Lockstep");
   }
+
+  @Test
+  void diskThatWasMadeLargerShowsItsNewSize() {
+    DiskSpace.Probe grown =
+        new DiskSpace.Probe() {
+          @Override
+          public long freeBytes() {
+            return 150;
+          }
+
+          @Override
+          public long capacityBytes(long formerBytes) {
+            return 200;
+          }
+        };
+    DiskSpace space = new DiskSpace(grown, 100, 10);
+    assertThat(space.availableBytes(0)).isEqualTo(140);
+    assertThat(space.capacityBytes()).isEqualTo(200);
+    assertThat(space.usedBytes()).isEqualTo(50);
+  }
 }

@@ -17,6 +17,7 @@ import io.lockstep.tools.cli.views.ClusterViews.StatusView;
 import io.lockstep.tools.cli.views.DaemonWarnings;
 import io.lockstep.tools.cli.views.HealViews;
 import io.lockstep.tools.cli.views.LockViews;
+import io.lockstep.tools.cli.views.MasterViews;
 import io.lockstep.tools.cli.views.MountViews.MountView;
 import io.lockstep.tools.cli.views.VolumeViews;
 import io.lockstep.tools.cli.views.ZoneSafety;
@@ -82,6 +83,7 @@ final class ClusterCommand extends CommandGroup {
             daemons(view.daemons(), status.getDaemonsList()),
             volumes(status.getVolumesList()),
             mounts(view.mounts()));
+        MasterViews.explain(view.masters(), output.err());
         boolean complete = StorageAdmin.explain(connection, status, output.err());
         DaemonWarnings.of(status)
             .forEach(

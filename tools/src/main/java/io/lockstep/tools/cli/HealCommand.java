@@ -76,7 +76,7 @@ final class HealCommand extends CommandGroup {
                 view.clean(), view.bytesPerSecond(), view.members(), RepairViews.view(moves)),
             table(view));
         boolean complete = StorageAdmin.explain(moves, status, output.err());
-        String next = HealViews.next(view, status.getLeader());
+        String next = HealViews.next(view, status);
         if (!next.isEmpty()) {
           output.err().println("lockstep: " + next);
           output.err().flush();

@@ -68,6 +68,7 @@ final class MasterAdmin {
                       List.of(each.master(), each.address(), each.role(), each.stateInWords()),
                       LockViews.dash(each.version()))));
       output.print(masters, table);
+      MasterViews.explain(masters, output.err());
       return output.explain(MasterViews.ill(masters));
     }
   }

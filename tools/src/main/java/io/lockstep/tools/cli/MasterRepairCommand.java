@@ -9,11 +9,13 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.health.StartWatch;
 import io.lockstep.wire.message.ClusterStatusReply;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -64,7 +66,8 @@ final class MasterRepairCommand implements Callable<Integer> {
     }
     // This also makes sure that the master does not run.
     try (MasterDirectory directory = MasterDirectory.open(data, 0, known.master())) {
-      Damage damage = LogRepair.find(directory);
+      boolean readsState = readsState(directory);
+      Damage damage = LogRepair.find(directory, readsState);
       if (damage != null && damage.isUnfinished() && mayCut(known, damage)) {
         Path copy = LogRepair.cut(directory, damage);
         say(
@@ -75,7 +78,7 @@ final class MasterRepairCommand implements Callable<Integer> {
                 + " is a copy of the log as it was: now start the master");
       } else {
         checkThatAnotherLeads(known, damage);
-        if (damage == null && !force && LogRepair.readsState(directory)) {
+        if (damage == null && !force && readsState) {
           throw UserError.failed(
               "all that this master has can be read, and may be the second copy of the newest names:"
                   + " nothing is changed; start the master, or repeat this with --force");
@@ -84,6 +87,15 @@ final class MasterRepairCommand implements Callable<Integer> {
       }
     }
     return 0;
+  }
+
+  /** RocksDB may spin on a damaged file. Then its thread is left to end with this command. */
+  private boolean readsState(MasterDirectory directory) throws IOException {
+    CompletableFuture<Boolean> reads = new CompletableFuture<>();
+    StartWatch watch = StartWatch.begin(data, (kind, text) -> reads.complete(false));
+    try (watch) {
+      return reads.completeAsync(() -> LogRepair.readsState(directory)).join();
+    }
   }
 
   /** Whole entries behind an unfinished one were written with it, or something else is wrong. */

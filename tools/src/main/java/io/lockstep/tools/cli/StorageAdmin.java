@@ -9,7 +9,9 @@ import io.lockstep.tools.cli.output.Steps;
 import io.lockstep.tools.cli.output.Table;
 import io.lockstep.tools.cli.output.Terminal;
 import io.lockstep.tools.cli.output.Words;
+import io.lockstep.tools.cli.views.DownFindings;
 import io.lockstep.tools.cli.views.LockViews;
+import io.lockstep.tools.cli.views.Remedies;
 import io.lockstep.tools.cli.views.RepairViews;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterDirectory;
@@ -118,7 +120,14 @@ final class StorageAdmin {
   }
 
   static boolean explain(ListMovesReply moves, ClusterStatusReply status, PrintWriter err) {
+    DownFindings.of(status).forEach(each -> err.println(each.causeLine()));
     RepairViews.lines(moves).forEach(line -> err.println("lockstep: " + Words.oneLine(line)));
+    moves.getMovesList().stream()
+        .filter(RepairViews::lacksRoom)
+        .findFirst()
+        .ifPresent(
+            move ->
+                err.println("lockstep: next: " + Words.oneLine(Remedies.forNoRoom(status, move))));
     LostStorage.explain(status, err);
     err.flush();
     return moves.getMovesCount() == 0;

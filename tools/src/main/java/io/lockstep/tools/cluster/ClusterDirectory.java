@@ -5,9 +5,11 @@ import io.lockstep.core.Shell;
 import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.HomePath;
+import io.lockstep.tools.health.LastWords;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.PortFile;
 import io.lockstep.tools.records.ProcessRecords;
+import io.lockstep.wire.message.DownReason;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -186,6 +188,13 @@ public record ClusterDirectory(Path top) {
   /** The stderr of the process: its output before the log is open, and when the JVM crashes. */
   public Path errorFile(String role) {
     return top.resolve("log").resolve(role + ".err");
+  }
+
+  /** The reason that the newest process of this role has left for its end. */
+  public Optional<DownReason> whyEnded(String role) throws IOException {
+    return LastWords.beside(readyFile(role))
+        .of(records().processes().get(role))
+        .map(reason -> reason.toBuilder().setDirectory(data(role).toString()).build());
   }
 
   public ProcessRecords records() {

@@ -7,6 +7,7 @@ import io.lockstep.tools.UserError;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
+import io.lockstep.wire.message.DownReason;
 import io.lockstep.wire.message.MemberMessage;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -27,12 +28,17 @@ public record LostStorage(DaemonRow lost, DaemonRow back) {
     Set<ByteString> members = members(status);
     List<LostStorage> found = new ArrayList<>();
     for (DaemonRow lost : status.getDaemonsList()) {
-      if (lost.getAlive() || !members.contains(lost.getDaemon())) {
+      if (lost.getAlive()) {
         continue;
       }
       status.getDaemonsList().stream()
-          .filter(back -> back.getAlive() && !members.contains(back.getDaemon()))
-          .filter(back -> isSame(lost, back))
+          .filter(DaemonRow::getAlive)
+          .filter(
+              back ->
+                  follows(lost, back)
+                      || (members.contains(lost.getDaemon())
+                          && !members.contains(back.getDaemon())
+                          && isSame(lost, back)))
           .findFirst()
           .ifPresent(back -> found.add(new LostStorage(lost, back)));
     }
@@ -47,6 +53,17 @@ public record LostStorage(DaemonRow lost, DaemonRow back) {
         .collect(Collectors.toSet());
   }
 
+  /** The repair of a failed disk begins at once, so its successor may have replicas already. */
+  private static boolean follows(DaemonRow lost, DaemonRow back) {
+    return lost.getDown().getKind() == DownReason.Kind.DISK_FAILED
+        && isSecond(back, lost.getName())
+        && host(back).equals(host(lost));
+  }
+
+  private static String host(DaemonRow daemon) {
+    return daemon.getAddress().replaceFirst(":\\d+$", "");
+  }
+
   private static boolean isSame(DaemonRow lost, DaemonRow back) {
     return isSecond(back, lost.getName()) || back.getAddress().equals(lost.getAddress());
   }
@@ -58,11 +75,15 @@ public record LostStorage(DaemonRow lost, DaemonRow back) {
         .equals(PlacementOperations.secondName(name, Convert.uuid(daemon.getDaemon())));
   }
 
-  /** Whether a daemon without replicas wanted one of these names, but another one has it. */
+  /** Whether a new daemon wanted one of these names, but another one has it. */
   public static boolean hasSecond(ClusterStatusReply status, List<String> names) {
     Set<ByteString> members = members(status);
     return status.getDaemonsList().stream()
-        .filter(daemon -> daemon.getAlive() && !members.contains(daemon.getDaemon()))
+        .filter(DaemonRow::getAlive)
+        .filter(
+            daemon ->
+                !members.contains(daemon.getDaemon())
+                    || status.getDaemonsList().stream().anyMatch(lost -> follows(lost, daemon)))
         .anyMatch(daemon -> names.stream().anyMatch(name -> isSecond(daemon, name)));
   }
 

@@ -14,6 +14,10 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.LongReplies;
 import io.lockstep.tools.config.MasterSettings;
 import io.lockstep.tools.config.SecretFile;
+import io.lockstep.tools.health.MasterReporter;
+import io.lockstep.tools.health.Reporter;
+import io.lockstep.tools.health.SelfCheck;
+import io.lockstep.tools.health.StartWatch;
 import io.lockstep.tools.metrics.CountingHandler;
 import io.lockstep.tools.metrics.MasterSampler;
 import io.lockstep.tools.metrics.MountActivity;
@@ -73,6 +77,18 @@ public final class MasterProcess {
   /** Starts a master that follows {@code rules}. */
   public static void start(MasterSettings settings, Rules rules, Lifetime lifetime)
       throws IOException, UserError, InterruptedException {
+    SelfCheck check = Endings.begin(settings.data(), settings.readyFile());
+    try {
+      start(settings, rules, lifetime, check);
+    } catch (IOException | UserError | RuntimeException e) {
+      Endings.onFailedStart(check, e);
+      throw e;
+    }
+  }
+
+  private static void start(
+      MasterSettings settings, Rules rules, Lifetime lifetime, SelfCheck check)
+      throws IOException, UserError, InterruptedException {
     Credentials secret = SecretFile.read(settings.secretFile());
     Listener.Place place = new Listener.Place(settings.host(), settings.address(), settings.port());
     place.check(secret);
@@ -112,7 +128,15 @@ public final class MasterProcess {
     new MasterCopy(peers, joining.options().master(), listener.address(), !joining.isNeeded())
         .refuse(joining.known());
     joining.leave(listener.address());
-    metadata.start();
+    Reporter reporter =
+        new MasterReporter(
+            settings.data(),
+            joining.options().master(),
+            listener.address(),
+            joining.known(),
+            peers);
+    lifetime.closes(check::sayFarewell);
+    startWatched(metadata, settings.data(), check, reporter);
     metrics.watch(new MasterSampler(gate, counted.requests(), agent));
     if (credentials instanceof Credentials.Certificate) {
       Revocations revocations = new Revocations(server);
@@ -135,6 +159,16 @@ public final class MasterProcess {
     }
     storeAuthority(metadata, credentials.holder(), settings.data());
     Ready.write("master", listener.address(), settings.readyFile());
+  }
+
+  private static void startWatched(
+      MetadataServer metadata, Path data, SelfCheck check, Reporter reporter) throws IOException {
+    check.reportTo(reporter);
+    StartWatch watch = Endings.watchStart(data, check, () -> {});
+    try (watch) {
+      metadata.start();
+    }
+    check.watch(reporter, line -> Fatal.INSTANCE.halt(line, null));
   }
 
   /** The authority of a new cluster, until its first master has it in its log. */

@@ -10,11 +10,16 @@ import io.lockstep.storage.server.StorageDaemon;
 import io.lockstep.storage.server.StorageDaemonOptions;
 import io.lockstep.storage.store.Holes;
 import io.lockstep.storage.store.RocksRows;
+import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.SecretFile;
 import io.lockstep.tools.config.StorageSettings;
+import io.lockstep.tools.health.DaemonReporter;
+import io.lockstep.tools.health.SelfCheck;
+import io.lockstep.tools.health.StartWatch;
 import io.lockstep.tools.metrics.StorageSampler;
 import io.lockstep.wire.master.MasterClient;
+import io.lockstep.wire.message.DownReason;
 import io.lockstep.wire.netty.ClientOptions;
 import io.lockstep.wire.netty.Credentials;
 import io.lockstep.wire.netty.Identity;
@@ -26,6 +31,7 @@ import java.nio.file.Path;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -56,6 +62,18 @@ public final class StorageProcess {
   /** The same, with other rules than those of production. */
   public static void start(StorageSettings settings, Rules rules, Lifetime lifetime)
       throws IOException, UserError, Outcome {
+    SelfCheck check = Endings.begin(settings.data(), settings.readyFile());
+    try {
+      start(settings, rules, lifetime, check);
+    } catch (IOException | UserError | Outcome | RuntimeException e) {
+      Endings.onFailedStart(check, e);
+      throw e;
+    }
+  }
+
+  private static void start(
+      StorageSettings settings, Rules rules, Lifetime lifetime, SelfCheck check)
+      throws IOException, UserError, Outcome {
     Credentials secret = SecretFile.read(settings.secretFile());
     Listener.Place place = new Listener.Place(settings.host(), settings.address(), settings.port());
     place.check(secret);
@@ -63,14 +81,25 @@ public final class StorageProcess {
     MetricsPort metrics = MetricsPort.open(settings.metrics(), lifetime);
     LatePeers peers = new LatePeers();
     StorageAgents agents = StorageAgents.threads(SystemClock.INSTANCE, Fatal.INSTANCE);
-    StorageDaemon daemon =
-        lifetime.closes(
-            StorageDaemon.open(
-                options(settings, rules),
-                peers,
-                agents,
-                failure -> onFatal(failure, settings, lifetime),
-                new StorageDaemon.Parts(RocksRows::new, rules.replicas())));
+    Consumer<String> stop = line -> onFatal(check.onFailure(line).getText(), settings, lifetime);
+    StartWatch watch =
+        Endings.watchStart(settings.data(), check, () -> reportUnopened(settings, secret, check));
+    StorageDaemon daemon;
+    try (watch) {
+      daemon =
+          lifetime.closes(
+              StorageDaemon.open(
+                  options(settings, rules),
+                  peers,
+                  agents,
+                  failure -> stop.accept(failure.getMessage()),
+                  new StorageDaemon.Parts(RocksRows::new, rules.replicas())));
+    } catch (Outcome e) {
+      if (Endings.onFailedStart(check, e).getKind() != DownReason.Kind.FAILED) {
+        reportUnopened(settings, secret, check);
+      }
+      throw e;
+    }
     PrivateDirectory.tighten(settings.data());
     if (!settings.name().isEmpty()) {
       Files.writeString(nameFile(settings), settings.name() + "\n");
@@ -80,6 +109,10 @@ public final class StorageProcess {
     NettyPeers connections =
         lifetime.closes(new NettyPeers(ClientOptions.plain(identity, credentials, Fatal.INSTANCE)));
     peers.set(connections);
+    daemon.holdHeartbeatsWhile(check::isDown);
+    check.watch(new DaemonReporter(settings.data(), settings.masters(), peers, identity), stop);
+    // This may wait for a leader, so the listener has to close first.
+    lifetime.closes(check::sayFarewell);
     Listener listener = Listener.start(place, settings.data(), credentials, identity, daemon);
     NettyServer server = lifetime.closes(listener.server());
     daemon.whenRevoked(new Revocations(server)::onNames);
@@ -105,6 +138,22 @@ public final class StorageProcess {
         });
     Ready.write("storage", listener.address(), settings.readyFile());
     Holes.prepare();
+  }
+
+  /** Tells the masters why the directory cannot be opened, if it still says whose it is. */
+  private static void reportUnopened(
+      StorageSettings settings, Credentials secret, SelfCheck check) {
+    try {
+      Identity identity = Identity.storage(StorageDirectory.daemonOf(settings.data()), 0);
+      Credentials credentials = secret.withCluster(StorageDirectory.clusterOf(settings.data()));
+      try (NettyPeers peers =
+          new NettyPeers(ClientOptions.plain(identity, credentials, Fatal.INSTANCE))) {
+        check.reportTo(new DaemonReporter(settings.data(), settings.masters(), peers, identity));
+        check.sayFarewell();
+      }
+    } catch (IOException | Outcome e) {
+      LOG.info("the masters do not learn why this daemon ends: {}", e.getMessage());
+    }
   }
 
   private static Path nameFile(StorageSettings settings) {
@@ -143,11 +192,11 @@ public final class StorageProcess {
         settings.zone());
   }
 
-  private static void onFatal(Outcome failure, StorageSettings settings, Lifetime lifetime) {
+  private static void onFatal(String line, StorageSettings settings, Lifetime lifetime) {
     if (settings.logFile() != null) {
-      LOG.error("stopping: {}", failure.getMessage());
+      LOG.error("stopping: {}", line);
     }
-    System.err.println("lockstep: " + failure.getMessage());
+    System.err.println("lockstep: " + line);
     lifetime.end(1);
   }
 }

@@ -7,6 +7,7 @@ import io.lockstep.tools.cluster.MetricsPorts;
 import io.lockstep.tools.process.PrivateDirectory;
 import io.lockstep.tools.records.ProcessIdentity;
 import io.lockstep.tools.records.ReadyFile;
+import io.lockstep.wire.message.DownReason;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -275,8 +276,12 @@ public final class LocalCluster {
     return true;
   }
 
-  /** The last error line of the process on stderr. */
+  /** The reason that the process has left, or else its last error line on stderr. */
   public String lastWords(String role) throws IOException {
+    Optional<DownReason> reason = directory.whyEnded(role);
+    if (reason.isPresent()) {
+      return reason.get().getText();
+    }
     Path file = directory.errorFile(role);
     List<String> lines = Files.exists(file) ? Files.readAllLines(file) : List.of();
     for (int i = lines.size() - 1; i >= 0; i--) {

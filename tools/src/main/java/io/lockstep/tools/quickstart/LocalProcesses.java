@@ -14,6 +14,7 @@ import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.ProcessIdentity;
 import io.lockstep.tools.records.ProcessState;
 import io.lockstep.tools.records.ReadyFile;
+import io.lockstep.wire.message.DownReason;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -35,8 +36,14 @@ public final class LocalProcesses {
    * One process in the status table.
    *
    * @param next a command that helps or shows more if the process does not run well; else null
+   * @param why the reason for which it has ended by itself; else null
    */
-  public record Row(String role, Long pid, String address, ProcessState state, String next) {
+  public record Row(
+      String role, Long pid, String address, ProcessState state, String next, String why) {
+    public Row(String role, Long pid, String address, ProcessState state, String next) {
+      this(role, pid, address, state, next, null);
+    }
+
     public boolean isWell() {
       return state == ProcessState.RUNNING;
     }
@@ -79,13 +86,16 @@ public final class LocalProcesses {
       String role = each.getKey();
       ProcessState state = each.getValue().get();
       Optional<ProcessIdentity> live = cluster.live(role);
+      Optional<DownReason> reason =
+          directory.whyEnded(role).filter(left -> left.getKind() != DownReason.Kind.STOPPED);
       rows.add(
           new Row(
               role,
               live.map(ProcessIdentity::pid).orElse(null),
               cluster.ready(role).map(ReadyFile::address).orElse("-"),
               state,
-              next(role, state, live, rows)));
+              next(role, state, live, rows),
+              reason.map(DownReason::getText).orElse(null)));
     }
     return rows;
   }

@@ -1,11 +1,11 @@
 package io.lockstep.tools.stress;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.lockstep.core.DurableFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
-import java.nio.file.OpenOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
@@ -128,7 +128,8 @@ final class FsyncedFile {
    */
   List<String> check() throws IOException {
     lock.lock();
-    try (FileChannel direct = FileChannel.open(path, StandardOpenOption.READ, directOption())) {
+    try (FileChannel direct =
+        FileChannel.open(path, StandardOpenOption.READ, DurableFiles.directOption())) {
       List<String> wrong = new ArrayList<>();
       for (int block = 0; block < tried.length; block++) {
         buffer.clear().limit(BLOCK);
@@ -147,16 +148,6 @@ final class FsyncedFile {
       return wrong;
     } finally {
       lock.unlock();
-    }
-  }
-
-  /** Returns O_DIRECT. From Java 21 on, naming its class is a warning that nothing suppresses. */
-  private static OpenOption directOption() throws IOException {
-    try {
-      return (OpenOption)
-          Class.forName("com.sun.nio.file.ExtendedOpenOption").getField("DIRECT").get(null);
-    } catch (ReflectiveOperationException e) {
-      throw new IOException("this Java has no O_DIRECT: it needs the module jdk.unsupported", e);
     }
   }
 

@@ -185,7 +185,7 @@ class DiagnosisTest {
         List.of(
             move.toBuilder().setSuccessor("storage-4").build(),
             move.toBuilder().setWaitsFor("no room").build());
-    assertThat(Diagnosis.moves(moves))
+    assertThat(Diagnosis.moves(ClusterStatusReply.getDefaultInstance(), moves))
         .extracting(Finding::what, Finding::why)
         .containsExactly(tuple("volume demo has a replica too few", "no room"));
   }

@@ -7,6 +7,7 @@ import io.lockstep.metadata.catalogue.PlacementOperations;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
+import io.lockstep.wire.message.DownReason;
 import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRow;
@@ -73,5 +74,16 @@ class LostStorageTest {
     ClusterStatusReply status = status(List.of(old, daemon(NEW, SECOND, "a:1", true)), OLD, NEW);
     assertThat(LostStorage.of(status)).isEmpty();
     assertThat(LostStorage.hasSecond(status, List.of("disk"))).isFalse();
+  }
+
+  @Test
+  void successorOfAFailedDiskIsKnownAfterItsRepairHasBegun() {
+    DaemonRow.Builder old = daemon(OLD, "disk", "a:1", false).toBuilder();
+    old.getDownBuilder().setKind(DownReason.Kind.DISK_FAILED);
+    ClusterStatusReply status = status(List.of(old.build(), daemon(NEW, SECOND, "a:2", true)), NEW);
+    assertThat(LostStorage.of(status)).hasSize(1);
+    assertThat(LostStorage.hasSecond(status, List.of("disk"))).isTrue();
+    assertThat(LostStorage.of(status(List.of(old.build(), daemon(NEW, SECOND, "b:1", true)), NEW)))
+        .isEmpty();
   }
 }

@@ -152,7 +152,7 @@ class DoctorCuresIT extends ClusterCase {
         "it is given up",
         60,
         () -> operator.tries("lockstep storage remove --gone " + STORAGE).exitCode() == 0);
-    operator.finds("volume demo has a replica too few", "daemon", "start another storage daemon");
+    operator.finds("volume demo has a replica too few", "daemon", "lockstep storage add DIR");
     operator.types(START + " " + top);
     operator.findsNothing();
   }

@@ -298,7 +298,7 @@ public final class Daemons {
   }
 
   /** The daemon's record with this report; null if the report is stale, or says nothing new. */
-  @Nullable DaemonRecord recordWith(ReportDown said, long nowNs) {
+  public @Nullable DaemonRecord recordWith(ReportDown said, long nowNs) {
     Daemon daemon = daemons.get(Convert.uuid(said.getDaemon()));
     if (daemon == null || daemon.record.getDown().equals(said.getReason())) {
       return null;
@@ -307,10 +307,8 @@ public final class Daemons {
         said.getIncarnation() == 0
             ? !isAlive(daemon.id(), nowNs)
             : said.getIncarnation() >= daemon.incarnation();
-    // The log keeps the order to retire that it has by then.
-    return current
-        ? daemon.record.toBuilder().clearRetirement().setDown(said.getReason()).build()
-        : null;
+
+    return current ? daemon.record.toBuilder().setDown(said.getReason()).build() : null;
   }
 
   /** A heartbeat of the registered run of a daemon that this master can call. */

@@ -131,7 +131,7 @@ public final class Volumes {
               ErrorCode.NOT_ENOUGH_REPLICAS,
               String.format(
                   "volume '%s' with %d replicas needs %d storage daemons on different machines, %d are"
-                      + " running",
+                      + " running; start the others, let another machine join (lockstep cluster token), or choose fewer --replicas",
                   request.getName(), replicas, replicas, chosen.size())));
       return;
     }

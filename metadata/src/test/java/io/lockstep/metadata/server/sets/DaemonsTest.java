@@ -10,6 +10,8 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.DaemonHeartbeat;
 import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.DiskInodes;
+import io.lockstep.wire.message.DownReason;
+import io.lockstep.wire.message.ReportDown;
 import java.util.List;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
@@ -72,5 +74,28 @@ class DaemonsTest {
     assertThat(all)
         .map(each -> each.freeInodesAmong(all))
         .containsExactly(300L, 300L, 600L, 600L, 600L);
+  }
+
+  @Test
+  void reportOfAFailedDiskHoldsUntilTheDaemonRegistersAgain() {
+    ByteString id = Convert.message(FIRST);
+    DaemonRecord registered = DaemonRecord.newBuilder().setDaemon(id).setIncarnation(2).build();
+    DaemonHeartbeat beat = DaemonHeartbeat.newBuilder().setDaemon(id).setIncarnation(2).build();
+    daemons.onRegistered(registered);
+    daemons.onHeartbeat(beat, 0);
+    ReportDown.Builder report = ReportDown.newBuilder().setDaemon(id);
+    report.getReasonBuilder().setKind(DownReason.Kind.DISK_HANGS).setText("hangs");
+    assertThat(daemons.recordWith(report.build(), 0)).as("a second process").isNull();
+    assertThat(daemons.recordWith(report.setIncarnation(1).build(), 0)).as("late").isNull();
+
+    daemons.onRegistered(daemons.recordWith(report.setIncarnation(2).build(), 0));
+    assertThat(daemons.recordWith(report.build(), 0)).as("repeated").isNull();
+    assertThat(daemons.rows(0).get(0).getDown()).isEqualTo(report.getReason());
+    assertThat(daemons.disks(0).get(0).failed()).isTrue();
+    assertThat(daemons.isCurrent(beat)).isFalse();
+
+    daemons.onRegistered(registered);
+    assertThat(daemons.disks(0).get(0).failed()).isFalse();
+    assertThat(daemons.isCurrent(beat)).isTrue();
   }
 }

@@ -18,6 +18,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetConfigMessage;
 import java.io.IOException;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -52,6 +53,7 @@ public final class Registration {
 
   private boolean stopped;
   private boolean levelFailed;
+  private BooleanSupplier down = () -> false;
 
   /** True while a registration is on its way or waits for a retry: there is never a second one. */
   private boolean registering;
@@ -109,17 +111,22 @@ public final class Registration {
     register();
   }
 
+  /** Sends nothing while this holds, so that the master counts the daemon as away. */
+  public void holdWhile(BooleanSupplier isDown) {
+    down = isDown;
+  }
+
   public void stop() {
     stopped = true;
   }
 
   /** Whether the daemon is registered, and its last heartbeat has not failed. */
   public boolean isHeard() {
-    return known && heartbeats.count == 0;
+    return known && heartbeats.count == 0 && !down.getAsBoolean();
   }
 
   private void register() {
-    if (stopped || registering) {
+    if (stopped || registering || (known && down.getAsBoolean())) {
       return;
     }
     registering = true;
@@ -230,12 +237,13 @@ public final class Registration {
     if (failure != null) {
       // Nothing can be made durable any more. A new run can, and heals from the others.
       stopped = true;
-      onFatal.accept(
-          new Outcome(
-              ErrorCode.IO_ERROR, failure + "; a new start heals it from the other members"));
+      onFatal.accept(new Outcome(ErrorCode.IO_ERROR, failure));
       return;
     }
     context.control().schedule(context.options().heartbeatNs(), this::heartbeat);
+    if (down.getAsBoolean()) {
+      return;
+    }
     master.ask(
         Request.newBuilder()
             .setDaemonHeartbeat(

@@ -2,7 +2,6 @@ package io.lockstep.tools.cli.doctor;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.SlowOperations;
-import io.lockstep.metadata.catalogue.PlacementRules;
 import io.lockstep.tools.cli.output.Age;
 import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.NextStep;
@@ -12,6 +11,8 @@ import io.lockstep.tools.cli.views.DaemonWarnings;
 import io.lockstep.tools.cli.views.HealViews;
 import io.lockstep.tools.cli.views.HealViews.MemberView;
 import io.lockstep.tools.cli.views.QuotaViews;
+import io.lockstep.tools.cli.views.Remedies;
+import io.lockstep.tools.cli.views.RepairViews;
 import io.lockstep.tools.cluster.LostStorage;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
@@ -27,6 +28,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -247,9 +249,12 @@ public final class Diagnosis {
   }
 
   /** Replicas that are missing, or have to leave their daemon, and cannot be rebuilt. */
-  public static List<Finding> moves(List<MoveRow> moves) {
+  public static List<Finding> moves(ClusterStatusReply status, List<MoveRow> moves) {
+    // Of many sets that wait alike, one speaks for all.
+    Set<List<String>> named = new HashSet<>();
     return moves.stream()
         .filter(move -> move.getSuccessor().isEmpty() && !move.getWaitsFor().isEmpty())
+        .filter(move -> named.add(List.of(move.getVolume(), move.getName())))
         .map(
             move ->
                 new Finding(
@@ -257,9 +262,9 @@ public final class Diagnosis {
                     move.getName().isEmpty()
                         ? "has a replica too few"
                         : "cannot leave " + move.getName(),
-                    move.getWaitsFor(),
-                    move.getWaitsFor().equals(PlacementRules.NO_ROOM.waitsFor())
-                        ? "start another storage daemon with room for it (lockstep help storage)"
+                    RepairViews.waitsFor(move),
+                    RepairViews.lacksRoom(move)
+                        ? Remedies.forNoRoom(status, move)
                         : "mend what is named above, if anything; the rest happens by itself"))
         .toList();
   }

@@ -6,6 +6,7 @@ import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.NextStep;
 import io.lockstep.tools.cli.views.ClusterViews;
+import io.lockstep.tools.cli.views.MasterViews;
 import io.lockstep.tools.cli.views.RepairViews;
 import io.lockstep.tools.cli.views.SizeFindings;
 import io.lockstep.tools.cli.views.StallFindings;
@@ -93,7 +94,7 @@ public final class Examination {
     if (local.isPresent()) {
       LocalDiagnosis.lostMaster(local.get(), view == null ? null : view.masters())
           .ifPresent(found::add);
-      LocalDiagnosis.processes(local.get(), status == null, connection, probe).forEach(this::add);
+      LocalDiagnosis.processes(local.get(), view, connection, probe).forEach(this::add);
     }
     if (status != null) {
 
@@ -105,12 +106,24 @@ public final class Examination {
       }
       return;
     }
+    if (!refusal.isEmpty()) {
+      examineWithoutLeader(connection);
+    }
     found.addAll(refusal);
     if (refusal.isEmpty() && found.stream().noneMatch(each -> each.about().startsWith("master"))) {
       String all = String.join(",", address.masters());
       add(Finding.of("master " + all, masters, NextStep.forMaster(masters, all, null)));
     }
     examineWaits(connection);
+  }
+
+  /** Each master knows what the others have reported. */
+  private void examineWithoutLeader(AdminConnection connection) {
+    try {
+      MasterViews.down(MasterViews.of(connection)).forEach(this::add);
+    } catch (Outcome e) {
+      // The refusal of the first question says why.
+    }
   }
 
   private static List<String> silent(AdminConnection connection, ClusterAddress address) {
@@ -141,6 +154,7 @@ public final class Examination {
       AdminConnection connection, ClusterStatusReply status, ClusterViews.StatusView view)
       throws UserError, Outcome, IOException {
     List<Finding> ill = new ArrayList<>(ClusterViews.ill(view));
+    ill.addAll(MasterViews.lowSpace(view.masters()));
     ill.addAll(StallFindings.of(status, files(connection, StallFindings.inodes(status))));
     Diagnosis.cluster(status, ill, cluster.words()).forEach(this::add);
     Stream<Long> damaged = Diagnosis.damaged(status).map(row -> row.getScrub().getLostInode());
@@ -149,7 +163,8 @@ public final class Examination {
     ListMovesReply moves = Rebuild.all(connection);
     found.replaceAll(each -> RepairViews.withOutlook(each, status, moves, cluster.words()));
     RepairViews.pause(moves, cluster.words())
-        .ifPresentOrElse(this::add, () -> Diagnosis.moves(moves.getMovesList()).forEach(this::add));
+        .ifPresentOrElse(
+            this::add, () -> Diagnosis.moves(status, moves.getMovesList()).forEach(this::add));
     List<ReadyFile> mounts = MountRecord.ofCluster(ClusterDirectory.state(), status.getCluster());
     LocalDiagnosis.keepers(mounts).forEach(this::add);
     VersionGaps.of(status, view.masters()).forEach(this::add);

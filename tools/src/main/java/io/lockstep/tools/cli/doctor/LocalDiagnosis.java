@@ -3,7 +3,12 @@ package io.lockstep.tools.cli.doctor;
 import io.lockstep.core.Shell;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.output.Finding;
+import io.lockstep.tools.cli.views.ClusterViews;
+import io.lockstep.tools.cli.views.DaemonWarnings;
+import io.lockstep.tools.cli.views.DownFindings;
+import io.lockstep.tools.cli.views.DownView;
 import io.lockstep.tools.cli.views.MasterViews;
+import io.lockstep.tools.cli.views.Remedies;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.machine.KnownMasters;
@@ -13,17 +18,20 @@ import io.lockstep.tools.quickstart.LocalCluster;
 import io.lockstep.tools.quickstart.LocalProcesses;
 import io.lockstep.tools.records.ProcessState;
 import io.lockstep.tools.records.ReadyFile;
+import io.lockstep.wire.message.DownReason;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Finds what is wrong with the processes of this machine. Their directories and logs show more than
@@ -32,21 +40,25 @@ import java.util.TreeSet;
 public final class LocalDiagnosis {
   private static final String COMPLAINT = "lockstep: ";
   private static final int TAIL_BYTES = 4096;
+  private static final String BY_SYSTEMD = "start its unit again with systemctl; without systemd";
 
   private LocalDiagnosis() {}
 
   /**
-   * @param withMount whether to look at the mount of a quickstart, which a master knows better
+   * @param cluster null if no master leads; otherwise it knows the mount of a quickstart better
    */
   public static List<Finding> processes(
-      ClusterDirectory directory, boolean withMount, AdminConnection connection, MountProbe probe)
+      ClusterDirectory directory,
+      ClusterViews.@Nullable StatusView cluster,
+      AdminConnection connection,
+      MountProbe probe)
       throws UserError, IOException {
     LocalCluster local = new LocalCluster(directory, LocalCluster.launcher(), false, Map.of());
     List<Finding> found = new ArrayList<>();
     for (LocalProcesses.Row row : new LocalProcesses(local, step -> {}).status(connection, probe)) {
       boolean mount = row.role().equals(ClusterDirectory.MOUNT);
-      if (!row.isWell() && (withMount || !mount)) {
-        found.add(mount ? mount(row) : daemon(row, directory));
+      if (!row.isWell() && (cluster == null || !mount)) {
+        found.add(mount ? mount(row) : daemon(row, directory, reason(directory, row, cluster)));
       }
     }
     return found;
@@ -110,10 +122,36 @@ public final class LocalDiagnosis {
     return waits ? finding.because("it waits for a master") : finding;
   }
 
-  private static Finding daemon(LocalProcesses.Row row, ClusterDirectory directory)
+  /** What the process has left here, or else has told the masters; or null. */
+  private static @Nullable DownView reason(
+      ClusterDirectory directory, LocalProcesses.Row row, ClusterViews.@Nullable StatusView cluster)
+      throws UserError, IOException {
+    Optional<DownView> left = directory.whyEnded(row.role()).map(DownView::of);
+    if (left.isPresent() || cluster == null || row.state() == ProcessState.STARTING) {
+      return left.orElse(null);
+    }
+    Map<String, DownView> told = new HashMap<>();
+    cluster.daemons().forEach(daemon -> told.put(daemon.name(), daemon.down()));
+    cluster.masters().forEach(master -> told.put(master.named(), master.down()));
+    return told.get(name(row.role(), directory));
+  }
+
+  private static Finding daemon(
+      LocalProcesses.Row row, ClusterDirectory directory, @Nullable DownView down)
       throws UserError, IOException {
     String role = row.role();
     Finding finding = Finding.of(name(role, directory), row.state(), row.next());
+    Path data = directory.data(role);
+    boolean isTold =
+        down != null
+            && down.kind() != DownReason.Kind.FAILED
+            && down.kind() != DownReason.Kind.STOPPED;
+    // A disk that hangs would hold up this command, too.
+    if (isTold && (down.kind() == DownReason.Kind.DISK_HANGS || !Files.notExists(data))) {
+      return directory.masters().contains(role)
+          ? DownFindings.master(finding.about(), row.state(), down, Remedies.here(directory))
+          : DownFindings.daemon(finding.about(), row.state(), down, Remedies.here(directory));
+    }
     if (directory.disks().isMissing(role)) {
       Path disk = directory.data(role).getParent();
       return finding
@@ -128,16 +166,28 @@ public final class LocalDiagnosis {
     if (row.state() != ProcessState.DEAD) {
       return finding;
     }
-    Path data = directory.data(role);
     if (Files.notExists(data)) {
       return finding
           .because("its directory " + data + " is gone")
           .after("put it back; if it is lost for good");
     }
+    if (down != null) {
+      Finding told =
+          down.kind() == DownReason.Kind.STOPPED
+              ? finding.because(down.text())
+              : byItself(finding, down.text());
+      return Files.notExists(directory.errorFile(role)) ? told.after(BY_SYSTEMD) : told;
+    }
+    if (Files.getFileStore(directory.top()).getUsableSpace() < DaemonWarnings.ROOM_BYTES_MIN) {
+      // Btrfs and ZFS need room even to overwrite a file.
+      return finding
+          .because("it has left no reason, and the disk of " + directory.top() + " is full")
+          .after("make room there, then");
+    }
     return Files.notExists(directory.errorFile(role))
         ? finding
             .because("a service manager ran it, whose journal has its last words")
-            .after("start its unit again with systemctl; without systemd")
+            .after(BY_SYSTEMD)
         : ended(finding, tail(directory.errorFile(role)), tail(directory.logFile(role)));
   }
 
@@ -157,14 +207,17 @@ public final class LocalDiagnosis {
     for (int i = output.size() - 1; i >= 0; i--) {
       String line = output.get(i);
       if (line.startsWith(COMPLAINT) || line.contains("OutOfMemoryError")) {
-        return dead.because("it ended by itself, saying: " + line.replace(COMPLAINT, ""))
-            .after("mend that, then");
+        return byItself(dead, line.replace(COMPLAINT, ""));
       }
     }
     return dead.because(
         !log.isEmpty() && log.get(log.size() - 1).endsWith(" stopped")
             ? "it was told to stop, by SIGTERM or Ctrl-C"
             : "it was killed, by kill -9 or for lack of memory, or the machine was restarted");
+  }
+
+  private static Finding byItself(Finding dead, String words) {
+    return dead.because("it ended by itself, saying: " + words).after("mend that, then");
   }
 
   private static List<String> tail(Path file) throws IOException {

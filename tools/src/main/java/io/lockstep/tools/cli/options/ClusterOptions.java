@@ -10,6 +10,8 @@ import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.Probe;
 import io.lockstep.tools.records.ProcessState;
+import io.lockstep.wire.message.DownReason;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.List;
@@ -62,9 +64,27 @@ public final class ClusterOptions {
       String masters = String.join(",", address.masters());
       String problem = state == ProcessState.DEAD ? "no master runs at " : "no master answers at ";
       throw UserError.failed(
-          "%s%s; %s", problem, masters, NextStep.forMaster(state, masters, directory));
+          "%s%s%s; %s",
+          problem, masters, whyEnded(address), NextStep.forMaster(state, masters, directory));
     }
     return connection;
+  }
+
+  /** The reason that a master of this machine has left, as a clause; or empty. */
+  private String whyEnded(ClusterAddress address) throws UserError {
+    try {
+      Optional<ClusterDirectory> here = local(address);
+      for (String role : here.map(ClusterDirectory::masters).orElse(List.of())) {
+        Optional<DownReason> reason =
+            here.get().whyEnded(role).filter(left -> left.getKind() != DownReason.Kind.STOPPED);
+        if (reason.isPresent()) {
+          return "; " + role + " has ended: " + reason.get().getText() + "; mend that first";
+        }
+      }
+    } catch (IOException e) {
+      // That no master answers matters more.
+    }
+    return "";
   }
 
   public ClusterAddress find() throws UserError {

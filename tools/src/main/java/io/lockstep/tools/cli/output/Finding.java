@@ -46,6 +46,11 @@ public record Finding(String about, String state, String why, String next) {
     return about + " " + state;
   }
 
+  /** The line by which a listing names the cause. */
+  public String causeLine() {
+    return Words.oneLine("lockstep: " + what() + ": " + why);
+  }
+
   /** The lines that {@code doctor} prints. File names in them cannot add another. */
   public List<String> lines() {
     return Stream.of(what(), "  why:  " + why, "  next: " + plain().next)

@@ -23,6 +23,19 @@ public final class ProcessTable {
       next.forEach((command, why) -> commands.row("  " + command, "# " + why));
       output.out().println();
       commands.print(output.out());
+      rows.stream()
+          .filter(row -> row.why() != null)
+          .forEach(
+              row ->
+                  output
+                      .out()
+                      .println(
+                          Words.oneLine(
+                              row.role()
+                                  + " has ended: "
+                                  + row.why()
+                                  + "; first see: lockstep doctor")));
+      output.out().flush();
     }
     return next.isEmpty() ? 0 : ExitCodes.FAILED;
   }

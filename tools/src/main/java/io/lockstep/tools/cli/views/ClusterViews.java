@@ -110,7 +110,14 @@ public final class ClusterViews {
   public static List<Finding> ill(StatusView view) throws UserError {
     List<Finding> ill = new ArrayList<>(MasterViews.ill(view.masters()));
     for (DaemonView daemon : view.daemons()) {
-      if (daemon.state() != ProcessState.RUNNING) {
+      if (daemon.state() != ProcessState.RUNNING && daemon.down() != null) {
+        ill.add(
+            DownFindings.daemon(
+                daemon.name(),
+                daemon.state(),
+                daemon.down(),
+                Remedies.on(daemon.machine(), view.leader())));
+      } else if (daemon.state() != ProcessState.RUNNING) {
         ill.add(Finding.of(daemon.name(), daemon.state(), NextStep.forStorage(view.leader())));
       } else if (daemon.freeBytes() < DaemonWarnings.ROOM_BYTES_MIN) {
         ill.add(
@@ -118,7 +125,7 @@ public final class ClusterViews {
                 DaemonWarnings.disk(daemon.name()),
                 "is full",
                 "only the 64 MiB are left that deleting needs, so its replicas take no more writes",
-                NextStep.FULL));
+                Remedies.on(daemon.machine(), view.leader()).forFullDaemon()));
       }
     }
     for (MountView mount : view.mounts()) {

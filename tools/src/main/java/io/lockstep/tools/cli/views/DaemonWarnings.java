@@ -3,7 +3,6 @@ package io.lockstep.tools.cli.views;
 import io.lockstep.metadata.history.Thresholds;
 import io.lockstep.tools.cli.output.Age;
 import io.lockstep.tools.cli.output.Finding;
-import io.lockstep.tools.cli.output.NextStep;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
@@ -51,7 +50,7 @@ public final class DaemonWarnings {
       }
       long lowBytes = Thresholds.lowBytes(row.getCapacityBytes());
       if (!row.getDiskError().isEmpty() && row.getDiskErrorMsAgo() < RECENT_MS) {
-        found.add(failing(name, row));
+        found.add(failing(name, row, remedies(row, status)));
       } else if (lacksInodes(row)) {
         found.add(
             new Finding(
@@ -60,7 +59,7 @@ public final class DaemonWarnings {
                 "each file needs one of its "
                     + row.getInodes().getTotal()
                     + " inodes, and only a reserve is left, so its replicas take no new files",
-                NextStep.FULL));
+                remedies(row, status).forFullDaemon()));
       } else if (Thresholds.areFew(row.getInodes())) {
         found.add(
             new Finding(
@@ -70,7 +69,7 @@ public final class DaemonWarnings {
                     + " of "
                     + row.getInodes().getTotal()
                     + " are left on its disk",
-                NextStep.FULL));
+                remedies(row, status).forFullDaemon()));
       } else if (row.getFreeBytes() >= ROOM_BYTES_MIN && row.getFreeBytes() < lowBytes) {
         found.add(
             new Finding(
@@ -80,7 +79,7 @@ public final class DaemonWarnings {
                     + " of "
                     + Words.bytes(row.getCapacityBytes())
                     + " are left on its disk",
-                NextStep.FULL));
+                remedies(row, status).forFullDaemon()));
       }
     }
     return found;
@@ -100,13 +99,19 @@ public final class DaemonWarnings {
         "set the clocks, for example with chrony");
   }
 
-  private static Finding failing(String name, DaemonRow row) {
+  private static Finding failing(String name, DaemonRow row, Remedies remedies) {
     return new Finding(
         disk(name),
         "fails",
         "it answered " + Age.text(row.getDiskErrorMsAgo()) + " ago with: " + row.getDiskError(),
-        "look at dmesg on its machine; if the disk is bad, and the other replicas are well, stop "
-            + name
-            + ", start it with an empty directory on a good disk, and repeat this command");
+        remedies.forFailingDaemon(
+            name,
+            "look at dmesg on its machine; if the disk is bad, and the other replicas are well, stop "
+                + name
+                + ", start it with an empty directory on a good disk, and repeat this command"));
+  }
+
+  private static Remedies remedies(DaemonRow row, ClusterStatusReply status) {
+    return Remedies.on(row.getMachine(), status.getLeader());
   }
 }

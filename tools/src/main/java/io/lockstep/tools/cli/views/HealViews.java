@@ -3,6 +3,7 @@ package io.lockstep.tools.cli.views;
 import io.lockstep.storage.heal.HealRate;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.check.ScrubRun;
+import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.NextStep;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.wire.message.ClusterStatusReply;
@@ -15,6 +16,7 @@ import io.lockstep.wire.message.VolumeRow;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /** The state of each member of a replica set, and what to do about it. Immutable. */
@@ -220,6 +222,21 @@ public final class HealViews {
     // A small rebuild ends before its daemon has reported the replica. A new set has had none.
     boolean unread = replica.getScrub().getRebuilt() || replica.getSet() == 0;
     return unread && set.getEpoch() != FIRST_EPOCH ? VERIFYING : CLEAN;
+  }
+
+  /** Like {@link #next(HealView, String)}, with what the daemons have said about their disks. */
+  public static String next(HealView view, ClusterStatusReply status) throws UserError {
+    Set<String> away =
+        view.members().stream()
+            .filter(member -> member.state().equals(AWAY))
+            .map(MemberView::name)
+            .collect(Collectors.toCollection(TreeSet::new));
+    for (Finding down : DownFindings.of(status)) {
+      if (away.contains(down.about())) {
+        return String.join(", ", away) + " does not answer; " + Words.oneLine(down.next());
+      }
+    }
+    return next(view, status.getLeader());
   }
 
   /** What to do about the member that needs it most; empty if all are clean. */

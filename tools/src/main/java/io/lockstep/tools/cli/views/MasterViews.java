@@ -12,18 +12,20 @@ import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.MasterStates;
 import io.lockstep.tools.cluster.MasterStates.MasterState;
 import io.lockstep.tools.records.ProcessState;
+import io.lockstep.wire.message.DownReason;
 import io.lockstep.wire.message.InstallRow;
 import io.lockstep.wire.message.ListMasters;
 import io.lockstep.wire.message.MasterHealth;
 import io.lockstep.wire.message.MasterRow;
 import io.lockstep.wire.message.Request;
+import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The masters of a cluster. No master watches the others, so this class asks each of them. A dead
- * one still leads or follows in the lists of the others. Immutable.
+ * The masters of a cluster. This class asks each of them. A dead one still leads or follows in the
+ * lists of the others. Immutable.
  */
 public final class MasterViews {
   /**
@@ -74,7 +76,15 @@ public final class MasterViews {
           copies,
           Build.parse(now.self().getVersion()).version(),
           MasterDisk.of(row.getHealth()),
-          DownView.of(row.getHealth().getDown()));
+          down(row, now));
+    }
+
+    /** A master that answers has been started again, unless it waits for its disk. */
+    private static @Nullable DownView down(MasterRow row, MasterState now) {
+      DownReason reason = row.getHealth().getDown();
+      return now.state() == ProcessState.RUNNING && reason.getKind() != DownReason.Kind.DISK_HANGS
+          ? null
+          : DownView.of(reason);
     }
 
     public boolean votes() {
@@ -156,11 +166,54 @@ public final class MasterViews {
     return views;
   }
 
+  /** The masters that have said why they are down. */
+  public static List<Finding> down(List<MasterView> masters) {
+    return masters.stream().filter(each -> each.down() != null).map(MasterViews::down).toList();
+  }
+
+  private static Finding down(MasterView master) {
+    return DownFindings.master(
+        master.named(),
+        master.state(),
+        master.down(),
+        Remedies.ofMaster(master.master(), master.address()));
+  }
+
+  /** The masters that run on a disk that is nearly full. */
+  public static List<Finding> lowSpace(List<MasterView> masters) {
+    return masters.stream()
+        .filter(each -> isWell(each.state()) && each.disk().low())
+        .map(MasterViews::lowSpace)
+        .toList();
+  }
+
+  private static Finding lowSpace(MasterView master) {
+    MasterDisk disk = master.disk();
+    String left =
+        disk.freeInodes() == null
+            ? Words.bytes(disk.freeBytes()) + " of " + Words.bytes(disk.capacityBytes())
+            : disk.freeInodes() + " inodes";
+    return new Finding(
+        DaemonWarnings.disk(master.named()),
+        "is nearly full",
+        left + " are left, and a master stops when its disk is full",
+        Remedies.ofMaster(master.master(), master.address()).forLowMaster(disk.directory()));
+  }
+
+  /** Prints why masters are down, and which have little room. */
+  public static void explain(List<MasterView> masters, PrintWriter err) {
+    down(masters).forEach(each -> err.println(each.causeLine()));
+    lowSpace(masters)
+        .forEach(each -> err.println(each.causeLine() + "; " + Words.oneLine(each.next())));
+  }
+
   /** What is not well. */
   public static List<Finding> ill(List<MasterView> masters) throws UserError {
     List<Finding> ill = new ArrayList<>();
     for (MasterView each : masters) {
-      if (!isWell(each.state())) {
+      if (each.down() != null) {
+        ill.add(down(each));
+      } else if (!isWell(each.state())) {
         String next = NextStep.forMaster(each.state(), each.address(), null);
         ill.add(Finding.of(each.named(), each.state(), next));
       } else if (!each.copies().isEmpty()) {

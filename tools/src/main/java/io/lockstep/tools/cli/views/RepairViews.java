@@ -22,6 +22,7 @@ import java.util.stream.Collectors;
 /** How far repairs and moves are, and what holds them up. Immutable. */
 public final class RepairViews {
   private static final int LINES_MAX = 5;
+  private static final String NO_ROOM = "no storage daemon on another machine has room for it";
 
   private RepairViews() {}
 
@@ -70,6 +71,16 @@ public final class RepairViews {
       lines.add("no repair or move begins: " + all.getHeldBecause());
     }
     return lines;
+  }
+
+  /** Whether the replica waits for a disk. Each version of the master adds advice of its own. */
+  public static boolean lacksRoom(MoveRow move) {
+    return move.getSuccessor().isEmpty() && move.getWaitsFor().startsWith(NO_ROOM);
+  }
+
+  /** Why a replica waits, without advice. */
+  public static String waitsFor(MoveRow move) {
+    return lacksRoom(move) ? NO_ROOM : move.getWaitsFor();
   }
 
   /** Describes how far a replica is, like {@code 12 of 40 files, 1.0 MiB of 3.5 MiB}. */

@@ -1,0 +1,215 @@
+package io.lockstep.tools.cli.views;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.Shell;
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.output.NextStep;
+import io.lockstep.tools.cli.output.Words;
+import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.machine.MachineFile;
+import io.lockstep.wire.message.ClusterStatusReply;
+import io.lockstep.wire.message.MemberMessage;
+import io.lockstep.wire.message.MoveRow;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+
+/**
+ * What to do about the disks and processes of one machine, as commands that work there. Immutable.
+ *
+ * @param machine its name; empty if the processes are those of a quickstart or were started by hand
+ * @param directory of its processes, if they run here
+ */
+public record Remedies(String machine, Optional<ClusterDirectory> directory) {
+  public static Remedies here(ClusterDirectory directory) throws UserError {
+    return new Remedies(
+        directory.isMachine() ? MachineFile.read(directory.machineFile()).name() : "",
+        Optional.of(directory));
+  }
+
+  /**
+   * @param master the address of a master of the cluster
+   */
+  public static Remedies on(String machine, String master) {
+    try {
+      Optional<ClusterDirectory> local =
+          master.isEmpty() ? Optional.empty() : NextStep.local(master, null);
+      if (local.isPresent() && here(local.get()).machine().equals(machine)) {
+        return here(local.get());
+      }
+    } catch (UserError e) {
+      // This machine's directory cannot be read: the commands go without it.
+    }
+    return new Remedies(machine, Optional.empty());
+  }
+
+  /** The master of a machine that has joined has the name of that machine. */
+  static Remedies ofMaster(String name, String address) {
+    return on(name.matches("master(-.*)?") ? "" : name, address);
+  }
+
+  /** The reason, with its machine. */
+  public String why(DownView down) {
+    return (machine.isEmpty() ? "" : "on machine " + machine + ", ") + down.text();
+  }
+
+  public String forDaemon(String name, DownView down) {
+    return where()
+        + switch (down.kind()) {
+          case DISK_FAILED ->
+              "look at dmesg; to replace the disk, "
+                  + replace(name)
+                  + "; if the old disk works again instead: "
+                  + start()
+                  + (machine.isEmpty() || isAdded(down.directory()) ? "" : joinAnew(down));
+          case DISK_HANGS ->
+              "look at dmesg; a daemon that still runs goes on when its disk does; to replace the disk, "
+                  + replace(name);
+          case DAMAGED ->
+              "if the other replicas are well, move "
+                  + down.directory()
+                  + " away, then: "
+                  + startEmpty(down.directory())
+                  + "; then: "
+                  + command("doctor");
+          default -> forAny(down);
+        };
+  }
+
+  public String forMaster(DownView down) {
+    return where()
+        + switch (down.kind()) {
+          case DISK_FAILED, DISK_HANGS ->
+              "look at dmesg; when the disk works again: "
+                  + start()
+                  + (machine.isEmpty() ? "; if it is lost, see docs/failures.md" : joinAnew(down));
+          case DAMAGED ->
+              command("master repair --data " + Shell.quote(down.directory()))
+                  + "; then: "
+                  + start();
+          default -> forAny(down);
+        };
+  }
+
+  private String forAny(DownView down) {
+    return switch (down.kind()) {
+      case DISK_FULL -> makeRoom(down.directory()) + ", then: " + start();
+      case STOPPED -> start();
+      default -> "mend that, then: " + start();
+    };
+  }
+
+  String forLowMaster(String data) {
+    return where() + makeRoom(data);
+  }
+
+  private static String makeRoom(String data) {
+    return "make room on the disk of " + data + ", but delete nothing in that directory";
+  }
+
+  String forFullDaemon() {
+    return isByHand()
+        ? NextStep.FULL
+        : "delete files in the volume, make that disk larger, or mount another one at DIR; then "
+            + addDisk();
+  }
+
+  /** For a daemon that runs on a disk that has had errors. */
+  String forFailingDaemon(String name, String otherwise) {
+    return machine.isEmpty()
+        ? otherwise
+        : where()
+            + "look at dmesg; if the disk is bad, mount a new one at DIR, then: "
+            + command("storage add DIR")
+            + "; then: "
+            + command("storage drain " + Shell.quote(name));
+  }
+
+  private String addDisk() {
+    return (machine.isEmpty() ? "add it: " : where()) + command("storage add DIR");
+  }
+
+  /** Names the machines on which a new disk could take the replica that has no room. */
+  public static String forNoRoom(ClusterStatusReply status, MoveRow move) {
+    Set<ByteString> staying =
+        status.getVolumesList().stream()
+            .flatMap(volume -> volume.getSetsList().stream())
+            .filter(set -> set.getSet() == move.getSet())
+            .flatMap(set -> set.getMembersList().stream())
+            .map(MemberMessage::getDaemon)
+            .filter(daemon -> !daemon.equals(move.getDaemon()))
+            .collect(Collectors.toSet());
+    Set<String> machines = new TreeSet<>();
+    status.getDaemonsList().forEach(row -> machines.add(row.getMachine()));
+    machines.remove("");
+    if (machines.isEmpty()) {
+      Remedies local = on("", status.getLeader());
+      return local.isByHand()
+          ? "start another storage daemon, with --data on a disk that has room"
+          : "mount another disk at DIR; then " + local.addDisk();
+    }
+    status.getDaemonsList().stream()
+        .filter(row -> staying.contains(row.getDaemon()))
+        .forEach(row -> machines.remove(row.getMachine()));
+    String join = "let another machine join: lockstep cluster token";
+    if (machines.isEmpty()) {
+      return "each machine with a disk has a replica already; on one without: lockstep storage add DIR; or "
+          + join;
+    }
+    return "mount another disk at DIR; then "
+        + on(Words.some(List.copyOf(machines), " or "), status.getLeader()).addDisk()
+        + "; or "
+        + join;
+  }
+
+  private String replace(String name) {
+    return isByHand()
+        ? "start the daemon with an empty directory on a new one, then: lockstep doctor"
+        : "mount a new one at DIR, then: "
+            + command("storage add DIR")
+            + "; then: "
+            + command("storage remove --gone " + Shell.quote(name));
+  }
+
+  /** The daemon of an added disk does not start without its directory. */
+  private String startEmpty(String data) {
+    return isAdded(data) && !isByHand()
+        ? command("storage add " + Shell.quote(Path.of(data).getParent()))
+        : start();
+  }
+
+  /** Whether the data is on a disk of its own, and not in the directory of its machine. */
+  private static boolean isAdded(String data) {
+    return Path.of(data).endsWith("lockstep");
+  }
+
+  private static String joinAnew(DownView down) {
+    return "; if all of "
+        + Path.of(down.directory()).getParent()
+        + " is lost, the machine must join anew, as docs/machines.md says";
+  }
+
+  private String start() {
+    if (isByHand()) {
+      return "repeat the command that started it";
+    }
+    return command(machine.isEmpty() ? "quickstart" : "cluster start");
+  }
+
+  private boolean isByHand() {
+    return machine.isEmpty() && directory.isEmpty();
+  }
+
+  private String where() {
+    return machine.isEmpty() ? "" : "on " + machine + ": ";
+  }
+
+  private String command(String words) {
+    return "lockstep "
+        + words
+        + directory.map(here -> " --dir " + Shell.quote(here.top())).orElse("");
+  }
+}

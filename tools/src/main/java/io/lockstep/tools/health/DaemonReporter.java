@@ -1,0 +1,73 @@
+package io.lockstep.tools.health;
+
+import io.lockstep.storage.store.StorageDirectory;
+import io.lockstep.wire.Calls;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.PeerDirectory;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.DownReason;
+import io.lockstep.wire.message.ReportDown;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.netty.Identity;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Tells the leading master why a storage daemon is down. Any thread may call it. */
+public final class DaemonReporter implements Reporter {
+  private final Path data;
+  private final List<String> configured;
+  private final PeerDirectory peers;
+  private final Identity self;
+  private volatile List<String> heard = List.of();
+
+  public DaemonReporter(Path data, List<String> masters, PeerDirectory peers, Identity self) {
+    this.data = data;
+    this.configured = masters;
+    this.peers = peers;
+    this.self = self;
+  }
+
+  @Override
+  public void refresh() {
+    try {
+      List<String> stored = StorageDirectory.mastersOf(data);
+      if (!stored.isEmpty()) {
+        heard = stored;
+      }
+    } catch (IOException e) {
+      // The last list has to do. The probe judges the disk.
+    }
+  }
+
+  @Override
+  public CompletableFuture<Boolean> report(@Nullable DownReason down) {
+    if (down == null) {
+      // Heartbeats say that.
+      return CompletableFuture.completedFuture(true);
+    }
+    Request request =
+        Request.newBuilder()
+            .setReportDown(
+                ReportDown.newBuilder()
+                    .setDaemon(Convert.message(self.daemon()))
+                    .setIncarnation(self.incarnation())
+                    .setReason(down))
+            .build();
+    CompletableFuture<Boolean> arrived = new CompletableFuture<>();
+    CompletableFuture<?>[] calls =
+        Stream.concat(heard.stream(), configured.stream())
+            .distinct()
+            .map(
+                master ->
+                    Calls.async(peers.peer(master), request, ANSWER_NS)
+                        .thenApply(reply -> Replies.isOk(reply) && arrived.complete(true)))
+            .toArray(CompletableFuture<?>[]::new);
+    return CompletableFuture.allOf(calls)
+        .thenApply(all -> arrived.isDone())
+        .applyToEither(arrived, result -> result);
+  }
+}

@@ -1,0 +1,158 @@
+package io.lockstep.tools.health;
+
+import io.lockstep.metadata.history.Thresholds;
+import io.lockstep.storage.store.InodeSpace;
+import io.lockstep.wire.Calls;
+import io.lockstep.wire.PeerDirectory;
+import io.lockstep.wire.message.DiskInodes;
+import io.lockstep.wire.message.DownReason;
+import io.lockstep.wire.message.ListMastersReply;
+import io.lockstep.wire.message.MasterHealth;
+import io.lockstep.wire.message.MasterRow;
+import io.lockstep.wire.message.ReportMaster;
+import io.lockstep.wire.message.Request;
+import java.io.IOException;
+import java.nio.file.FileStore;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tells all masters how full the disk of this one is, and why it is down. Any thread may call it;
+ * one at a time refreshes it.
+ */
+public final class MasterReporter implements Reporter {
+
+  /** The log and RocksDB take room in steps of tens of MiB. */
+  private static final long LOW_BYTES_MIN = 128L << 20;
+
+  /** Counting inodes loads a native library, which should not compete with the start. */
+  private static final int REFRESHES_WITHOUT_INODES = 6;
+
+  private final Path data;
+  private final String name;
+  private final String address;
+  private final PeerDirectory peers;
+
+  /** The last answer of each master, by address; an empty one if the call has failed. */
+  private final Map<String, ListMastersReply> answers = new ConcurrentHashMap<>();
+
+  private volatile List<String> masters;
+  private volatile MasterHealth disk = MasterHealth.getDefaultInstance();
+  private @Nullable InodeSpace inodes;
+  private long refreshes;
+
+  /**
+   * @param others their addresses, until this master has read its log
+   */
+  public MasterReporter(
+      Path data, String name, String address, Collection<String> others, PeerDirectory peers) {
+    this.data = data.toAbsolutePath();
+    this.name = name;
+    this.address = address;
+    this.peers = peers;
+    this.masters = List.copyOf(others);
+  }
+
+  @Override
+  public void refresh() {
+    try {
+      FileStore store = Files.getFileStore(data);
+      if (inodes == null && ++refreshes > REFRESHES_WITHOUT_INODES) {
+        inodes = InodeSpace.of(data, store);
+      }
+      disk =
+          judge(
+                  store.getTotalSpace(),
+                  store.getUsableSpace(),
+                  inodes == null ? DiskInodes.getDefaultInstance() : inodes.available())
+              .setDirectory(data.toString())
+              .setFilesystem(InodeSpace.disk(data))
+              .build();
+    } catch (IOException e) {
+      // The last figures stay. The probe judges the disk.
+    }
+  }
+
+  static MasterHealth.Builder judge(long capacityBytes, long freeBytes, DiskInodes inodes) {
+    MasterHealth.Builder health =
+        MasterHealth.newBuilder().setCapacityBytes(capacityBytes).setFreeBytes(freeBytes);
+    if (Thresholds.areFew(inodes)) {
+      return health.setLow(true).setFreeInodes(inodes.getFree());
+    }
+    long lowBytes = Math.max(LOW_BYTES_MIN, Thresholds.lowBytes(capacityBytes));
+    return health.setLow(capacityBytes > 0 && freeBytes < lowBytes);
+  }
+
+  @Override
+  public CompletableFuture<Boolean> report(@Nullable DownReason down) {
+    MasterHealth health = down == null ? disk : disk.toBuilder().setDown(down).build();
+    Request request =
+        Request.newBuilder()
+            .setReportMaster(ReportMaster.newBuilder().setMaster(name).setHealth(health))
+            .build();
+    Set<String> all = new HashSet<>(masters);
+    all.add(address);
+    answers.keySet().retainAll(all);
+    return CompletableFuture.allOf(
+            all.stream()
+                .map(
+                    master ->
+                        Calls.async(peers.peer(master), request, ANSWER_NS)
+                            .thenAccept(reply -> onAnswer(master, reply.getListMasters())))
+                .toArray(CompletableFuture<?>[]::new))
+        .thenApply(answered -> true);
+  }
+
+  private void onAnswer(String master, ListMastersReply answer) {
+    answers.put(master, answer);
+    if (master.equals(address) && answer.getMastersCount() > 0) {
+      masters =
+          answer.getMastersList().stream()
+              .map(MasterRow::getAddress)
+              .filter(each -> !each.isEmpty())
+              .toList();
+    }
+  }
+
+  @Override
+  public boolean isInTheWay() {
+    return isInTheWay(name, List.copyOf(answers.values()));
+  }
+
+  /**
+   * A leader commits nothing without its own disk, and keeps the lead. It gives way only to a
+   * majority with sound disks: storage that all masters share may hang and come back.
+   */
+  static boolean isInTheWay(String name, List<ListMastersReply> answers) {
+    long sound =
+        answers.stream()
+            .filter(answer -> !answer.getSelf().equals(name))
+            .filter(
+                answer ->
+                    has(
+                        answer,
+                        answer.getSelf(),
+                        row -> row.getVotes() && !row.getHealth().hasDown()))
+            .count();
+    return answers.stream()
+        .anyMatch(
+            answer ->
+                has(answer, name, MasterRow::getLeads)
+                    && 2 * sound
+                        > answer.getMastersList().stream().filter(MasterRow::getVotes).count());
+  }
+
+  private static boolean has(ListMastersReply answer, String master, Predicate<MasterRow> test) {
+    return answer.getMastersList().stream()
+        .anyMatch(row -> row.getMaster().equals(master) && test.test(row));
+  }
+}

@@ -1,0 +1,51 @@
+package io.lockstep.tools.cli.views;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.tools.cli.output.Finding;
+import io.lockstep.wire.message.ClusterStatusReply;
+import io.lockstep.wire.message.DaemonRow;
+import io.lockstep.wire.message.DownReason;
+import io.lockstep.wire.message.MoveRow;
+import io.lockstep.wire.message.SetConfigMessage;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+class RemediesTest {
+  private final ClusterStatusReply.Builder status = ClusterStatusReply.newBuilder();
+
+  private DaemonRow.Builder daemon(String machine) {
+    return status
+        .addDaemonsBuilder()
+        .setDaemon(ByteString.copyFromUtf8(machine))
+        .setName(machine + "-disk2")
+        .setMachine(machine);
+  }
+
+  @Test
+  void failedDiskIsNamedWithItsMachineAndHowToReplaceIt() {
+    daemon("oak")
+        .getDownBuilder()
+        .setKind(DownReason.Kind.DISK_FAILED)
+        .setText("the disk of /d fails");
+    Finding found = DownFindings.of(status.build()).get(0);
+    assertThat(found.why()).isEqualTo("on machine oak, the disk of /d fails");
+    assertThat(found.next())
+        .contains(
+            "on oak: ", "lockstep storage add DIR", "lockstep storage remove --gone oak-disk2");
+  }
+
+  @Test
+  void newDiskIsAdvisedOnlyWhereNoReplicaStays() {
+    SetConfigMessage.Builder set = status.addVolumesBuilder().addSetsBuilder();
+    Stream.of("oak", "elm", "ash")
+        .forEach(machine -> set.addMembersBuilder().setDaemon(daemon(machine).getDaemon()));
+    assertThat(Remedies.forNoRoom(status.build(), MoveRow.getDefaultInstance()))
+        .contains("has a replica already", "cluster token");
+    daemon("fir");
+    MoveRow move = MoveRow.newBuilder().setDaemon(status.getDaemons(0).getDaemon()).build();
+    assertThat(Remedies.forNoRoom(status.build(), move))
+        .contains("on fir or oak: lockstep storage add DIR");
+  }
+}

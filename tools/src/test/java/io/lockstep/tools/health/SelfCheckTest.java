@@ -1,0 +1,62 @@
+package io.lockstep.tools.health;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.tools.records.ProcessIdentity;
+import io.lockstep.wire.message.DownReason;
+import io.lockstep.wire.message.DownReason.Kind;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+@Timeout(60)
+class SelfCheckTest {
+  @TempDir Path top;
+
+  @Test
+  void probeLeavesNoFile() throws IOException {
+    try (DiskProbe probe = new DiskProbe(top)) {
+      assertThat(probe.run()).isEmpty();
+      assertThat(top).isEmptyDirectory();
+    }
+    // A larger buffer evicts what the probe has left in the cache of this thread.
+    Files.write(top.resolve("next"), new byte[1 << 20]);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "log: No space left on device, DISK_FULL",
+    "db: Corruption: x, DAMAGED",
+    "bug, FAILED"
+  })
+  void firstReasonIsLeftInRoomThatTheStartHasTaken(String text, Kind kind) throws IOException {
+    SelfCheck check = new SelfCheck(top, top.resolve("master.ready"));
+    LastWords words = new LastWords(top.resolve("master.ended"));
+    long reserved = Files.size(words.file());
+    assertThat(words.of(ProcessIdentity.current())).isEmpty();
+    check.onFailure(text + "\n€".repeat(5000));
+    check.sayFarewell();
+    Awaitility.await().until(() -> words.of(ProcessIdentity.current()).isPresent());
+    DownReason left = words.of(ProcessIdentity.current()).orElseThrow();
+    assertThat(left.getKind()).isEqualTo(kind);
+    assertThat(left.getText()).contains(text);
+    assertThat(words.file()).hasSize(reserved);
+    assertThat(words.of(new ProcessIdentity(1, 1, "another"))).isEmpty();
+  }
+
+  @Test
+  void startThatStandsStillIsNoticed() throws Exception {
+    CompletableFuture<String> stuck = new CompletableFuture<>();
+    StartWatch watch = StartWatch.begin(top, 1, (kind, text) -> stuck.complete(text));
+    try (watch) {
+      assertThat(stuck.get()).contains("no progress", top.toString());
+    }
+  }
+}
