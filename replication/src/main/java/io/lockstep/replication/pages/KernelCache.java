@@ -113,7 +113,9 @@ public final class KernelCache {
   public KernelCache(Invalidation kernel, Consumer<Thread> starter, CoherenceRules rules) {
     // These calls must not use up the threads that a recall needs.
     Semaphore free = new Semaphore(StalledDrops.CALLS_MAX);
-    this.stalled = new StalledDrops(kernel, call -> tryProbe(free, call));
+    this.stalled =
+        new StalledDrops(
+            (node, pages) -> tryProbe(free, () -> kernel.pages(node, pages)), kernel::isAsleep);
     this.rules = rules;
     this.kernel = kernel;
     this.starter = starter;

@@ -8,8 +8,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
-import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,18 +37,19 @@ final class StalledDrops {
 
   private record Call(Thread thread, long begunNs) {}
 
-  private final KernelCache.Invalidation kernel;
-  private final Function<Runnable, @Nullable Thread> starter;
+  private final Predicate<Thread> asleep;
+  private final BiFunction<Long, Range, @Nullable Thread> starter;
   private final Semaphore turn = new Semaphore(1, true);
 
   /** Callers share the call that sleeps on a page. */
   private final Map<Page, Call> calls = new ConcurrentHashMap<>();
 
   /**
-   * @param starter runs a call on a new thread; null if there is none
+   * @param starter drops pages of a node on a new thread; null if there is none
+   * @param asleep whether such a thread waits for a locked page
    */
-  StalledDrops(KernelCache.Invalidation kernel, Function<Runnable, @Nullable Thread> starter) {
-    this.kernel = kernel;
+  StalledDrops(BiFunction<Long, Range, @Nullable Thread> starter, Predicate<Thread> asleep) {
+    this.asleep = asleep;
     this.starter = starter;
   }
 
@@ -84,7 +86,7 @@ final class StalledDrops {
     long begunNs = System.nanoTime();
     long offset = page.index * PagePlan.PAGE_BYTES;
     Range bytes = new Range(offset, offset + PagePlan.PAGE_BYTES);
-    Thread thread = starter.apply(() -> kernel.pages(page.node, bytes));
+    Thread thread = starter.apply(page.node, bytes);
     if (thread == null) {
       return null;
     }
@@ -161,7 +163,7 @@ final class StalledDrops {
     }
 
     private boolean isLocked(Call call) {
-      return isLongAgo(call.begunNs) && kernel.isAsleep(call.thread);
+      return isLongAgo(call.begunNs) && asleep.test(call.thread);
     }
   }
 }

@@ -2,7 +2,9 @@ package io.lockstep.tools.backup;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import io.lockstep.core.IoReason;
 import io.lockstep.tools.UserError;
 import java.io.IOException;
@@ -96,7 +98,7 @@ final class S3Keys {
       process.getOutputStream().close();
       JsonNode said;
       try (InputStream out = process.getInputStream()) {
-        said = Restic.json(new String(out.readNBytes(1 << 16), UTF_8));
+        said = new ObjectMapper().readTree(out.readNBytes(1 << 16));
       }
       int exitCode = process.onExit().join().exitValue();
       Map<String, String> keys =
@@ -109,6 +111,8 @@ final class S3Keys {
         return new Found(keys, said.hasNonNull("Expiration") && words.size() > 1);
       }
       problem = "exit code " + exitCode;
+    } catch (JsonProcessingException e) {
+      problem = "its output is not JSON";
     } catch (IOException e) {
       problem = IoReason.of(e);
     }
