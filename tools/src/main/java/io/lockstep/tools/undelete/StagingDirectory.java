@@ -78,10 +78,18 @@ final class StagingDirectory implements AutoCloseable {
   }
 
   /**
+   * Runs the copy to its end, and closes it.
+   *
    * @param original what the first name of the way is to be a copy of
    */
   void fill(TreeCopy copy, HeldFile original) throws IOException {
-    copy.copy(original, way.subList(1, way.size()), directory, copyName);
+    try (copy) {
+      copy.copy(original, way.subList(1, way.size()), directory, copyName);
+    } catch (FailedCall e) {
+      String underRealName =
+          e.getMessage().replace(name + "/" + copyName, RawPath.text(way.get(0)));
+      throw new FailedCall(e.errno(), "nothing was restored: " + underRealName);
+    }
   }
 
   /**

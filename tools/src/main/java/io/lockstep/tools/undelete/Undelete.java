@@ -90,11 +90,7 @@ public final class Undelete {
         HeldFile links = stage.take()) {
       AttributeCopy attributes = new AttributeCopy();
       TreeCopy copy = new TreeCopy(attributes, links, this::onCopied);
-      try (copy) {
-        stage.fill(copy, original);
-      } catch (FailedCall e) {
-        throw UserError.failed("nothing was restored: %s%s", e.getMessage(), advice(e));
-      }
+      stage.fill(copy, original);
       if (!stage.tryPublish()) {
         throw inTheWay(target);
       }
