@@ -87,11 +87,12 @@ public final class Machine {
     if (!token.getName().isEmpty() && !self.zone().isEmpty()) {
       throw UserError.misuse("this token is for a client, which has no zone; leave --zone out");
     }
-    if (isJoining()
-        && Arrays.equals(
-            SecretFile.read(directory.secretFile()).proofKey(),
-            token.getAuthority().toByteArray())) {
+    if (isJoining() && isInClusterOf(token)) {
       resume(self, disks);
+    } else if (!token.getName().isEmpty() && isInClusterOf(token) && isClient()) {
+      // Its certificate has expired, was revoked, or is for another volume.
+      Enrolment.join(token, self.name(), directory);
+      known.replace(token.getMastersList());
     } else {
       prepare(self, token.getMastersList(), disks);
       DurableFiles.replace(directory.joiningFile(), new byte[0]);
@@ -103,6 +104,12 @@ public final class Machine {
       known.want(masters);
     }
     finishJoining();
+  }
+
+  private boolean isInClusterOf(JoinToken token) throws UserError {
+    return directory.hasJoined()
+        && Arrays.equals(
+            SecretFile.read(directory.secretFile()).proofKey(), token.getAuthority().toByteArray());
   }
 
   private boolean isJoining() {

@@ -39,8 +39,8 @@ class FirstStepsIT {
 
   private static void stoppedMachineIsFoundAgain(Operator operator) throws Exception {
     operator.types("lockstep cluster stop --dir ~/'my dir'");
-    operator.types(
-        Operator.command(shown(operator.tries("lockstep volume list")), "cluster start"));
+    assertThat(shown(operator.tries("lockstep volume list"))).endsWith(": lockstep cluster start");
+    operator.types("lockstep cluster start");
   }
 
   private static void revokedClientStaysOut(Operator operator, Operator laptop) throws Exception {
@@ -55,6 +55,7 @@ class FirstStepsIT {
     assertThat(shown(said)).contains("shut out: laptop, typo (unknown");
     operator.types(said.out().substring(said.out().indexOf('(') + 1, said.out().indexOf(')')));
     assertThat(shown(laptop.tries("mkdir ~/m; lockstep mount demo ~/m"))).contains("revoked");
+    laptop.types(operator.types("lockstep client add laptop2").out());
   }
 
   private static void slowJoinIsRepeated(Operator operator, String join) throws Exception {

@@ -57,7 +57,9 @@ public final class NextStep {
   private static String toStart(String ofQuickstart, Optional<ClusterDirectory> local)
       throws UserError {
     return local.filter(ClusterDirectory::isMachine).isPresent()
-        ? "next: on each machine concerned: lockstep cluster start"
+        ? "next: lockstep cluster start --dir "
+            + Shell.quote(local.get().top())
+            + "; on each other machine concerned: lockstep cluster start"
         : of(ofQuickstart, local);
   }
 
