@@ -7,13 +7,12 @@ import io.lockstep.fs.kernel.KernelCaches.Answer;
 import io.lockstep.fs.kernel.KernelCaches.Name;
 import io.lockstep.fs.kernel.KernelCaches.NewFile;
 import io.lockstep.fs.kernel.KernelWrites;
-import io.lockstep.fs.kernel.Write;
-import io.lockstep.fs.kernel.Write.Route;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.FileType;
 import java.nio.ByteBuffer;
 
 /**
@@ -63,7 +62,9 @@ final class FuseOperations {
 
   void getattr(FuseThread t, FuseRequest in) throws Outcome {
     // The kernel sends a descriptor when a program reads behind the end that the kernel knows.
-    attributes(t, caches.attributes(t.pid(), in.node(), in.namesHandle()));
+    Answer answer = caches.attributes(t.pid(), in.node(), in.namesHandle());
+    long stat = in.stat(answer.attributes());
+    t.replied(fuse.fuse_reply_attr(t.request(), stat, answer.attributeSeconds()));
   }
 
   void readlink(FuseThread t, FuseRequest in) throws Outcome {
@@ -75,15 +76,10 @@ final class FuseOperations {
   }
 
   void mknod(FuseThread t, FuseRequest in) throws Outcome {
-    made(
-        t,
-        vfs.makeCheckedNode(
-            creator(t, t.caller()),
-            inode(in),
-            in.name(),
-            StatLayout.type(in.mode()),
-            in.mode() & 07777,
-            StatLayout.rdev(in.device())));
+    Caller caller = creator(t, t.caller());
+    FileType type = StatLayout.type(in.mode());
+    long rdev = StatLayout.rdev(in.device());
+    made(t, vfs.makeCheckedNode(caller, inode(in), in.name(), type, in.mode() & 07777, rdev));
   }
 
   void mkdir(FuseThread t, FuseRequest in) throws Outcome {
@@ -117,14 +113,9 @@ final class FuseOperations {
   }
 
   void link(long request, long node, long newParent, long newName) {
-    frame.serve(
-        Kind.LINK,
-        request,
-        node,
-        t ->
-            made(
-                t,
-                vfs.link(t.caller(), frame.inode(node), frame.inode(newParent), t.name(newName))));
+    RequestFrame.Body body =
+        t -> made(t, vfs.link(t.caller(), frame.inode(node), inode(t.memory()), t.name(newName)));
+    frame.serve(Kind.LINK, request, node, body);
   }
 
   void access(FuseThread t, FuseRequest in) throws Outcome {
@@ -139,31 +130,23 @@ final class FuseOperations {
   // ---- files
 
   void create(long request, long parent, long name, int mode, long fileInfo) {
-    frame.serve(
-        Kind.CREATE,
-        request,
-        parent,
-        t -> {
-          int flags = FuseRequest.flags(fileInfo);
-          Caller caller = creator(t, t.memory().callerWithGroups());
-          OpenMode how = LinuxFlags.mode(flags);
-          ByteString given = t.name(name);
-          NewFile created =
-              caches.create(
-                  caller,
-                  parent,
-                  given.equals(NO_NAME) ? null : given,
-                  mode & 07777,
-                  how,
-                  t.memory()::needsKernelToOpen);
-          journal.onOpened(created.handle());
-          FuseRequest.opened(fileInfo, created.handle(), LinuxFlags.bypassesPages(flags));
-          long entry = t.memory().entry(created.answer());
-          if (t.replied(fuse.fuse_reply_create(request, entry, fileInfo)) == -ENOENT) {
-            // The program no longer waits for the descriptor, so the kernel will never close it.
-            vfs.files().release(created.handle());
-          }
-        });
+    frame.serve(Kind.CREATE, request, parent, t -> createFile(t, t.name(name), mode, fileInfo));
+  }
+
+  private void createFile(FuseThread t, ByteString given, int mode, long fileInfo) throws Outcome {
+    FuseRequest in = t.memory();
+    Caller caller = creator(t, in.callerWithGroups());
+    OpenMode how = LinuxFlags.mode(in.openFlags());
+    ByteString name = given.equals(NO_NAME) ? null : given;
+    NewFile created =
+        caches.create(caller, in.node(), name, mode & 07777, how, in::needsKernelToOpen);
+    journal.onOpened(created.handle());
+    FuseRequest.opened(fileInfo, created.handle(), LinuxFlags.bypassesPages(in.openFlags()));
+    long entry = in.entry(created.answer());
+    if (t.replied(fuse.fuse_reply_create(t.request(), entry, fileInfo)) == -ENOENT) {
+      // The program no longer waits for the descriptor, so the kernel will never close it.
+      vfs.files().release(created.handle());
+    }
   }
 
   void open(FuseThread t, FuseRequest in) throws Outcome {
@@ -200,15 +183,13 @@ final class FuseOperations {
   }
 
   void write(FuseThread t, FuseRequest in) throws Outcome {
-    Write write = in.write();
     ByteBuffer bytes = in.writtenBytes();
     boolean sync = LinuxFlags.isSync(in.openFlags());
     boolean kills = in.writeKillsPrivileges();
-    if (write.route() == Route.MAPPING) {
+    if (in.isMappedWrite()) {
       t.keepWholeTime();
     }
-    writes.write(
-        write, bytes, sync, kills ? in::lostBits : null, () -> written(t, in.askedBytes()));
+    writes.write(in.write(), bytes, sync, kills ? in::lostBits : null, () -> written(t, in));
   }
 
   void flush(FuseThread t, FuseRequest in) throws Outcome {
@@ -235,12 +216,8 @@ final class FuseOperations {
   }
 
   void fallocate(FuseThread t, FuseRequest in) throws Outcome {
-    writes.allocate(
-        in.handle(),
-        in.allocateMode(),
-        in.offset(),
-        in.allocatedBytes(),
-        in::lostBitsUnlessCapable);
+    int mode = in.allocateMode();
+    writes.allocate(in.handle(), mode, in.offset(), in.allocatedBytes(), in::lostBitsUnlessCapable);
     ok(t);
   }
 
@@ -281,11 +258,6 @@ final class FuseOperations {
     t.replied(fuse.fuse_reply_entry(t.request(), t.memory().entry(answer)));
   }
 
-  private void attributes(FuseThread t, Answer answer) {
-    long stat = t.memory().stat(answer.attributes());
-    t.replied(fuse.fuse_reply_attr(t.request(), stat, answer.attributeSeconds()));
-  }
-
   /** {@code fuse_open_out: handle 8 | flags 4 | pad 4}. libfuse 2 does not know all the flags. */
   private int replyOpened(FuseThread t, long handle, int flags) {
     int sizeBytes = 2 * Long.BYTES;
@@ -293,7 +265,8 @@ final class FuseOperations {
     return t.replied(fuse.fuse_reply_buf(t.request(), t.memory().dataAddress(), sizeBytes));
   }
 
-  private void written(FuseThread t, long size) {
+  private void written(FuseThread t, FuseRequest in) {
+    int size = in.askedBytes();
     // Before the answer, or the program's next append would wait for this thread.
     t.endTurn();
     t.replied(fuse.fuse_reply_write(t.request(), size));

@@ -19,8 +19,6 @@ import java.nio.ByteOrder;
  * Holds the memory of one request and its reply: the kernel's message as it was received, and room
  * for the structures that libfuse's reply functions take.
  *
- * <p>Names and data to be written are read in place.
- *
  * <p>Confined to one FUSE thread.
  */
 final class FuseRequest extends KernelRequest implements AutoCloseable {
@@ -43,7 +41,6 @@ final class FuseRequest extends KernelRequest implements AutoCloseable {
   private static final int STRUCT_BYTES = 512;
 
   // struct fuse_file_info
-  private static final int FILE_FLAGS = 0;
   private static final int FILE_BITS = 20;
   private static final int FILE_HANDLE = 24;
   private static final int FILE_LOCK_OWNER = 32;
@@ -87,10 +84,6 @@ final class FuseRequest extends KernelRequest implements AutoCloseable {
     return request;
   }
 
-  int sizeBytes() {
-    return bytes().capacity();
-  }
-
   /** FUSE_OPEN that truncates: whether the file has to lose setuid and setgid. */
   boolean openKillsPrivileges() {
     // Before Linux 5.11, there is no such flag.
@@ -120,10 +113,8 @@ final class FuseRequest extends KernelRequest implements AutoCloseable {
    * only in requests that make an inode, and else {@link Rights#NOBODY}.
    */
   Caller caller() {
-    int uid = uid();
-    int gid = gid();
-    if (caller.getUid() != uid || caller.getGid() != gid || caller.getGroupsCount() != 0) {
-      caller = Caller.newBuilder().setUid(uid).setGid(gid).build();
+    if (caller.getUid() != uid() || caller.getGid() != gid() || caller.getGroupsCount() != 0) {
+      caller = Caller.newBuilder().setUid(uid()).setGid(gid()).build();
     }
     return caller;
   }
@@ -231,10 +222,6 @@ final class FuseRequest extends KernelRequest implements AutoCloseable {
   /** The kernel's number of the lock owner. Set in requests for locks. */
   static long lockOwner(long fileInfo) {
     return MEMORY.getLong(fileInfo + FILE_LOCK_OWNER);
-  }
-
-  static int flags(long fileInfo) {
-    return MEMORY.getInt(fileInfo + FILE_FLAGS);
   }
 
   static long handle(long fileInfo) {

@@ -215,7 +215,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
     int size =
         in.takeInherited()
             ? into.length()
-            : fuse.fuse_chan_recv(channelSlot.address(), into.address(), into.sizeBytes());
+            : fuse.fuse_chan_recv(channelSlot.address(), into.address(), into.bytes().capacity());
     if (size > 0 && idle.decrementAndGet() == 0) {
       addThreads(1);
     }

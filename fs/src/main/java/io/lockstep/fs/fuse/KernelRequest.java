@@ -227,7 +227,7 @@ public class KernelRequest {
     return (bytes.getInt(BODY + 8) & 1) != 0;
   }
 
-  /** The flags of the descriptor in an open, read or write. */
+  /** The flags of the descriptor in a create, open, read or write. */
   int openFlags() {
     return bytes.getInt(opcode() == READ || opcode() == WRITE ? BODY + 32 : BODY);
   }

@@ -86,10 +86,7 @@ final class LockOperations {
         Kind.SETLK,
         request,
         node,
-        t -> {
-          LockAction action = action(MEMORY.getShort(lock + TYPE));
-          set(t, request, FuseRequest.handle(fileInfo), spec(node, fileInfo, lock), action, sleep);
-        });
+        t -> set(t, spec(node, fileInfo, lock), action(MEMORY.getShort(lock + TYPE)), sleep));
   }
 
   void flock(long request, long node, long fileInfo, int operation) {
@@ -110,13 +107,13 @@ final class LockOperations {
                     throw new Outcome(ErrorCode.INVALID_ARGUMENT, "flock operation " + operation);
               };
           int sleep = (operation & LOCK_NB) == 0 ? 1 : 0;
-          set(t, request, FuseRequest.handle(fileInfo), spec, action, sleep);
+          set(t, spec, action, sleep);
         });
   }
 
-  private void set(
-      FuseThread t, long request, long handle, LockSpec spec, LockAction action, int sleep)
-      throws Outcome {
+  private void set(FuseThread t, LockSpec spec, LockAction action, int sleep) throws Outcome {
+    long request = t.request();
+    long handle = t.memory().handle();
     long number = lastNumber.incrementAndGet();
     Pending entry = new Pending(journal.onDeferred());
     pending.put(number, entry);

@@ -435,6 +435,7 @@ public final class FileLocks implements SessionEvents {
   }
 
   /** A new session replaces one that ended. It has no locks. */
+  @Deprecated
   public void onSessionReopened() {
     onSessionReopened(nowNs());
   }

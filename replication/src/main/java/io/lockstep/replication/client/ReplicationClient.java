@@ -369,6 +369,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   }
 
   /** A new session has replaced one that ended. Files can be used again. */
+  @Deprecated
   public void onSessionReopened(SessionReply opened) {
     onSessionReopened(opened, session.nowNs());
   }
