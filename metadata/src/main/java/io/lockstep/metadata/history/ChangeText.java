@@ -33,12 +33,17 @@ public record ChangeText(Map<ByteString, String> daemons) {
           Map.entry(BodyCase.NOTE_BACKUP, "set backup"),
           Map.entry(BodyCase.RAISE_LEVEL, "upgrade cluster"),
           Map.entry(BodyCase.RETIRE_DAEMON, "drain disk"),
+          Map.entry(BodyCase.CONFIGURE_DAEMON, "set disk"),
           Map.entry(BodyCase.FORGET_DAEMON, "forget disk"),
           Map.entry(BodyCase.TRANSFER_LEAD, "request new leader"),
           Map.entry(BodyCase.CLEAR_LEASES, "clear locks"));
 
   /** The fields that name what is changed. */
   private static final Set<String> SUBJECTS = Set.of("volume", "name", "daemon", "master");
+
+  /** Other fields are called by their names, without a unit. */
+  private static final Map<String, String> LABELS =
+      Map.of("stay", "drain cancelled", "bytes_per_second", "per second");
 
   private static final List<String> SECRETS = List.of("secret", "password", "key", "token");
 
@@ -50,7 +55,13 @@ public record ChangeText(Map<ByteString, String> daemons) {
     }
     FieldDescriptor body =
         Request.getDescriptor().findFieldByNumber(request.getBodyCase().getNumber());
-    String verb = VERBS.getOrDefault(request.getBodyCase(), body.getName().replace('_', ' '));
+    boolean unschedules =
+        request.hasScheduleSnapshots()
+            && request.getScheduleSnapshots().getSchedule().getKeep() == 0;
+    String verb =
+        unschedules
+            ? "unschedule snapshots"
+            : VERBS.getOrDefault(request.getBodyCase(), body.getName().replace('_', ' '));
     List<String> subjects = new ArrayList<>();
     List<String> details = new ArrayList<>();
     ((Message) request.getField(body))
@@ -74,7 +85,10 @@ public record ChangeText(Map<ByteString, String> daemons) {
     if (value instanceof RootDirectory || SECRETS.stream().anyMatch(field.getName()::contains)) {
       return;
     }
-    String label = field.getName().replaceFirst("_(bytes|ms|s|seconds)$", "").replace('_', ' ');
+    String label =
+        LABELS.getOrDefault(
+            field.getName(),
+            field.getName().replaceFirst("_(bytes|ms|s|seconds)$", "").replace('_', ' '));
     if (value instanceof List<?> list) {
       list.forEach(each -> addDetails(field, each, details));
     } else if (value instanceof Message message) {
@@ -104,10 +118,9 @@ public record ChangeText(Map<ByteString, String> daemons) {
       return "unset";
     }
     return switch (field.substring(field.lastIndexOf('_') + 1)) {
-      case "bytes" -> ByteCounts.text(number);
       case "ms" -> Phrases.duration(number);
       case "s", "seconds" -> Phrases.duration(number * 1000);
-      default -> Long.toString(number);
+      default -> field.contains("bytes") ? ByteCounts.text(number) : Long.toString(number);
     };
   }
 }

@@ -63,7 +63,7 @@ record ProcessTopics(Survey survey, Chronicle.Round round) {
     describeSilence(
         key,
         answers,
-        health.hasDown(),
+        isFault(health.getDown()),
         warning(
             "master-lost",
             name,
@@ -80,6 +80,10 @@ record ProcessTopics(Survey survey, Chronicle.Round round) {
               "the disk of " + master + " is nearly full: " + health.getDirectory()),
           notice("master-room", name, "the disk of " + master + " has room again"));
     }
+  }
+
+  private static boolean isFault(DownReason down) {
+    return down.getKind() != DownReason.Kind.STOPPED && !down.getText().isEmpty();
   }
 
   private static String words(DownReason down) {
@@ -133,7 +137,7 @@ record ProcessTopics(Survey survey, Chronicle.Round round) {
     describeSilence(
         disk.key(),
         row.getAlive(),
-        row.hasDown(),
+        isFault(row.getDown()),
         disk.warning("disk-lost", why),
         disk.notice("disk-back", "is back"));
 
@@ -144,8 +148,7 @@ record ProcessTopics(Survey survey, Chronicle.Round round) {
     } else if (!row.getAlive() && !lost) {
       // A repair can be faster than the event about the loss, which has to come first.
       round.keep(key);
-    } else if ((!row.getAlive() || survey.draining().contains(row.getDaemon()))
-        && !round.keep(key).isEmpty()) {
+    } else if ((!row.getAlive() || row.getRetiring()) && !round.keep(key).isEmpty()) {
       boolean complete = survey.volumes().stream().allMatch(Survey.Volume::isComplete);
       round
           .fact(key, "")

@@ -1,6 +1,5 @@
 package io.lockstep.metadata.history;
 
-import com.google.protobuf.ByteString;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.namespace.Usage;
 import io.lockstep.wire.message.DaemonRow;
@@ -13,15 +12,10 @@ import java.util.Set;
  * What the leader sees at one moment. Immutable.
  *
  * @param heardAll it has led long enough to have heard each process that runs
- * @param draining the ids of the daemons that give up their replicas
  * @param volumes those in use
  */
-public record Survey(
-    boolean heardAll,
-    Group group,
-    List<DaemonRow> daemons,
-    Set<ByteString> draining,
-    List<Volume> volumes) {
+public record Survey(boolean heardAll, Group group, List<DaemonRow> daemons, List<Volume> volumes) {
+
   /**
    * The masters. Immutable.
    *

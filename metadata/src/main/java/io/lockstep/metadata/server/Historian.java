@@ -13,7 +13,6 @@ import io.lockstep.metadata.namespace.Usage;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sets.Daemons;
 import io.lockstep.wire.Replies;
-import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.ListEvents;
 import io.lockstep.wire.message.ListEventsReply;
 import io.lockstep.wire.message.ListMasters;
@@ -31,7 +30,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Collectors;
 
 /**
  * Surveys the cluster about once a second during one lead, and logs what the {@link Chronicle}
@@ -120,10 +118,6 @@ final class Historian {
         new Survey.Group(
             group.getSelf(), beganIndex, group.getMastersList(), Set.copyOf(answering)),
         daemons.rows(context.nowNs()),
-        catalogue.daemons().stream()
-            .filter(DaemonRecord::hasRetirement)
-            .map(DaemonRecord::getDaemon)
-            .collect(Collectors.toSet()),
         volumes);
   }
 

@@ -20,6 +20,8 @@ class ChangeTextTest {
           retire_daemon {daemon: "id" retirement {gone: true}} | drain disk d1: gone
           set_repair {after_ms: 600000 paused: false} | set repair: after 10 min, not paused
           create_snapshot {volume: "a" name: "x: y"} | create snapshot a 'x: y'
+          configure_daemon {daemon: "id" stay: true} | set disk d1: drain cancelled
+          schedule_snapshots {volume: "a" schedule {every_seconds: 60}} | unschedule snapshots a: every 60 s
           enrol {token: 5 secret: "id" name: "n" request: "private"} | enrol n
           """)
   void requestIsDescribedWithoutIdsAndSecrets(String request, String text) throws Exception {

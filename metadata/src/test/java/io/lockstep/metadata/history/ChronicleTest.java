@@ -12,6 +12,7 @@ import io.lockstep.metadata.kv.MemoryKvStore;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Usage;
 import io.lockstep.wire.message.BackupRow;
+import io.lockstep.wire.message.DownReason;
 import io.lockstep.wire.message.EventRow;
 import io.lockstep.wire.message.ListEvents;
 import io.lockstep.wire.message.ListEventsReply;
@@ -137,6 +138,16 @@ class ChronicleTest extends HistoryCase {
     volumes.set(0, volume(1, "RW RW RW"));
     pass(1);
     assertThat(texts()).containsExactly("all files of volume v1 now have 3 replicas");
+  }
+
+  @Test
+  void stoppedDiskThatCannotStartAgainSaysWhy() {
+    disks.get(0).setAlive(false).getDownBuilder().setKind(DownReason.Kind.STOPPED);
+    pass(3);
+    disks.get(0).getDownBuilder().setKind(DownReason.Kind.DAMAGED).setText("bad MANIFEST");
+    pass(3);
+    assertThat(texts())
+        .containsExactly("disk d0 on h0 was stopped", "disk d0 on h0 is down: bad MANIFEST");
   }
 
   @Test

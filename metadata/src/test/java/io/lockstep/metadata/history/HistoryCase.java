@@ -82,7 +82,6 @@ abstract class HistoryCase {
               nowMs - beganMs >= 10_000,
               new Survey.Group("m1", beganMs, List.of(follower.build()), answering),
               disks.stream().map(DaemonRow.Builder::build).toList(),
-              Set.of(),
               volumes);
       RecordEvents events =
           ClusterTopics.describe(

@@ -104,6 +104,7 @@ final class MasterAdmin {
       } else {
         new Masters(local).add(Steps.printedTo(output.err()));
       }
+      cluster.note("add-master", "add master");
       return list(cluster, output, new WideOption());
     }
 

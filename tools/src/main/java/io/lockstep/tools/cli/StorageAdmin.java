@@ -1,6 +1,7 @@
 package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Shell;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.output.OutputOptions;
@@ -230,6 +231,7 @@ final class StorageAdmin {
       ClusterDirectory directory = cluster.local(cluster.find()).orElseThrow(Addition::notJoined);
       DiskDaemons disks = disks(directory, output.err());
       disks.add(disk);
+      cluster.note("add-disk", "add disk " + Shell.quote(disk.toAbsolutePath()));
       ProcessTable.print(output, new LocalProcesses(disks.cluster(), step -> {}).status());
       return 0;
     }

@@ -1,5 +1,6 @@
 package io.lockstep.tools.events;
 
+import io.lockstep.core.RetryPause;
 import io.lockstep.tools.cli.output.Age;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -16,16 +17,18 @@ import java.util.function.Consumer;
  * @param complaints receives a line for each failure
  */
 public record WarningProgram(String command, long timeoutMs, Consumer<String> complaints) {
-  private static final long PAUSE_SECONDS_MAX = 300;
+
   private static final long KILL_MS = 5000;
 
   /** Runs the program until it succeeds, with growing pauses. */
   public void deliver(EventView warning) throws InterruptedException {
-    for (long pauseSeconds = 1; ; pauseSeconds = Math.min(PAUSE_SECONDS_MAX, 2 * pauseSeconds)) {
+    RetryPause pauses = new RetryPause(TimeUnit.SECONDS.toNanos(1), TimeUnit.MINUTES.toNanos(5));
+    while (true) {
       Optional<String> failure = run(warning);
       if (failure.isEmpty()) {
         return;
       }
+      long pauseSeconds = TimeUnit.NANOSECONDS.toSeconds(pauses.nextNs());
       // The command is not named: it may contain a password.
       complaints.accept(
           "the program of --run "

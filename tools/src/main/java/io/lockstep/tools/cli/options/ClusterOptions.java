@@ -50,6 +50,13 @@ public final class ClusterOptions {
     return connect(find());
   }
 
+  /** Connects only for {@link AdminConnection#note}. */
+  public void note(String kind, String text) throws UserError {
+    try (AdminConnection connection = AdminConnection.open(find())) {
+      connection.note(kind, "", text);
+    }
+  }
+
   /** Connects for a destructive command, which must name its cluster if there are several. */
   public AdminConnection connectToDestroy() throws UserError {
     return connect(find(true));
