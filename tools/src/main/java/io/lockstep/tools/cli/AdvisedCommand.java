@@ -39,7 +39,10 @@ record AdvisedCommand(
       Pattern.compile(
           " (\\$'(?:[^'\\\\]++|\\\\.)*+'|'[^']*'(?:\\\\''[^']*')*|[^\\s;()'`&|]*[^\\s;()'`&|,.:])");
 
-  private static final Pattern PLACE_BEFORE = Pattern.compile("(?:^|[:;,] |then )on [^;]*$");
+  /** A place holds for its clause; one that begins a next step, for the whole step. */
+  private static final Pattern PLACE_BEFORE =
+      Pattern.compile("(?:^|[:;,] |then )on [^;]*$|(?:^|next: )on \\S+: ");
+
   private static final Pattern PLACE_BEHIND = Pattern.compile("'? (?:on|there)\\b");
 
   /**

@@ -171,6 +171,7 @@ class AdvisedCommandsTest {
         "lockstep storage remove --gone 'it'\\''s; a'@ && lockstep master remove b@",
         "lockstep heal rate 9MiB --dir /x; then lockstep doctor@",
         "on oak: lockstep storage add DIR; lockstep master add on elm",
+        "next: on oak: look at dmesg; then: lockstep storage remove oak",
         "lockstep umount /x; lockstep mount upgrade /x; lockstep cluster start"
       })
   void optionsGoWhereTheyBelong(String message) {

@@ -23,19 +23,20 @@ public final class ProcessTable {
       next.forEach((command, why) -> commands.row("  " + command, "# " + why));
       output.out().println();
       commands.print(output.out());
+      output.out().flush();
       rows.stream()
           .filter(row -> row.why() != null)
           .forEach(
               row ->
                   output
-                      .out()
+                      .err()
                       .println(
                           Words.oneLine(
                               row.role()
                                   + " has ended: "
                                   + row.why()
                                   + "; first see: lockstep doctor")));
-      output.out().flush();
+      output.err().flush();
     }
     return next.isEmpty() ? 0 : ExitCodes.FAILED;
   }
