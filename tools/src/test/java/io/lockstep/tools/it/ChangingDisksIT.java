@@ -4,21 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
-import java.io.RandomAccessFile;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
-import java.util.Random;
-import java.util.SplittableRandom;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -26,14 +17,8 @@ import org.junit.jupiter.api.Test;
 /** Adds and destroys disks under a volume. Each storage daemon has a small ext4 of its own. */
 @Tag("soak")
 class ChangingDisksIT extends ClusterCase {
-  private static final int FILE_BYTES = 1 << 20;
-  private static final int FILES_PER_WRITER = 80;
-
-  /** Masters learn sizes by heartbeats, and a real disk does not fill between two of them. */
-  private static final long PACE_MS = 30;
 
   private final List<Path> disks = new ArrayList<>();
-  private volatile boolean stopped;
 
   private void start(int count, int mib) throws Exception {
     cluster = TestCluster.empty("disks");
@@ -81,13 +66,13 @@ class ChangingDisksIT extends ClusterCase {
     for (Path disk : disks) {
       total += Files.getFileStore(disk).getTotalSpace();
     }
-    double percent = 100.0 * 3 * files * FILE_BYTES / total;
+    double percent = 100.0 * 3 * files * CheckedFiles.FILE_BYTES / total;
     System.out.printf("the files, times three, take %.1f %% of all disks%n", percent);
     assertThat(percent).isGreaterThanOrEqualTo(80);
     assertThat(Collections.max(fills()) - Collections.min(fills())).isLessThanOrEqualTo(15);
     Path other = cluster.mount(TestCluster.MOUNT + "-2", VOLUME);
     for (int file = 0; file < files; file++) {
-      check(other.resolve("f" + file), file);
+      CheckedFiles.check(other.resolve("f" + file), file);
     }
   }
 
@@ -116,7 +101,7 @@ class ChangingDisksIT extends ClusterCase {
 
   private static boolean tryWrite(Path mount, int file) throws Exception {
     try {
-      write(mount.resolve("f" + file), file);
+      CheckedFiles.write(mount.resolve("f" + file), file);
       return true;
     } catch (IOException e) {
       assertThat(e).hasMessageContaining("No space left on device");
@@ -140,23 +125,13 @@ class ChangingDisksIT extends ClusterCase {
     assertThat(cluster.ask("cluster", "set", "--repair-after=15s").out()).contains("15s");
     Path one = cluster.mount(TestCluster.MOUNT, VOLUME);
     Path two = cluster.mount(TestCluster.MOUNT + "-2", VOLUME);
-    CountDownLatch filled = new CountDownLatch(2);
-    ExecutorService threads = Executors.newCachedThreadPool();
-    List<Future<Integer>> writers =
-        List.of(
-            threads.submit(() -> load(one, two, "a", filled)),
-            threads.submit(() -> load(two, one, "b", filled)));
-    try {
-      assertThat(filled.await(3, TimeUnit.MINUTES)).isTrue();
-      destroy(1);
-      destroy(2);
-    } finally {
-      stopped = true;
-      threads.shutdown();
-      for (Future<Integer> writer : writers) {
-        System.out.println(writer.get(5, TimeUnit.MINUTES) + " files written and checked");
-      }
-    }
+    CheckedFiles.during(
+        one,
+        two,
+        () -> {
+          destroy(1);
+          destroy(2);
+        });
     cluster.eventually("no mark is left", 60, cluster::hasNoMark);
     TestCluster.Said check = cluster.ask("volume", "check", VOLUME);
     assertThat(check.exitCode()).as(check.out() + check.err()).isZero();
@@ -182,52 +157,5 @@ class ChangingDisksIT extends ClusterCase {
   private static boolean isWholeWithout(String daemon) throws Exception {
     Thread.sleep(1000);
     return !cluster.members().findValuesAsText("name").contains(daemon) && cluster.isClean();
-  }
-
-  /** Makes, overwrites and replaces files through one mount, and checks them through the other. */
-  private int load(Path writes, Path reads, String prefix, CountDownLatch filled) throws Exception {
-    Random random = new Random(prefix.hashCode());
-    long[] seeds = random.longs(FILES_PER_WRITER).toArray();
-    try {
-      for (int file = 0; file < seeds.length; file++) {
-        write(writes.resolve(prefix + file), seeds[file]);
-      }
-    } finally {
-      filled.countDown();
-    }
-    int rounds = 0;
-    for (; !stopped; rounds++) {
-      int file = random.nextInt(seeds.length);
-      check(reads.resolve(prefix + file), seeds[file]);
-      if (random.nextInt(4) == 0) {
-        Files.delete(writes.resolve(prefix + file));
-      }
-      seeds[file] = random.nextLong();
-      write(writes.resolve(prefix + file), seeds[file]);
-    }
-    for (int file = 0; file < seeds.length; file++) {
-      check(reads.resolve(prefix + file), seeds[file]);
-    }
-    return rounds;
-  }
-
-  private static byte[] content(long seed) {
-    byte[] bytes = new byte[FILE_BYTES];
-    new SplittableRandom(seed).nextBytes(bytes);
-    return bytes;
-  }
-
-  private static void write(Path file, long seed) throws Exception {
-    try (RandomAccessFile open = new RandomAccessFile(file.toFile(), "rw")) {
-      open.write(content(seed));
-      open.getChannel().force(true);
-    }
-    Thread.sleep(PACE_MS);
-  }
-
-  private static void check(Path file, long seed) throws IOException {
-    assertThat(Arrays.mismatch(Files.readAllBytes(file), content(seed)))
-        .as("%s differs at", file)
-        .isEqualTo(-1);
   }
 }
