@@ -8,6 +8,7 @@ import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
+import io.lockstep.metadata.catalogue.PlacementRules;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.doctor.Diagnosis;
 import io.lockstep.tools.cli.doctor.LocalDiagnosis;
@@ -100,6 +101,16 @@ class DiagnosisTest {
 
   private static String file(long inode) {
     return "/file" + inode;
+  }
+
+  @Test
+  void drainWithoutRoomCanBeCancelled() {
+    ClusterStatusReply.Builder cluster = ClusterStatusReply.newBuilder().setLevel(3);
+    cluster.addDaemonsBuilder().setName("oak").setAlive(true).setRetiring(true);
+    MoveRow stuck =
+        MoveRow.newBuilder().setName("oak").setWaitsFor(PlacementRules.NO_ROOM.waitsFor()).build();
+    assertThat(Diagnosis.moves(cluster.build(), List.of(stuck)).get(0).next())
+        .endsWith("lockstep storage drain oak --cancel");
   }
 
   @Test

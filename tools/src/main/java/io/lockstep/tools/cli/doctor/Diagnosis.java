@@ -1,6 +1,8 @@
 package io.lockstep.tools.cli.doctor;
 
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Shell;
 import io.lockstep.fs.vfs.SlowOperations;
 import io.lockstep.tools.cli.output.Age;
 import io.lockstep.tools.cli.output.Finding;
@@ -264,9 +266,22 @@ public final class Diagnosis {
                         : "cannot leave " + move.getName(),
                     RepairViews.waitsFor(move),
                     RepairViews.lacksRoom(move)
-                        ? Remedies.forNoRoom(status, move)
+                        ? Remedies.forNoRoom(status, move) + wayBack(status, move)
                         : "mend what is named above, if anything; the rest happens by itself"))
         .toList();
+  }
+
+  private static String wayBack(ClusterStatusReply status, MoveRow move) {
+    boolean drains =
+        status.getDaemonsList().stream()
+            .anyMatch(
+                row ->
+                    row.getDaemon().equals(move.getDaemon())
+                        && row.getRetiring()
+                        && row.getAlive());
+    return drains && status.getLevel() >= FeatureLevel.THIRD
+        ? "; or keep the disk: lockstep storage drain " + Shell.quote(move.getName()) + " --cancel"
+        : "";
   }
 
   /**
