@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param fatal the moment in which the daemon was killed and did not come back, or null
  * @param problem why it did not come back, or empty
  * @param wrong data that is not what an fsync had confirmed, and copies that differ
+ * @param slow a step that ended late, in words, or empty
  */
 public record CrashLoopReport(
     String variant,
@@ -22,7 +23,8 @@ public record CrashLoopReport(
     long synced,
     @Nullable CrashMoment fatal,
     String problem,
-    List<String> wrong) {
+    List<String> wrong,
+    String slow) {
   /** Limit from the daemon's registration until all are in step; 5 s are for a busy machine. */
   static final long HEALTHY_MS = TimeUnit.SECONDS.toMillis(10 + 5);
 
@@ -41,6 +43,18 @@ public record CrashLoopReport(
   public CrashLoopReport {
     rounds = List.copyOf(rounds);
     wrong = List.copyOf(wrong);
+  }
+
+  /** A result without a late step. */
+  public CrashLoopReport(
+      String variant,
+      int wanted,
+      List<Round> rounds,
+      long synced,
+      @Nullable CrashMoment fatal,
+      String problem,
+      List<String> wrong) {
+    this(variant, wanted, rounds, synced, fatal, problem, wrong, "");
   }
 
   private List<Round> of(CrashMoment moment) {
@@ -83,7 +97,7 @@ public record CrashLoopReport(
   }
 
   private boolean isViolated() {
-    return !problem.isEmpty() || !wrong.isEmpty() || isSlower();
+    return !problem.isEmpty() || !wrong.isEmpty();
   }
 
   private List<CrashMoment> missed() {
@@ -91,7 +105,7 @@ public record CrashLoopReport(
   }
 
   public boolean isGood() {
-    return !isViolated() && missed().isEmpty() && synced > 0;
+    return !isViolated() && !isSlower() && slow.isEmpty() && missed().isEmpty() && synced > 0;
   }
 
   public String verdict() {
@@ -101,10 +115,13 @@ public record CrashLoopReport(
     if (!problem.isEmpty()) {
       return String.format(
           "VIOLATED: in round %d the volume did not come back within %d s",
-          rounds.size() + 1, TimeUnit.MILLISECONDS.toSeconds(HEALTHY_MS));
+          rounds.size() + 1, TimeUnit.MILLISECONDS.toSeconds(Slowness.HANG_MS));
     }
     if (isSlower()) {
-      return "VIOLATED: the last rounds took more than twice as long as the first ones";
+      return Slowness.verdict("the last rounds took more than twice as long as the first ones");
+    }
+    if (!slow.isEmpty()) {
+      return Slowness.verdict(slow);
     }
     return isGood()
         ? String.format(

@@ -50,6 +50,7 @@ public final class CrashLoopRepro {
   private String victim;
   private Path missed;
   private ScratchWriter writer;
+  private String slow = "";
   private int snapshots;
   private long startNs = TimeUnit.SECONDS.toNanos(1);
 
@@ -65,6 +66,12 @@ public final class CrashLoopRepro {
   }
 
   public CrashLoopReport run() throws IOException, UserError, Outcome {
+    return run(report -> {});
+  }
+
+  /** The same; {@code onReport} gets the result before the clean-up. */
+  public CrashLoopReport run(Consumer<CrashLoopReport> onReport)
+      throws IOException, UserError, Outcome {
     try (ScratchStorage scratch = new ScratchStorage(options.variant(), false, launcher)) {
       cluster = scratch;
       progress.accept("starting a master and three storage daemons in " + cluster.top());
@@ -78,7 +85,9 @@ public final class CrashLoopRepro {
       try (ScratchWriter program =
           cluster.writer(List.of(cluster.mount("one").resolve("file"), mount.resolve("file")))) {
         writer = program;
-        return crash(three);
+        CrashLoopReport report = crash(three);
+        onReport.accept(report);
+        return report;
       }
     }
   }
@@ -116,7 +125,8 @@ public final class CrashLoopRepro {
         writer.synced(),
         problem.isEmpty() ? null : last,
         problem,
-        wrong);
+        wrong,
+        slow);
   }
 
   // ---- the moments
@@ -215,11 +225,14 @@ public final class CrashLoopRepro {
     cluster.awaitReady(victim);
     long readyNs = System.nanoTime();
     startNs = readyNs - beganNs;
-    long limitNs = TimeUnit.MILLISECONDS.toNanos(CrashLoopReport.HEALTHY_MS);
     String problem = health.problem(victim, before);
-    while (!problem.isEmpty() && System.nanoTime() - readyNs < limitNs) {
+    while (!problem.isEmpty() && System.nanoTime() - readyNs < Slowness.HANG_NS) {
       LockSupport.parkNanos(POLL_NS);
       problem = health.problem(victim, before);
+    }
+    if (problem.isEmpty() && slow.isEmpty()) {
+      long ms = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - readyNs);
+      slow = Slowness.of("a recovery", ms, CrashLoopReport.HEALTHY_MS);
     }
     return problem;
   }

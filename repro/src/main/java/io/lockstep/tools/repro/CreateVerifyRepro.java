@@ -81,6 +81,12 @@ public final class CreateVerifyRepro {
   }
 
   public Report run() throws IOException, UserError, Outcome, InterruptedException {
+    return run(report -> {});
+  }
+
+  /** The same; {@code onReport} gets the result before the clean-up. */
+  public Report run(Consumer<Report> onReport)
+      throws IOException, UserError, Outcome, InterruptedException {
     try (ScratchStorage cluster = new ScratchStorage(options.variant(), true, launcher)) {
       progress.accept("starting a master and a storage daemon in " + cluster.top());
       cluster.start(1);
@@ -100,14 +106,17 @@ public final class CreateVerifyRepro {
       }
       VolumeChurn.Seen seen = churn.stop();
       CheckReport check = cluster.report(DAEMON);
-      return new Report(
-          options.variant().toString(),
-          seen.created(),
-          check.checks(),
-          check.overlapped(),
-          seen.lost(),
-          seen.refused(),
-          seen.first());
+      Report report =
+          new Report(
+              options.variant().toString(),
+              seen.created(),
+              check.checks(),
+              check.overlapped(),
+              seen.lost(),
+              seen.refused(),
+              seen.first());
+      onReport.accept(report);
+      return report;
     }
   }
 }

@@ -49,6 +49,7 @@ public final class EagerLockRepro {
    * @param first the first violation in words
    * @param stale the leases that lockd still lists though no mount uses them, in words
    * @param thirdMountMs the time of the third mount's write; -1 = it did not return
+   * @param slow a step that ended late, in words, or empty
    */
   public record Report(
       String variant,
@@ -57,9 +58,22 @@ public final class EagerLockRepro {
       long violations,
       String first,
       List<String> stale,
-      long thirdMountMs) {
+      long thirdMountMs,
+      String slow) {
     public Report {
       stale = List.copyOf(stale);
+    }
+
+    /** A result without a late step. */
+    public Report(
+        String variant,
+        StressReport load,
+        long races,
+        long violations,
+        String first,
+        List<String> stale,
+        long thirdMountMs) {
+      this(variant, load, races, violations, first, stale, thirdMountMs, "");
     }
 
     private boolean isViolated() {
@@ -67,7 +81,7 @@ public final class EagerLockRepro {
     }
 
     public boolean isGood() {
-      return !isViolated() && races > 0;
+      return !isViolated() && slow.isEmpty() && races > 0;
     }
 
     /** Details that do not fit into the table. */
@@ -93,6 +107,9 @@ public final class EagerLockRepro {
             + (thirdMountMs < 0 ? "is blocked" : "took " + thirdMountMs + " ms")
             + (load.isGood() ? "" : ", and the load saw errors");
       }
+      if (!slow.isEmpty()) {
+        return Slowness.verdict(slow);
+      }
       return races > 0
           ? "nothing violated: " + races + " flushes met a parked lock while others wrote"
           : "INCONCLUSIVE: no flush met a parked lock while others wrote";
@@ -103,6 +120,7 @@ public final class EagerLockRepro {
   private final Path launcher;
   private final Consumer<String> progress;
   private volatile boolean contending = true;
+  private String slow = "";
 
   /**
    * @param launcher the script {@code lockstep}
@@ -115,6 +133,12 @@ public final class EagerLockRepro {
   }
 
   public Report run() throws IOException, UserError, Outcome, InterruptedException {
+    return run(report -> {});
+  }
+
+  /** The same; {@code onReport} gets the result before the clean-up. */
+  public Report run(Consumer<Report> onReport)
+      throws IOException, UserError, Outcome, InterruptedException {
     try (ScratchCluster cluster =
         new ScratchCluster(options.variant(), options.delays(), launcher)) {
       progress.accept("starting a cluster in " + cluster.directory().top());
@@ -130,11 +154,29 @@ public final class EagerLockRepro {
       contending = false;
       contender.join(TimeUnit.NANOSECONDS.toMillis(CONTEND_NS) + 1);
       progress.accept("waiting until idle leases are gone");
-      List<String> stale = stale(cluster, inode);
+      // After a violation, no longer wait can change the verdict.
+      boolean violated = cluster.report(1).violations() > 0;
+      long idleNs = System.nanoTime();
+      List<String> stale = stale(cluster, inode, violated ? SETTLE_NS : Slowness.HANG_NS);
+      onLasted("the end of idle leases", System.nanoTime() - idleNs, SETTLE_NS);
       progress.accept("the third mount writes");
-      long thirdMountMs = writeOnce(cluster.mountPoint(3).resolve(name));
+      long thirdMountMs =
+          writeOnce(
+              cluster.mountPoint(3).resolve(name), violated ? THIRD_MOUNT_NS : Slowness.HANG_NS);
+      onLasted(
+          "the third mount's write", TimeUnit.MILLISECONDS.toNanos(thirdMountMs), THIRD_MOUNT_NS);
       progress.accept("reading everything");
-      return report(cluster, stress.compare(), stale, thirdMountMs);
+      Report report = report(cluster, stress.compare(), stale, thirdMountMs);
+      onReport.accept(report);
+      return report;
+    }
+  }
+
+  private void onLasted(String what, long ns, long allowedNs) {
+    if (slow.isEmpty()) {
+      slow =
+          Slowness.of(
+              what, TimeUnit.NANOSECONDS.toMillis(ns), TimeUnit.NANOSECONDS.toMillis(allowedNs));
     }
   }
 
@@ -173,13 +215,14 @@ public final class EagerLockRepro {
         mounts.stream().mapToLong(MountReport::violations).sum(),
         mounts.stream().map(MountReport::first).filter(f -> !f.isEmpty()).findFirst().orElse(""),
         stale,
-        thirdMountMs);
+        thirdMountMs,
+        slow);
   }
 
   /** The leases that still exist after all mounts have been idle for long enough. */
-  private static List<String> stale(ScratchCluster cluster, long inode)
+  private static List<String> stale(ScratchCluster cluster, long inode, long timeoutNs)
       throws IOException, UserError, Outcome {
-    long deadlineNs = System.nanoTime() + SETTLE_NS;
+    long deadlineNs = System.nanoTime() + timeoutNs;
     while (true) {
       List<LeaseRow> rows =
           cluster.leases(inode).stream().filter(row -> !row.getState().equals("WAITING")).toList();
@@ -217,7 +260,7 @@ public final class EagerLockRepro {
   }
 
   /** The time of the write in ms; -1 = it failed or took too long. */
-  private static long writeOnce(Path file) throws InterruptedException {
+  private static long writeOnce(Path file, long timeoutNs) throws InterruptedException {
     long startNs = System.nanoTime();
     IOException[] failure = new IOException[1];
     Thread writer =
@@ -229,7 +272,7 @@ public final class EagerLockRepro {
                 failure[0] = e;
               }
             });
-    writer.join(TimeUnit.NANOSECONDS.toMillis(THIRD_MOUNT_NS));
+    writer.join(TimeUnit.NANOSECONDS.toMillis(timeoutNs));
     boolean done = !writer.isAlive() && failure[0] == null;
     return done ? TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNs) : -1;
   }

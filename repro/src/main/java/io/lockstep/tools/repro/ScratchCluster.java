@@ -6,7 +6,6 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.cluster.ClusterDirectory;
-import io.lockstep.tools.process.MountPoint;
 import io.lockstep.tools.quickstart.LocalCluster;
 import io.lockstep.wire.message.LeaseRow;
 import io.lockstep.wire.message.ListLeases;
@@ -129,14 +128,6 @@ final class ScratchCluster implements AutoCloseable {
   public void close() throws IOException, UserError {
     if (connection != null) {
       connection.close();
-    }
-    // Kill the mounts: their locks may be stale, and a clean stop could wait for them.
-    for (String role : mounts) {
-      cluster.live(role).ifPresent(process -> process.kill());
-    }
-    cluster.stop(mounts);
-    for (Path point : directory.records().mounts()) {
-      new MountPoint(point).clearIfDead(ClusterDirectory.state());
     }
     scratch.close();
   }

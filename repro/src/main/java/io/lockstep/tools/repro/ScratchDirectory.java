@@ -13,14 +13,14 @@ import io.lockstep.wire.message.VolumeRow;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /**
  * The directory and the processes of one reproduction. The processes end with the caller's process,
- * whatever happens. {@link #close} stops them and deletes the directory. Confined to its caller.
+ * whatever happens. {@link #close} stops them and deletes the directory, and so do Ctrl-C and
+ * SIGTERM. Confined to its caller.
  */
 final class ScratchDirectory implements AutoCloseable {
   static final String VOLUME = "scratch";
@@ -31,6 +31,7 @@ final class ScratchDirectory implements AutoCloseable {
 
   private final ClusterDirectory files;
   private final LocalCluster cluster;
+  private final ScratchSweep sweep;
 
   ScratchDirectory(Path launcher) throws IOException, UserError {
     Path runs =
@@ -41,6 +42,7 @@ final class ScratchDirectory implements AutoCloseable {
     Files.createDirectories(runs);
     this.files = new ClusterDirectory(Files.createTempDirectory(runs, "repro"));
     this.cluster = new LocalCluster(files, launcher, true, Map.of());
+    this.sweep = ScratchSweep.atExit(files, cluster);
     SecretFile.ensure(files.secretFile());
   }
 
@@ -84,22 +86,6 @@ final class ScratchDirectory implements AutoCloseable {
 
   @Override
   public void close() throws IOException, UserError {
-    cluster.stop(List.copyOf(files.records().processes().keySet()));
-    files.records().clear();
-    remove(files.top());
-  }
-
-  /** Deletes the tree, but not the content of filesystems still mounted in it. */
-  private static void remove(Path tree) throws IOException {
-    Process remove =
-        new ProcessBuilder("rm", "-rf", "--one-file-system", tree.toString()).inheritIO().start();
-    try {
-      if (remove.waitFor() != 0) {
-        throw new IOException("could not remove " + tree);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IOException("interrupted", e);
-    }
+    sweep.run();
   }
 }

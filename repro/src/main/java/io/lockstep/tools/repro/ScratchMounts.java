@@ -2,15 +2,12 @@ package io.lockstep.tools.repro;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
-import io.lockstep.tools.process.MountPoint;
 import io.lockstep.tools.records.ProcessIdentity;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -22,11 +19,11 @@ import java.util.concurrent.TimeUnit;
  * umount}: a child of this one would hold the load's files open for a moment. Any thread may call
  * it, one at a time for each volume.
  */
-final class ScratchMounts implements AutoCloseable {
+final class ScratchMounts {
   private static final String ROLE = "mounts";
 
   /** The host gives up its own waits before. */
-  private static final long ANSWER_MS = 2 * StormRepro.MOUNT_MAX_MS;
+  private static final long ANSWER_MS = 2 * Slowness.HANG_MS;
 
   private final ScratchDirectory scratch;
   private final Process process;
@@ -98,18 +95,5 @@ final class ScratchMounts implements AutoCloseable {
     if (!failure.isEmpty()) {
       throw new IOException(failure);
     }
-  }
-
-  /** Kills the process, because it may hang, and clears the mounts that it leaves. */
-  @Override
-  public void close() throws IOException, UserError {
-    process.destroyForcibly();
-    for (Path point : scratch.files().records().mounts()) {
-      MountPoint mount = new MountPoint(point);
-      if (mount.isThere()) {
-        mount.unmount(MountPoint.How.FORCE);
-      }
-    }
-    scratch.cluster().stop(List.of(ROLE));
   }
 }

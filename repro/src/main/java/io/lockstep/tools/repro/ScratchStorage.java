@@ -5,7 +5,6 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.cluster.ClusterDirectory;
-import io.lockstep.tools.process.MountPoint;
 import io.lockstep.tools.quickstart.LocalCluster;
 import io.lockstep.tools.records.ProcessIdentity;
 import java.io.IOException;
@@ -25,7 +24,6 @@ final class ScratchStorage implements AutoCloseable {
   private final Path launcher;
   private final ReplicaVariant variant;
   private final boolean watchesCheck;
-  private final List<String> mounts = new ArrayList<>();
   private String master;
   private AdminConnection connection;
 
@@ -97,7 +95,6 @@ final class ScratchStorage implements AutoCloseable {
     Path point = directory.top().resolve(volume);
     Files.createDirectories(point);
     String role = "mount-" + volume;
-    mounts.add(role);
     cluster.startMount(role, master, volume, point, List.of());
     cluster.awaitReady(role, ScratchDirectory.READY_NS);
     return point;
@@ -132,14 +129,6 @@ final class ScratchStorage implements AutoCloseable {
   public void close() throws IOException, UserError {
     if (connection != null) {
       connection.close();
-    }
-    // Killed: a clean stop would wait for replicas that may be gone.
-    for (String role : mounts) {
-      cluster.live(role).ifPresent(ProcessIdentity::kill);
-    }
-    cluster.stop(mounts);
-    for (Path point : directory.records().mounts()) {
-      new MountPoint(point).clearIfDead(ClusterDirectory.state());
     }
     scratch.close();
   }

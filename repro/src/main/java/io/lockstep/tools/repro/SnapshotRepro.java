@@ -44,7 +44,7 @@ public final class SnapshotRepro {
       String firstPartial,
       long worstWaitMs) {
     private boolean isViolated() {
-      return crashes > 0 || partialReads > 0 || worstWaitMs > WAIT_MAX_MS;
+      return crashes > 0 || partialReads > 0 || worstWaitMs > Slowness.HANG_MS;
     }
 
     private boolean isShown() {
@@ -52,7 +52,7 @@ public final class SnapshotRepro {
     }
 
     public boolean isGood() {
-      return !isViolated() && isShown();
+      return !isViolated() && isShown() && worstWaitMs <= WAIT_MAX_MS;
     }
 
     public String verdict() {
@@ -60,6 +60,10 @@ public final class SnapshotRepro {
         return String.format(
             "VIOLATED: %d crashes, %d partial reads, the longest wait was %d ms",
             crashes, partialReads, worstWaitMs);
+      }
+      String slow = Slowness.of("a read", worstWaitMs, WAIT_MAX_MS);
+      if (!slow.isEmpty()) {
+        return Slowness.verdict(slow);
       }
       return isShown()
           ? "nothing violated: each read got the old state or the new one, whole"
@@ -82,6 +86,12 @@ public final class SnapshotRepro {
   }
 
   public Report run() throws IOException, UserError, Outcome, InterruptedException {
+    return run(report -> {});
+  }
+
+  /** The same; {@code onReport} gets the result before the clean-up. */
+  public Report run(Consumer<Report> onReport)
+      throws IOException, UserError, Outcome, InterruptedException {
     try (ScratchMasters masters = new ScratchMasters(launcher)) {
       progress.accept("starting three masters in " + masters.top());
       masters.start();
@@ -103,7 +113,9 @@ public final class SnapshotRepro {
       ScratchMasters.await(
           ScratchMasters.AWAY + " has the new state",
           () -> readers.seen().fresh() >= FRESH_ENOUGH || !masters.isAwayAlive());
-      return report(masters, readers.stop());
+      Report report = report(masters, readers.stop());
+      onReport.accept(report);
+      return report;
     }
   }
 

@@ -25,7 +25,7 @@ import java.util.concurrent.locks.LockSupport;
  * pruner makes their background workers drop pages all the time, as memory pressure does there.
  *
  * <p>Both variants follow a rule of Linux that the bug needs: a volume is mounted again only when
- * its former mount is torn down. Linux waits for ever; this class gives up after 30 s.
+ * its former mount is torn down. Linux waits for ever; this class gives up after a minute.
  *
  * <p>It reads lines {@code VOLUME ORDER}, and answers each with {@code VOLUME RACES [FAILURE]}.
  * Each order has a thread, and a volume has one order at a time.

@@ -45,6 +45,7 @@ public final class StormRepro {
    *
    * @param races how often a background worker was the last user of a mount that was closed
    * @param violation the first one in words, or empty
+   * @param slow a step that ended late, in words, or empty
    */
   public record Report(
       String variant,
@@ -54,14 +55,40 @@ public final class StormRepro {
       long operations,
       long longestOperationMs,
       long races,
-      String violation) {
+      String violation,
+      String slow) {
+    /** A result without a late step. */
+    public Report(
+        String variant,
+        long mounts,
+        long longestMountMs,
+        long longestUnmountMs,
+        long operations,
+        long longestOperationMs,
+        long races,
+        String violation) {
+      this(
+          variant,
+          mounts,
+          longestMountMs,
+          longestUnmountMs,
+          operations,
+          longestOperationMs,
+          races,
+          violation,
+          "");
+    }
+
     public boolean isGood() {
-      return violation.isEmpty() && races > 0;
+      return violation.isEmpty() && slow.isEmpty() && races > 0;
     }
 
     public String verdict() {
       if (!violation.isEmpty()) {
         return "VIOLATED: " + violation;
+      }
+      if (!slow.isEmpty()) {
+        return Slowness.verdict(slow);
       }
       return isGood()
           ? "nothing violated: every call ended in time; no mount, thread or descriptor is left"
@@ -87,23 +114,30 @@ public final class StormRepro {
   }
 
   public Report run() throws IOException, UserError, Outcome, InterruptedException {
+    return run(report -> {});
+  }
+
+  /** The same; {@code onReport} gets the result before the clean-up. */
+  public Report run(Consumer<Report> onReport)
+      throws IOException, UserError, Outcome, InterruptedException {
     try (ScratchDirectory scratch = new ScratchDirectory(launcher)) {
       progress.accept("starting a master and a storage daemon in " + scratch.files().top());
       List<String> names = startCluster(scratch);
-      try (ScratchMounts host = new ScratchMounts(scratch, options.variant(), launcher)) {
-        List<StormVolume> volumes = new ArrayList<>();
-        for (String name : names) {
-          Path point = Files.createDirectories(StormHost.mountPoint(scratch.files(), name));
-          scratch.files().records().mounting(point);
-          volumes.add(new StormVolume(name, point, host, watch));
-        }
-        try {
-          storm(host, volumes);
-        } catch (IOException e) {
-          watch.onViolation(e.getMessage());
-        }
-        return report(host);
+      ScratchMounts host = new ScratchMounts(scratch, options.variant(), launcher);
+      List<StormVolume> volumes = new ArrayList<>();
+      for (String name : names) {
+        Path point = Files.createDirectories(StormHost.mountPoint(scratch.files(), name));
+        scratch.files().records().mounting(point);
+        volumes.add(new StormVolume(name, point, host, watch));
       }
+      try {
+        storm(host, volumes);
+      } catch (IOException e) {
+        watch.onViolation(e.getMessage());
+      }
+      Report report = report(host);
+      onReport.accept(report);
+      return report;
     }
   }
 
@@ -192,6 +226,7 @@ public final class StormRepro {
         watch.files().count(),
         watch.files().longestMs(),
         host.races(),
-        watch.violation().orElse(""));
+        watch.violation().orElse(""),
+        watch.slow());
   }
 }

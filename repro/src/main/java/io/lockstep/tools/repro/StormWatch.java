@@ -15,8 +15,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 
 /**
- * Judges a storm, the same way for both variants: no call fails or takes too long, and no thread
- * stays in uninterruptible sleep (state D). Any thread may call it, but only one {@link #look}.
+ * Judges a storm, the same way for both variants: no call fails or hangs, and no thread stays in
+ * uninterruptible sleep (state D). Any thread may call it, but only one {@link #look}.
  */
 final class StormWatch {
   /** One call of the load. */
@@ -51,6 +51,8 @@ final class StormWatch {
   private final Map<Thread, Running> fileCalls = new ConcurrentHashMap<>();
   private final AtomicReference<String> violation = new AtomicReference<>();
 
+  private final AtomicReference<String> slow = new AtomicReference<>("");
+
   /** Since when each sleep in state D has been seen. */
   private Map<String, Long> sleeps = Map.of();
 
@@ -69,6 +71,11 @@ final class StormWatch {
   /** The first violation in words. Later ones may only be its consequences. */
   Optional<String> violation() {
     return Optional.ofNullable(violation.get());
+  }
+
+  /** The first call or sleep that has taken too long, in words; empty if none has. */
+  String slow() {
+    return slow.get();
   }
 
   void onViolation(String what) {
@@ -102,8 +109,18 @@ final class StormWatch {
   private void judge(Calls kind, String what, long startNs) {
     long ms = msSince(startNs);
     kind.longestMs.accumulateAndGet(ms, Math::max);
-    if (ms > kind.allowedMs) {
-      onViolation(what + " took " + ms + " ms, expected " + kind.allowedMs + " at most");
+    onLasted(what, ms, kind.allowedMs);
+  }
+
+  private void onLasted(String what, long ms, long allowedMs) {
+    slow.updateAndGet(first -> first.isEmpty() ? Slowness.of(what, ms, allowedMs) : first);
+  }
+
+  /** A call on a file, or a sleep in state D, has not ended after this time. */
+  void onWaiting(String what, long ms) {
+    onLasted(what, ms, StormRepro.FILE_MAX_MS);
+    if (ms > Slowness.HANG_MS) {
+      onViolation(what + " has not ended after " + ms + " ms");
     }
   }
 
@@ -113,7 +130,10 @@ final class StormWatch {
 
   /** Checks the calls under way, and the threads of these processes. */
   void look(List<Long> pids) {
-    fileCalls.values().forEach(call -> judge(files, call.what(), call.startNs()));
+    for (Running call : fileCalls.values()) {
+      judge(files, call.what(), call.startNs());
+      onWaiting(call.what(), msSince(call.startNs()));
+    }
     Map<String, Long> seen = new HashMap<>();
     for (long pid : pids) {
       File[] tasks = new File("/proc/" + pid + "/task").listFiles();
@@ -124,11 +144,7 @@ final class StormWatch {
     }
     sleeps = seen;
     seen.forEach(
-        (sleep, sinceNs) -> {
-          if (msSince(sinceNs) > StormRepro.FILE_MAX_MS) {
-            onViolation("a thread has been in state D for " + msSince(sinceNs) + " ms: " + sleep);
-          }
-        });
+        (sleep, sinceNs) -> onWaiting("a sleep in state D (" + sleep + ")", msSince(sinceNs)));
   }
 
   /** Names the present sleep of a thread in state D. Its next sleep has another count. */

@@ -83,7 +83,7 @@ final class VolumeChurn {
   Seen stop() throws InterruptedException {
     running = false;
     for (Thread thread : threads) {
-      thread.join(TimeUnit.NANOSECONDS.toMillis(ScratchDirectory.ASK_NS));
+      thread.join(TimeUnit.NANOSECONDS.toMillis(Slowness.HANG_NS));
     }
     return seen();
   }
@@ -128,7 +128,7 @@ final class VolumeChurn {
             .setRequestId(AdminConnection.newRequestId())
             .build();
     Request request = Request.newBuilder().setCreateVolume(create).build();
-    return Calls.await(master, request, ScratchDirectory.ASK_NS).getVolume().getVolume();
+    return Calls.await(master, request, Slowness.HANG_NS).getVolume().getVolume();
   }
 
   private void delete(VolumeRow volume) throws Outcome {
@@ -138,8 +138,7 @@ final class VolumeChurn {
             .setVolume(volume.getVolume())
             .setForce(true)
             .build();
-    Calls.await(
-        master, Request.newBuilder().setDeleteVolume(delete).build(), ScratchDirectory.ASK_NS);
+    Calls.await(master, Request.newBuilder().setDeleteVolume(delete).build(), Slowness.HANG_NS);
   }
 
   /** What the daemon says if it has no such replica; empty if it has. */
@@ -151,7 +150,7 @@ final class VolumeChurn {
                 peers.peer(set.getMembers(0).getAddress()),
                 Request.newBuilder().setStatObject(any).build(),
                 Payload.EMPTY,
-                ScratchDirectory.ASK_NS)
+                Slowness.HANG_NS)
             .reply();
     if (Replies.code(reply) != ErrorCode.NO_REPLICA) {
       return "";

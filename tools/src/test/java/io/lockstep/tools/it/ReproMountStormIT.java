@@ -1,13 +1,19 @@
 package io.lockstep.tools.it;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.lockstep.fs.fuse.MountTable;
 import io.lockstep.tools.it.TestCluster.Said;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /**
  * The reproduction of OpenZFS's issue 17138, as a user runs it. The gate has the same mutant on
@@ -34,5 +40,32 @@ class ReproMountStormIT {
   @Test
   void mountOfZfsWaitsForTheOneBeforeIt() throws Exception {
     assertThat(repro("zfs-before", 1).path("violation").asText()).contains("has no user left");
+  }
+
+  @Test
+  void signalLeavesNothing(@TempDir Path runs) throws Exception {
+    ProcessBuilder builder =
+        new ProcessBuilder(
+            TestCluster.launcher().toString(), "repro", "mount-storm", "--mounts=2", "--threads=4");
+    builder.environment().put("LOCKSTEP_RUNS", runs.toString());
+    Process storm = builder.start();
+    try {
+      Awaitility.await("both volumes are mounted")
+          .atMost(3, TimeUnit.MINUTES)
+          .until(
+              () ->
+                  MountTable.read().rows().stream()
+                          .filter(row -> row.directory().startsWith(runs + "/"))
+                          .count()
+                      == 2);
+      List<ProcessHandle> children = storm.children().toList();
+      storm.toHandle().destroy();
+      assertThat(storm.waitFor(65, TimeUnit.SECONDS)).isTrue();
+      assertThat(storm.inputReader(UTF_8).readLine()).startsWith("INCONCLUSIVE: interrupted");
+      assertThat(children).isNotEmpty().noneMatch(ProcessHandle::isAlive);
+      assertThat(runs).isEmptyDirectory();
+    } finally {
+      storm.destroy();
+    }
   }
 }

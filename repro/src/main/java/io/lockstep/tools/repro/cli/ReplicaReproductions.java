@@ -10,7 +10,6 @@ import io.lockstep.tools.cli.options.LoadOptions;
 import io.lockstep.tools.cli.output.ExitCodes;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.Table;
-import io.lockstep.tools.cli.output.Terminal;
 import io.lockstep.tools.config.StorageSettings;
 import io.lockstep.tools.process.Lifetime;
 import io.lockstep.tools.quickstart.LocalCluster;
@@ -83,8 +82,16 @@ final class ReplicaReproductions {
           new CreateVerifyRepro.Options(
               variant.variant(), load.threads(1, THREADS_MAX), load.durationNs());
       CreateVerifyRepro.Report report =
-          new CreateVerifyRepro(options, LocalCluster.launcher(), Terminal.progress(output.err()))
-              .run();
+          WatchedRun.watch(
+              output,
+              options.durationNs(),
+              this::print,
+              (onStep, onReport) ->
+                  new CreateVerifyRepro(options, LocalCluster.launcher(), onStep).run(onReport));
+      return report.isGood() ? 0 : ExitCodes.FAILED;
+    }
+
+    private void print(CreateVerifyRepro.Report report) {
       Table table =
           new Table("VARIANT", "CREATED", "CHECKS", "DURING A CREATION", "LOST", "REFUSED");
       table.row(
@@ -96,7 +103,7 @@ final class ReplicaReproductions {
           report.refused());
       output.print(report, table);
       List<String> details = report.first().isEmpty() ? List.of() : List.of(report.first());
-      return conclude(output, details, report.verdict(), report.isGood());
+      conclude(output, details, report.verdict());
     }
   }
 
@@ -139,8 +146,16 @@ final class ReplicaReproductions {
           new CrashLoopRepro.Options(
               variant.variant(), Bounds.within("--rounds", rounds, 1, ROUNDS_MAX), chosen);
       CrashLoopReport report =
-          new CrashLoopRepro(options, LocalCluster.launcher(), Terminal.progress(output.err()))
-              .run();
+          WatchedRun.watch(
+              output,
+              0,
+              this::print,
+              (onStep, onReport) ->
+                  new CrashLoopRepro(options, LocalCluster.launcher(), onStep).run(onReport));
+      return report.isGood() ? 0 : ExitCodes.FAILED;
+    }
+
+    private void print(CrashLoopReport report) {
       Table table = new Table("KILLED", "ROUNDS", "HEALTHY AFTER", "AT MOST");
       for (CrashMoment moment : CrashMoment.values()) {
         long count = report.count(moment);
@@ -153,7 +168,7 @@ final class ReplicaReproductions {
         table.row(report.fatal(), 1, "never", "never");
       }
       output.print(report, table);
-      return conclude(output, report.details(), report.verdict(), report.isGood());
+      conclude(output, report.details(), report.verdict());
     }
 
     private static String seconds(long ms) {
@@ -161,16 +176,14 @@ final class ReplicaReproductions {
     }
   }
 
-  /** Prints the details and, as the last line, the verdict. Returns the exit code. */
-  private static int conclude(
-      OutputOptions output, List<String> details, String verdict, boolean good) {
+  /** Prints the details and, as the last line, the verdict. */
+  private static void conclude(OutputOptions output, List<String> details, String verdict) {
     if (!output.isJson()) {
       PrintWriter out = output.out();
       details.forEach(out::println);
       out.println(verdict);
       out.flush();
     }
-    return good ? 0 : ExitCodes.FAILED;
   }
 
   /** A storage daemon of these reproductions. */

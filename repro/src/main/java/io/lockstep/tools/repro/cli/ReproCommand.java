@@ -10,7 +10,6 @@ import io.lockstep.tools.cli.options.MountArguments;
 import io.lockstep.tools.cli.output.ExitCodes;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.Table;
-import io.lockstep.tools.cli.output.Terminal;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.config.MasterSettings;
 import io.lockstep.tools.config.MountSettings;
@@ -74,8 +73,16 @@ final class ReproCommand extends CommandGroup {
           new EagerLockRepro.Options(
               variant.variant(), load.threads(2, THREADS_MAX), load.durationNs(), delay.delays());
       EagerLockRepro.Report report =
-          new EagerLockRepro(options, LocalCluster.launcher(), Terminal.progress(output.err()))
-              .run();
+          WatchedRun.watch(
+              output,
+              options.durationNs(),
+              this::print,
+              (onStep, onReport) ->
+                  new EagerLockRepro(options, LocalCluster.launcher(), onStep).run(onReport));
+      return report.isGood() ? 0 : ExitCodes.FAILED;
+    }
+
+    private void print(EagerLockRepro.Report report) {
       PrintWriter out = output.out();
       output.print(report, table(report));
       if (!output.isJson()) {
@@ -83,7 +90,6 @@ final class ReproCommand extends CommandGroup {
         out.println(report.verdict());
         out.flush();
       }
-      return report.isGood() ? 0 : ExitCodes.FAILED;
     }
 
     private static Table table(EagerLockRepro.Report report) {

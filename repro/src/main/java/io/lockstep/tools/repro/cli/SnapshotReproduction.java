@@ -7,7 +7,6 @@ import io.lockstep.tools.cli.options.MasterOptions;
 import io.lockstep.tools.cli.output.ExitCodes;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.Table;
-import io.lockstep.tools.cli.output.Terminal;
 import io.lockstep.tools.config.MasterSettings;
 import io.lockstep.tools.process.Lifetime;
 import io.lockstep.tools.quickstart.LocalCluster;
@@ -53,7 +52,16 @@ final class SnapshotReproduction implements Callable<Integer> {
         new SnapshotRepro.Options(
             variant.variant(), Bounds.within("--threads", threads, 1, THREADS_MAX));
     SnapshotRepro.Report report =
-        new SnapshotRepro(options, LocalCluster.launcher(), Terminal.progress(output.err())).run();
+        WatchedRun.watch(
+            output,
+            0,
+            this::print,
+            (onStep, onReport) ->
+                new SnapshotRepro(options, LocalCluster.launcher(), onStep).run(onReport));
+    return report.isGood() ? 0 : ExitCodes.FAILED;
+  }
+
+  private void print(SnapshotRepro.Report report) {
     Table table =
         new Table("VARIANT", "OLD READS", "NEW READS", "CRASHES", "PARTIAL READS", "WORST WAIT");
     table.row(
@@ -72,7 +80,6 @@ final class SnapshotReproduction implements Callable<Integer> {
       out.println(report.verdict());
       out.flush();
     }
-    return report.isGood() ? 0 : ExitCodes.FAILED;
   }
 
   /** {@code --variant}. Confined to its command. */

@@ -8,7 +8,6 @@ import io.lockstep.tools.cli.options.Bounds;
 import io.lockstep.tools.cli.output.ExitCodes;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.Table;
-import io.lockstep.tools.cli.output.Terminal;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.config.Quantity;
 import io.lockstep.tools.process.Lifetime;
@@ -78,7 +77,16 @@ final class StormReproduction implements Callable<Integer> {
             Bounds.within("--threads", threads, 1, THREADS_MAX),
             durationNs());
     StormRepro.Report report =
-        new StormRepro(options, LocalCluster.launcher(), Terminal.progress(output.err())).run();
+        WatchedRun.watch(
+            output,
+            options.durationNs(),
+            this::print,
+            (onStep, onReport) ->
+                new StormRepro(options, LocalCluster.launcher(), onStep).run(onReport));
+    return report.isGood() ? 0 : ExitCodes.FAILED;
+  }
+
+  private void print(StormRepro.Report report) {
     Table table =
         new Table(
             "VARIANT", "MOUNTS", "LONGEST", "LONGEST UNMOUNT", "OPERATIONS", "LONGEST", "RACES");
@@ -95,7 +103,6 @@ final class StormReproduction implements Callable<Integer> {
       output.out().println(report.verdict());
       output.out().flush();
     }
-    return report.isGood() ? 0 : ExitCodes.FAILED;
   }
 
   private long durationNs() throws UserError {
