@@ -7,6 +7,7 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.EndSession;
 import io.lockstep.wire.message.EventNote;
 import io.lockstep.wire.message.EventRow;
+import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.RecordEvents;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SessionRecord;
@@ -23,6 +24,26 @@ public final class EventOperations {
   private static final long BUDGET_MS = 3_600_000;
 
   private EventOperations() {}
+
+  /**
+   * The operation for an event that leaves no state for the leader to see. Events of its kind share
+   * a budget. From feature level 3 on.
+   *
+   * @param id a second event of this kind and id is dropped for an hour
+   */
+  public static LogOperation.Builder once(EventRow event, long id, long nowNs) {
+    LogOperation.Builder operation = LogOperation.newBuilder();
+    operation
+        .getRecordEventsBuilder()
+        .addNotesBuilder()
+        .setEvent(event)
+        .setBudget(event.getKind())
+        .getTopicBuilder()
+        .setKey(event.getKind() + "/" + id)
+        .setState("done")
+        .setDueMs(nowNs / MILLISECOND_NS + BUDGET_MS);
+    return operation;
+  }
 
   static Reply record(KvTransaction state, RecordEvents events, long nowNs) {
     long nowMs = nowNs / MILLISECOND_NS;

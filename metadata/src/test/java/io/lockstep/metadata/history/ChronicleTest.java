@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
+import io.lockstep.metadata.catalogue.EventOperations;
 import io.lockstep.metadata.catalogue.EventTable;
 import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.kv.KvTransaction;
@@ -238,6 +239,20 @@ class ChronicleTest extends HistoryCase {
         EventTable.list(state, ListEvents.newBuilder().setAgeMsMax(999).build(), nowMs + 1000);
     assertThat(recent.getEventsList()).isEmpty();
     assertThat(recent.getDroppedWarning()).isEqualTo(kept.get(1).getId() - 1);
+  }
+
+  @Test
+  void singleEventsAreRecordedOnceAndShareABudget() {
+    for (int id : new int[] {1, 1, 2, 3, 4, 5, 6, 7}) {
+      log(EventOperations.once(EventTable.warning("k", "", "n" + id), id, nowMs * 1_000_000));
+    }
+    nowMs += 3_600_000;
+    pass(1);
+    assertThat(texts())
+        .hasSize(6)
+        .startsWith("n1", "n2")
+        .endsWith("2 more in the past hour, the last: n7");
+    assertThat(EventTable.topics(state)).doesNotContainKeys("k/1", "budget/k");
   }
 
   @Test

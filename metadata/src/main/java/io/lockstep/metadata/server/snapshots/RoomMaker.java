@@ -1,9 +1,12 @@
 package io.lockstep.metadata.server.snapshots;
 
+import io.lockstep.metadata.catalogue.EventOperations;
+import io.lockstep.metadata.catalogue.EventTable;
 import io.lockstep.metadata.catalogue.Schedules;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sets.Daemons;
 import io.lockstep.metadata.server.sets.ReplicaSets;
+import io.lockstep.wire.message.EventRow;
 import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.VolumeRecord;
 import java.util.HashMap;
@@ -76,10 +79,15 @@ public final class RoomMaker {
   }
 
   private void giveUp(VolumeRecord volume, SnapshotRecord snapshot) {
-    LOG.warn(
-        "volume {}: a disk is nearly full, so the schedule deletes snapshot '{}' early",
-        volume.getName(),
-        snapshot.getName());
+    String text =
+        "volume %s: a disk is nearly full, so the schedule deletes snapshot '%s' early"
+            .formatted(volume.getName(), snapshot.getName());
+    LOG.warn("{}", text);
+    // Such schedules need feature level 3. The warning goes first, as the leader may die in
+    // between.
+    EventRow warning = EventTable.warning("snapshot-dropped", volume.getName(), text);
+    context.log(
+        EventOperations.once(warning, snapshot.getSnapshot(), context.wallTimeNs()), reply -> {});
     snapshots.retire(volume.getVolume(), snapshot.getSnapshot(), reply -> {});
   }
 }
