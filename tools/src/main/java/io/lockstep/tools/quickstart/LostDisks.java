@@ -1,5 +1,6 @@
 package io.lockstep.tools.quickstart;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
@@ -8,7 +9,9 @@ import io.lockstep.tools.cluster.LostStorage;
 import io.lockstep.tools.cluster.Rebuild;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.Retirement;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
@@ -30,11 +33,15 @@ final class LostDisks {
   static void rebuild(AdminConnection connection, Consumer<String> progress) throws Outcome {
     long deadlineNs = System.nanoTime() + SILENCE_NS;
     ClusterStatusReply status = connection.status(ASK_NS);
+    // A rebuilt daemon is still listed until the master forgets it.
+    Set<ByteString> ordered = new HashSet<>();
     while (LostStorage.hasSecond(status, ClusterDirectory.STORAGES)
         && System.nanoTime() - deadlineNs < 0) {
       List<LostStorage> lost = LostStorage.of(status);
       for (LostStorage each : lost) {
-        rebuild(connection, each, progress);
+        if (ordered.add(each.lost().getDaemon())) {
+          rebuild(connection, each, progress);
+        }
       }
       LockSupport.parkNanos(POLL_NS);
       status = connection.status(ASK_NS);
