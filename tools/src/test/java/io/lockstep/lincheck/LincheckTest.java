@@ -64,6 +64,7 @@ class LincheckTest {
           "storage.store.BufferPool",
           "storage.store.Loans",
           "storage.store.DiskSpace",
+          "tools.health.DiskVerdict",
           "wire.netty.SessionConnectionTable");
 
   private static final boolean LONG_RUN = Boolean.getBoolean("lincheck.lockless");
@@ -121,6 +122,7 @@ class LincheckTest {
           Map.entry("tools.repro.StateReaders", "threads that ask a cluster"),
           Map.entry("tools.repro.VolumeChurn", "threads that ask a cluster"),
           Map.entry("tools.stress.FsyncedFile", "the kernel"),
+          Map.entry("tools.health.SelfCheck", "a disk, and the end of the process"),
           Map.entry("tools.process.Lifetime", "the end of the process"));
 
   private static final String SENTENCE = "Guarded by its own lock";

@@ -164,7 +164,7 @@ class HealIT extends ClusterCase {
       cluster.startStorage(1);
       cluster.ready(lost);
       List<String> command = commandThatRebuilds(lost);
-      Said replaced = cluster.ask(command.toArray(String[]::new));
+      Said replaced = TestCluster.askAlone(command);
       assertThat(replaced.exitCode()).as(replaced.err()).isZero();
       busy.awaitRounds(ROUNDS);
       System.out.println("longest stall " + busy.longestStallMs() + " ms with a lost directory");
