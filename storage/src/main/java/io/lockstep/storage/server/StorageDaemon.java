@@ -565,17 +565,17 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     }
     if (view.mode() != MemberMode.RW) {
       inStep.remove(replica.set);
-    } else if (inStep.add(replica.set)) {
+      return;
+    }
+    if (inStep.add(replica.set)) {
       if (running != null && !replica.isLost()) {
         // This configuration has overtaken the answer to the heal's report.
         replica.onHealed();
       }
       replicas.onInStep(replica.set);
       scrubber.tick();
-      staleMarks.onInStep(replica, view);
-    } else {
-      staleMarks.onMembers(replica, view);
     }
+    staleMarks.onInStep(replica);
   }
 
   /** Starts the heal of a WO member. Every RW member has adopted this epoch (P9). */

@@ -119,4 +119,19 @@ class RestartTest extends StorageCase {
       await(() -> cluster.marks(1, 2).getObjectsCount() == 0);
     }
   }
+
+  @Test
+  void outdatedPendingMarkNeedsNoRestartToBeCleared() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 2).start()) {
+      cluster.become(2, MemberMode.ERR);
+      cluster.adopt(false, 1);
+      TestCluster.ok(cluster.seal(1, 1, LEASE));
+      assertThat(cluster.marks(1, 2).getObjectsCount()).isEqualTo(1);
+
+      cluster.become(2, MemberMode.RW);
+      cluster.adopt(false, 1);
+
+      await(() -> cluster.marks(1, 2).getObjectsCount() == 0);
+    }
+  }
 }

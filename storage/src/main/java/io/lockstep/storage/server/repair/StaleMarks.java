@@ -18,16 +18,13 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.WeakHashMap;
-import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Removes outdated pending marks when this member is in step again: those about other members that
- * are in step too. They were healed while this member was away, so they could not clear their marks
- * here. They no longer miss anything. Marks about a member that has left the set go, too.
+ * Removes pending marks about members that are in step, or have left the set. A healed member
+ * clears these itself, but not on one that is away, nor on one that copies them from its source
+ * just then.
  *
  * <p>A mark is removed by its version, so a mark that is renewed meanwhile stays (P10). A mark that
  * is left over does no harm: the next heal of the member that it names checks one object too many.
@@ -43,30 +40,14 @@ public final class StaleMarks {
 
   private final DaemonContext context;
 
-  /** The member ids in the configuration that each replica adopted last. They end with it. */
-  private final Map<Replica, Set<Integer>> members = new WeakHashMap<>();
-
   public StaleMarks(DaemonContext context) {
     this.context = context;
   }
 
-  /** Called when the replica has become RW in this configuration. */
-  public void onInStep(Replica replica, Replica.View view) {
-    members.put(replica, ids(view));
-    clean(replica, view, 0);
-  }
-
-  /** Called when the replica stays RW in another configuration. */
-  public void onMembers(Replica replica, Replica.View view) {
-    Set<Integer> before = members.put(replica, ids(view));
-    if (before != null && !ids(view).containsAll(before)) {
-      // Requests under the former configuration may still set marks about the member that left.
-      EpochBarrier.run(context, disk -> {}, () -> clean(replica, view, 0));
-    }
-  }
-
-  private static Set<Integer> ids(Replica.View view) {
-    return view.config().members().stream().map(Member::id).collect(Collectors.toSet());
+  /** Called for each configuration in which the replica is RW. */
+  public void onInStep(Replica replica) {
+    // Requests under the former configuration may still set such marks.
+    EpochBarrier.run(context, disk -> {}, () -> cleanNext(replica, 0));
   }
 
   private void clean(Replica replica, Replica.View view, long cursor) {
@@ -141,7 +122,7 @@ public final class StaleMarks {
 
     @Override
     public void onFailed(ErrorCode code, String message) {
-      // A newer configuration came. What is still outdated is found when this member is RW again.
+      // A newer configuration came. It has its own search.
     }
   }
 }
