@@ -3,12 +3,8 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.SizeRules;
+import io.lockstep.simulation.cluster.Delays.Delay;
 import io.lockstep.storage.heal.HealRules;
-import io.lockstep.wire.PeerDirectory;
-import io.lockstep.wire.message.Request;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
@@ -29,10 +25,12 @@ class HealDuringSettlingTest {
     assertCaught(
         PlantedSizeRules.variants(mutant),
         race -> {
-          Delay heal = race.delay((to, request) -> request.getListMarks().getForMember() != 0);
+          Delay heal =
+              race.delays.delay((to, request) -> request.getListMarks().getForMember() != 0);
           Delay settling =
-              race.delay((to, request) -> request.hasSettleObject() && to.equals(race.behind));
-          Delay report = race.delay((to, request) -> request.hasReportHealed());
+              race.delays.delay(
+                  (to, request) -> request.hasSettleObject() && to.equals(race.behind));
+          Delay report = race.delays.delay((to, request) -> request.hasReportHealed());
           race.healAndKillTheMount();
           race.end(heal);
           race.end(settling);
@@ -53,7 +51,8 @@ class HealDuringSettlingTest {
         Variants.production().with(mutant),
         race -> {
           Delay answer =
-              race.delayAnswers((to, request) -> request.hasStatObject() && to.equals(race.behind));
+              race.delays.delayAnswers(
+                  (to, request) -> request.hasStatObject() && to.equals(race.behind));
           race.healAndKillTheMount();
           race.end(answer);
         });
@@ -75,18 +74,15 @@ class HealDuringSettlingTest {
     }
   }
 
-  private record Delay(
-      BiPredicate<String, Request> applies, boolean answers, List<Runnable> late) {}
-
   private static final class Race {
-    final List<Delay> delays = new ArrayList<>();
+    final Delays delays = new Delays();
     final SizeCase it;
 
     /** The address of the heal's source, which lacks the last write. */
     final String behind;
 
     Race(Variants variants) {
-      it = new SizeCase(1, 3, variants.withPeers((role, peers) -> delaying(peers)));
+      it = new SizeCase(1, 3, variants.withPeers((role, peers) -> delays.delaying(peers)));
       storage(2).kill(false);
       it.first.run(file -> file.append("old").fsync());
       behind = storage(Math.floorMod(Long.hashCode(it.first.inode()), 2)).address();
@@ -97,7 +93,7 @@ class HealDuringSettlingTest {
     }
 
     void healAndKillTheMount() {
-      delay((to, request) -> request.hasWriteObject() && to.equals(behind));
+      delays.delay((to, request) -> request.hasWriteObject() && to.equals(behind));
       it.first.run(file -> file.append("new"));
       it.pass(0.2);
       it.first.mount.host().crash();
@@ -106,49 +102,8 @@ class HealDuringSettlingTest {
       it.pass(8);
     }
 
-    Delay delay(BiPredicate<String, Request> applies) {
-      return add(new Delay(applies, false, new ArrayList<>()));
-    }
-
-    Delay delayAnswers(BiPredicate<String, Request> applies) {
-      return add(new Delay(applies, true, new ArrayList<>()));
-    }
-
-    private Delay add(Delay delay) {
-      delays.add(delay);
-      return delay;
-    }
-
     void end(Delay delay) {
-      assertThat(delay.late).as("delayed messages").isNotEmpty();
-      delays.remove(delay);
-      it.cluster.people().after(0, "late messages", () -> delay.late.forEach(Runnable::run));
-      it.pass(0.5);
-    }
-
-    private PeerDirectory delaying(PeerDirectory peers) {
-      return to ->
-          (request, payload, timeoutNs, onReply) ->
-              send(
-                  to,
-                  request,
-                  false,
-                  () ->
-                      peers
-                          .peer(to)
-                          .call(
-                              request,
-                              payload,
-                              timeoutNs,
-                              (reply, bytes) ->
-                                  send(to, request, true, () -> onReply.onReply(reply, bytes))));
-    }
-
-    private void send(String to, Request request, boolean answer, Runnable message) {
-      delays.stream()
-          .filter(delay -> delay.answers == answer && delay.applies.test(to, request))
-          .findFirst()
-          .ifPresentOrElse(delay -> delay.late.add(message), message);
+      delays.end(delay, it);
     }
   }
 }

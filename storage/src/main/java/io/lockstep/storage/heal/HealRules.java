@@ -142,6 +142,11 @@ public class HealRules {
     return true;
   }
 
+  /** P1: whether settling makes a copy longer only by bytes that equal the source's. */
+  public boolean growsWithItsBytes() {
+    return true;
+  }
+
   /** Whether a repair goes on where the last try stopped. */
   public boolean keepsPosition() {
     return true;

@@ -168,14 +168,20 @@ public final class ObjectAudit {
    * cannot read them: a repair then overwrites them, which mends bad sectors.
    */
   public BlockHashes learnHashes(long offset, int blocks) throws Outcome {
+    return learnHashes(offset, blocks, 0);
+  }
+
+  /** The same, as if a shorter file had been extended to {@code sizeMin}. */
+  public BlockHashes learnHashes(long offset, int blocks, long sizeMin) throws Outcome {
     backing.checkUsable();
-    if (offset >= backing.size()) {
+    long size = Math.max(backing.size(), sizeMin);
+    if (offset >= size) {
       return new BlockHashes(0);
     }
     ObjectBytes open = null;
     try {
       open = backing.bytes();
-      return checks.hash(open::readSome, backing.size(), offset, blocks, checks::learn);
+      return checks.hash(withZerosBehind(open), size, offset, blocks, checks::learn);
     } catch (LostLayer e) {
       // The next heal begins the object anew.
       throw backing.stop(e);
@@ -186,5 +192,16 @@ public final class ObjectAudit {
       }
       return new BlockHashes(0);
     }
+  }
+
+  private BlockChecks.Source withZerosBehind(ObjectBytes open) {
+    return (target, offset) -> {
+      if (offset < backing.size()) {
+        return open.readSome(target, offset);
+      }
+      int count = target.remaining();
+      target.put(new byte[count]);
+      return count;
+    };
   }
 }

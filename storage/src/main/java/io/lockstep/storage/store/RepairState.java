@@ -36,6 +36,7 @@ public final class RepairState {
   private boolean residue;
   private @Nullable Basis basis;
   private long position;
+  private long finalSize;
   private long stamp;
   private boolean stamped;
   private long task;
@@ -66,6 +67,7 @@ public final class RepairState {
 
   void begin(long newTask) {
     task = newTask;
+    finalSize = 0;
     stamped = false;
   }
 
@@ -103,6 +105,15 @@ public final class RepairState {
     basis = now;
     copiedDirty &= position > 0;
     return position;
+  }
+
+  /** The size to which the repair lets the copy grow; 0 if it has that size from the start. */
+  public long finalSize() {
+    return finalSize;
+  }
+
+  public void setFinalSize(long size) {
+    finalSize = size;
   }
 
   /** The copy equals its source before this offset. */

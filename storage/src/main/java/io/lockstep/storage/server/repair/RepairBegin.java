@@ -25,17 +25,21 @@ import org.jspecify.annotations.Nullable;
 final class RepairBegin extends RepairOperation {
   private final HealEffect.Begin begin;
   private final SourceState source;
+  private final boolean mayBeKept;
 
   private final BiConsumer<ErrorCode, Regions> then;
   private Regions scope = Regions.ALL;
 
   /**
+   * @param mayBeKept whether the copy may have to serve as it is, if the repair is broken off
    * @param then gets the bytes that are still to be compared
    */
-  RepairBegin(Owner owner, HealEffect.Begin begin, BiConsumer<ErrorCode, Regions> then) {
+  RepairBegin(
+      Owner owner, HealEffect.Begin begin, boolean mayBeKept, BiConsumer<ErrorCode, Regions> then) {
     super(owner, begin.inode(), (code, sums, object) -> then.accept(code, Regions.ALL));
     this.begin = begin;
     this.source = begin.source();
+    this.mayBeKept = mayBeKept;
 
     this.then = then;
   }
@@ -152,7 +156,9 @@ final class RepairBegin extends RepairOperation {
   private void resize(HealRules rules) throws Outcome {
     long sourceSize = source.sizeBytes();
     long target = rules.targetSize(taken(), object().sizeBytes(), sourceSize);
-    if (target != object().sizeBytes()) {
+    if (target > object().sizeBytes() && mayBeKept && rules.growsWithItsBytes()) {
+      object().repair().setFinalSize(target);
+    } else if (target != object().sizeBytes()) {
       object().truncate(target);
     }
     // Bytes beyond the source's end that no client wrote are left over from older contents.

@@ -189,6 +189,17 @@ abstract class RepairOperation extends DiskOperation {
     return true;
   }
 
+  /**
+   * The copy equals its source before this offset, but for a hole at its end, which it gets now.
+   */
+  final void advanceTo(long offset) throws Outcome {
+    long size = Math.min(offset, object.repair().finalSize());
+    if (size > object.sizeBytes()) {
+      object.truncate(size);
+    }
+    object.repair().advanceTo(offset);
+  }
+
   /** Submits this step again after the sync that it waited for. */
   final void onSynced(DiskAgent agent, ErrorCode code, String message) {
     if (code.isOk()) {
@@ -216,8 +227,8 @@ abstract class RepairOperation extends DiskOperation {
       @Override
       boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
         checkOwner();
-        object().repair().advanceTo(offset);
-        done(object().audit().learnHashes(offset, blocks));
+        advanceTo(offset);
+        done(object().audit().learnHashes(offset, blocks, object().repair().finalSize()));
         return false;
       }
     };

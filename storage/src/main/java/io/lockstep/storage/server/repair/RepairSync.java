@@ -48,7 +48,7 @@ final class RepairSync extends RepairOperation {
       return false;
     }
     // Settling is repeated if another member fails. A heal is repeated for a new mark.
-    object().repair().advanceTo(owner.settling() ? Long.MAX_VALUE : 0);
+    advanceTo(owner.settling() ? Long.MAX_VALUE : 0);
     sync(agent);
     return false;
   }
