@@ -20,6 +20,11 @@ public final class AgentThread implements Agent, AutoCloseable {
   /** Decides what to do after a task has thrown. Called on the agent's thread. */
   public interface FailureHandler {
     void onFailure(String agent, Throwable failure);
+
+    /** Whether the process is about to halt. Its connections then only report why (I11). */
+    default boolean isHalting() {
+      return false;
+    }
   }
 
   private static final long CLOSE_TIMEOUT_MS = 5_000;

@@ -39,7 +39,7 @@ public final class SelfCheck {
   private static final int TEXT_MAX = 1000;
   private static final long STEP_NS = TimeUnit.MILLISECONDS.toNanos(500);
 
-  /** Enough to send a message. After a bug, the other threads must not run for longer (I11). */
+  /** Enough to send a message. */
   private static final long BRIEF_NS = TimeUnit.MILLISECONDS.toNanos(250);
 
   /** The leader may have been on the same disk, and the next one has to be elected. */

@@ -13,7 +13,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Stops the process after a bug of its own or a failed store, because nothing that it does
- * afterwards can be trusted (I11). Any thread may call it.
+ * afterwards can be trusted (I11). While it says why, other threads still run, but the connections
+ * of the process carry nothing else. Any thread may call it.
  */
 public final class Fatal implements AgentThread.FailureHandler {
   public static final Fatal INSTANCE = new Fatal();
@@ -26,7 +27,14 @@ public final class Fatal implements AgentThread.FailureHandler {
 
   private volatile Consumer<String> lastWords = line -> {};
 
+  private volatile boolean halting;
+
   private Fatal() {}
+
+  @Override
+  public boolean isHalting() {
+    return halting;
+  }
 
   /** Sets who else learns the reason. */
   void beforeHalt(Consumer<String> listener) {
@@ -36,6 +44,7 @@ public final class Fatal implements AgentThread.FailureHandler {
   /** Logs a bug with its stack trace, and an I/O error in one line. */
   @Override
   public void onFailure(String what, Throwable failure) {
+    halting = true;
     halt(line(what, failure), failure instanceof IOException ? null : failure);
   }
 
@@ -58,6 +67,7 @@ public final class Fatal implements AgentThread.FailureHandler {
 
   /** Never returns, so the thread that has failed does nothing more. */
   void halt(String line, @Nullable Throwable bug) {
+    halting = true;
     try {
       Runnable log =
           () -> {

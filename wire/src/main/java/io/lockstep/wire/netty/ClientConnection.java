@@ -288,6 +288,12 @@ final class ClientConnection extends ChannelInboundHandlerAdapter implements Pen
     call.id = ++lastCall;
     call.connection = this;
     sent.put(call.id, call);
+    if (context.options.failures().isHalting()
+        && !call.request.hasReportDown()
+        && !call.request.hasReportMaster()) {
+      // I11. Failing the call would make a mount report errors that its successor can avoid.
+      return;
+    }
     context.counters.onRequest();
     long leftMs = TimeUnit.NANOSECONDS.toMillis(call.deadlineNs - System.nanoTime());
     Request request =

@@ -352,7 +352,20 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
     return work.hasRoom(next.reserved()) && (work.isIdle() || ctx.channel().isWritable());
   }
 
+  /** I11: a halting process executes and confirms nothing. To its clients, it is dead already. */
+  private boolean closeIfHalting() {
+    boolean halting = context.options.failures().isHalting();
+    if (halting) {
+      ctx.close();
+    }
+    return halting;
+  }
+
   private void dispatch(Held next) {
+    if (closeIfHalting()) {
+      next.payload().release();
+      return;
+    }
     Request request = next.request();
     long waitedMs = (System.nanoTime() - next.arrivedNs()) / 1_000_000;
     long timeoutMs = Integer.toUnsignedLong(request.getTimeoutMs());
@@ -402,7 +415,7 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
 
   private void onAnswer(Reply reply, Payload payload, Reservation reserved) {
     work.onAnswer();
-    if (state == State.CLOSED) {
+    if (state == State.CLOSED || closeIfHalting()) {
       payload.release();
       work.onWritten(reserved);
     } else {
@@ -495,6 +508,9 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
   }
 
   private void onPush(Push push) {
+    if (closeIfHalting()) {
+      return;
+    }
     context.counters.onPush();
     context
         .writer
