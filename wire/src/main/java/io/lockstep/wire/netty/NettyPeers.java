@@ -5,7 +5,10 @@ import io.lockstep.core.Clock;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
+import java.lang.ref.WeakReference;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -26,7 +29,12 @@ public final class NettyPeers implements PeerDirectory, AutoCloseable {
 
   private final ClientContext context;
   private final MultiThreadIoEventLoopGroup loops;
-  private final Map<PeerTarget, NettyPeer> peers = new ConcurrentHashMap<>();
+
+  /**
+   * Weak, because addresses and daemons come and go. An event loop refers to each peer that has a
+   * call or a connection. Callers may keep any other peer, and use it again.
+   */
+  private final Map<PeerTarget, WeakReference<NettyPeer>> peers = new ConcurrentHashMap<>();
 
   public NettyPeers(ClientOptions options) {
     this.context = new ClientContext(options);
@@ -48,7 +56,26 @@ public final class NettyPeers implements PeerDirectory, AutoCloseable {
   }
 
   private Peer peer(PeerTarget target) {
-    return peers.computeIfAbsent(target, made -> new NettyPeer(context, made, loops.next()));
+    while (true) {
+      WeakReference<NettyPeer> known = peers.get(target);
+      NettyPeer peer = known == null ? null : known.get();
+      if (peer != null) {
+        return peer;
+      }
+      peers.values().removeIf(each -> each.refersTo(null));
+      NettyPeer made = new NettyPeer(context, target, loops.next());
+      if (peers.putIfAbsent(target, new WeakReference<>(made)) == null) {
+        return made;
+      }
+    }
+  }
+
+  private List<NettyPeer> all() {
+    return peers.values().stream().map(WeakReference::get).filter(Objects::nonNull).toList();
+  }
+
+  int targetCount() {
+    return peers.size();
   }
 
   /**
@@ -65,7 +92,7 @@ public final class NettyPeers implements PeerDirectory, AutoCloseable {
    */
   public void renew(Credentials credentials) {
     context.use(credentials);
-    peers.values().forEach(peer -> peer.loop().execute(peer::reconnect));
+    all().forEach(peer -> peer.loop().execute(peer::reconnect));
   }
 
   /** Closes the connections to this address. Their calls end with DISCONNECTED. */
@@ -74,7 +101,7 @@ public final class NettyPeers implements PeerDirectory, AutoCloseable {
   }
 
   private Stream<NettyPeer> at(String address) {
-    return peers.values().stream().filter(peer -> peer.address().equals(address));
+    return all().stream().filter(peer -> peer.address().equals(address));
   }
 
   /**
@@ -100,7 +127,7 @@ public final class NettyPeers implements PeerDirectory, AutoCloseable {
    */
   @Override
   public void close() {
-    for (NettyPeer peer : peers.values()) {
+    for (NettyPeer peer : all()) {
       if (!loops.isShuttingDown()) {
         peer.loop().submit(peer::close).awaitUninterruptibly(CLOSE_TIMEOUT_MS);
       }

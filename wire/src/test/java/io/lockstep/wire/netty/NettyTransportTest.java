@@ -12,10 +12,12 @@ import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.Random;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -145,5 +147,28 @@ class NettyTransportTest {
 
   static int length(Request request) {
     return request.getReadObject().getLength();
+  }
+
+  @Test
+  void peerIsForgottenUnlessItIsConnectedOrHeld() throws Exception {
+    NettyServer server = net.server((request, payload, responder) -> responder.ok());
+    NettyServer gone = net.server((request, payload, responder) -> responder.ok());
+    NettyPeers peers = net.client();
+    String address = Loopback.address(server);
+    Peer held = peers.daemon(address, new UUID(1, 1));
+    Calls.await(peers.peer(address), Loopback.ask(), 30 * Loopback.SECOND);
+    Calls.await(peers.peer(Loopback.address(gone)), Loopback.ask(), 30 * Loopback.SECOND);
+    gone.close();
+
+    Awaitility.await()
+        .atMost(Duration.ofSeconds(60))
+        .untilAsserted(
+            () -> {
+              System.gc();
+              peers.daemon(address, UUID.randomUUID());
+              assertThat(peers.targetCount()).as("connected, held and new").isEqualTo(3);
+            });
+    assertThat(peers.daemon(address, new UUID(1, 1))).isSameAs(held);
+    assertThat(peers.peer(address).isNear()).as("it is still connected").isTrue();
   }
 }
