@@ -142,15 +142,8 @@ public final class Snapshots {
     for (SnapshotRecord each : snapshots(volume).getSnapshotsList()) {
       if (each.getState() == State.CUT) {
         clearing = true;
-        retire(
-            volume,
-            each.getSnapshot(),
-            reply -> {
-              // After a failure, it is repeated there.
-              if (Replies.isOk(reply)) {
-                clearing = false;
-              }
-            });
+        // After a failure, the next tick finds it again.
+        retireOnce(volume, each.getSnapshot(), reply -> clearing = false);
       }
     }
   }
@@ -178,14 +171,24 @@ public final class Snapshots {
 
   /** Tries until the log has it, or a revert or clone needs the snapshot. */
   void retire(long volume, long snapshot, Consumer<Reply> then) {
+    retireOnce(
+        volume,
+        snapshot,
+        reply -> {
+          if (!Replies.isOk(reply) && Replies.code(reply) != ErrorCode.RESOURCE_BUSY) {
+            ports.after(PAUSE_NS, () -> retire(volume, snapshot, again -> {}));
+          }
+          then.accept(reply);
+        });
+  }
+
+  private void retireOnce(long volume, long snapshot, Consumer<Reply> then) {
     ports.log(
         LogOperation.newBuilder()
             .setRetireSnapshot(RetireSnapshot.newBuilder().setVolume(volume).setSnapshot(snapshot)),
         reply -> {
           if (Replies.isOk(reply)) {
             retired.add(new Retired(volume, snapshot));
-          } else if (Replies.code(reply) != ErrorCode.RESOURCE_BUSY) {
-            ports.after(PAUSE_NS, () -> retire(volume, snapshot, again -> {}));
           }
           then.accept(reply);
         });
