@@ -16,6 +16,7 @@ import io.lockstep.wire.message.MasterRow;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
+import io.lockstep.wire.message.TransferLead;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -191,7 +192,7 @@ public final class MasterGroup implements RequestHandler {
         }
         case TRANSFER_LEAD -> {
           checkLeads();
-          transfer(request.getTransferLead().getMaster(), responder);
+          transfer(request.getTransferLead(), responder);
         }
         default ->
             responder.fail(ErrorCode.BAD_REQUEST, "masters serve no " + request.getBodyCase());
@@ -252,8 +253,10 @@ public final class MasterGroup implements RequestHandler {
     }
   }
 
-  private void transfer(String wanted, Responder responder) throws Outcome {
-    if (wanted.equals(self())) {
+  private void transfer(TransferLead order, Responder responder) throws Outcome {
+    String wanted = order.getMaster();
+    boolean hasMoved = !order.getFrom().isEmpty() && !order.getFrom().equals(self());
+    if (wanted.equals(self()) || hasMoved) {
       // A repeated request reaches the new leader.
       responder.ok();
       return;

@@ -49,6 +49,15 @@ class MasterGroupTest {
   /** What m1 answers to m3. */
   private static ErrorCode ask(
       boolean leads, List<RaftPeer> before, List<RaftPeer> now, JoinMasters.Builder joins) {
+    return ask(
+        leads,
+        before,
+        now,
+        Request.newBuilder().setJoinMasters(joins.setMaster("m3").setAddress("m3:1")).build());
+  }
+
+  private static ErrorCode ask(
+      boolean leads, List<RaftPeer> before, List<RaftPeer> now, Request request) {
     RaftPeerId self = RaftPeerId.valueOf("m1");
     RaftConfiguration group =
         fixed(RaftConfiguration.class, Map.of("getCurrentPeers", now, "getPreviousPeers", before));
@@ -64,8 +73,6 @@ class MasterGroupTest {
             7);
     masters.onStarted();
     List<ErrorCode> codes = new ArrayList<>();
-    Request request =
-        Request.newBuilder().setJoinMasters(joins.setMaster("m3").setAddress("m3:1")).build();
     new LocalPeer(masters).call(request, 1, (reply, payload) -> codes.add(Replies.code(reply)));
     return codes.get(0);
   }
@@ -83,5 +90,16 @@ class MasterGroupTest {
     JoinMasters.Builder joins = JoinMasters.newBuilder().setMastersMax(2);
     assertThat(ask(false, List.of(), TWO, joins)).isEqualTo(ErrorCode.NOT_LEADER);
     assertThat(ask(true, List.of(), TWO, joins)).isEqualTo(ErrorCode.NOT_PERMITTED);
+  }
+
+  @Test
+  void repeatedTransferLeavesTheLeadWithTheNewLeader() {
+    Request.Builder request = Request.newBuilder();
+    request.getTransferLeadBuilder().setFrom("m2");
+    assertThat(ask(true, List.of(), THREE, request.build())).isEqualTo(ErrorCode.OK);
+    request.getTransferLeadBuilder().setFrom("m1");
+    assertThat(ask(true, List.of(), List.of(peer("m1")), request.build()))
+        .as("the named leader looks for a successor")
+        .isEqualTo(ErrorCode.NOT_FOUND);
   }
 }

@@ -16,6 +16,8 @@ import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.machine.Machine;
 import io.lockstep.tools.quickstart.LocalCluster;
 import io.lockstep.tools.quickstart.Masters;
+import io.lockstep.wire.message.ListMasters;
+import io.lockstep.wire.message.MasterRow;
 import io.lockstep.wire.message.RemoveMaster;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.TransferLead;
@@ -163,9 +165,10 @@ final class MasterAdmin {
     @Override
     public Integer call() throws UserError, Outcome {
       try (AdminConnection connection = cluster.connect()) {
+        String from = master.isEmpty() ? leader(connection) : "";
         connection.ask(
             Request.newBuilder()
-                .setTransferLead(TransferLead.newBuilder().setMaster(master))
+                .setTransferLead(TransferLead.newBuilder().setMaster(master).setFrom(from))
                 .build(),
             CHANGE_NS);
       } catch (Outcome e) {
@@ -177,6 +180,17 @@ final class MasterAdmin {
             e.getMessage());
       }
       return 0;
+    }
+
+    /** Only the leader answers with the status. Any master lists, and may name a former leader. */
+    private static String leader(AdminConnection connection) throws Outcome {
+      String address = connection.status(CHANGE_NS).getLeader();
+      Request list = Request.newBuilder().setListMasters(ListMasters.getDefaultInstance()).build();
+      return connection.ask(list, CHANGE_NS).getListMasters().getMastersList().stream()
+          .filter(row -> row.getAddress().equals(address))
+          .map(MasterRow::getMaster)
+          .findAny()
+          .orElse("");
     }
   }
 }

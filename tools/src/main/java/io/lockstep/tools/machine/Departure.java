@@ -184,7 +184,7 @@ final class Departure {
       if (row.getMaster().equals(machine)) {
         progress.accept("leaving the masters");
         if (row.getLeads() && masters.size() > 2) {
-          ask(Request.newBuilder().setTransferLead(TransferLead.getDefaultInstance()));
+          ask(Request.newBuilder().setTransferLead(TransferLead.newBuilder().setFrom(machine)));
         }
         ask(Request.newBuilder().setRemoveMaster(RemoveMaster.newBuilder().setMaster(machine)));
       }
