@@ -60,10 +60,16 @@ public final class MountRecord {
     return newestOn(state, mountPoint).map(ReadyFile::process).filter(ProcessIdentity::isAlive);
   }
 
-  /** Older mounts of the directory may still have processes, after {@code umount --lazy}. */
+  /**
+   * Other mounts of the directory may still have processes, after {@code umount --lazy}. Records of
+   * earlier versions name no connection, so only their age tells them apart.
+   */
   private static Optional<ReadyFile> newestOn(Path state, Path mountPoint) throws IOException {
+    int connection =
+        MountTable.read().ofLockstepOn(mountPoint).map(MountTable.Row::device).orElse(0);
     return all(state).stream()
         .filter(mount -> Path.of(mount.address()).equals(mountPoint))
+        .filter(mount -> mount.connection() == 0 || mount.connection() == connection)
         .max(Comparator.comparingLong(MountRecord::startTicks));
   }
 

@@ -46,4 +46,15 @@ class MountRecordTest {
             MountRecord.naming(state, new MountTable.Row(3, 1, 8, "/bind", MountTable.LOCKSTEP, 0)))
         .containsExactly(with);
   }
+
+  @Test
+  void lazilyUnmountedMountIsNotFoundThoughNoRecordIsNewer(@TempDir Path state) throws IOException {
+    Path point = state.resolve("mnt");
+    ProcessIdentity self = ProcessIdentity.current();
+    new ReadyFile("mount", self, point.toString(), 0, null, self, null, 8)
+        .write(MountRecord.own(state));
+    assertThat(MountRecord.kept(state)).hasSize(1);
+    assertThat(MountRecord.keptOn(state, point)).isEmpty();
+    assertThat(MountRecord.find(state, point)).isEmpty();
+  }
 }
