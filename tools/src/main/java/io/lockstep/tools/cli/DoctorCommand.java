@@ -18,6 +18,7 @@ import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.function.UnaryOperator;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
@@ -39,6 +40,7 @@ final class DoctorCommand implements Callable<Integer> {
   @Mixin private OutputOptions output;
 
   private final List<Finding> found = new ArrayList<>();
+  private UnaryOperator<String> advice = UnaryOperator.identity();
 
   @Override
   public Integer call() throws UserError, Outcome, IOException {
@@ -52,11 +54,24 @@ final class DoctorCommand implements Callable<Integer> {
       }
     }
     if (output.isJson()) {
-      output.print(found.stream().map(Finding::plain).toList());
+      output.print(found.stream().map(Finding::plain).map(this::completed).toList());
     } else {
       print(output.out());
     }
     return found.isEmpty() ? 0 : ExitCodes.FAILED;
+  }
+
+  /** Sets what adds the options that name the cluster to the commands in a text. */
+  void completeAdviceWith(UnaryOperator<String> completion) {
+    advice = completion;
+  }
+
+  private Finding completed(Finding finding) {
+    return new Finding(
+        finding.about(),
+        finding.state(),
+        advice.apply(finding.why()),
+        advice.apply(finding.next()));
   }
 
   boolean printsProse() {
@@ -65,7 +80,7 @@ final class DoctorCommand implements Callable<Integer> {
 
   private void print(PrintWriter out) {
     for (Finding each : found) {
-      each.lines().forEach(out::println);
+      each.lines().stream().map(advice).forEach(out::println);
     }
     if (found.isEmpty()) {
       out.println("nothing is wrong");

@@ -6,6 +6,7 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.Bounds;
 import io.lockstep.tools.cli.options.MetricsOption;
 import io.lockstep.tools.cli.options.OwnAddress;
+import io.lockstep.tools.cli.options.SameAgain;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.ProcessTable;
 import io.lockstep.tools.cli.output.Steps;
@@ -48,6 +49,7 @@ final class MachineCommands {
 
     @Option(
         names = "--dir",
+        preprocessor = SameAgain.class,
         paramLabel = "DIR",
         description =
             "the directory of its processes (default: ~/.lockstep/machine, or where init or join put them)")

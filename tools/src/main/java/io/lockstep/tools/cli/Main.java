@@ -10,6 +10,7 @@ import io.lockstep.tools.process.Version;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.UncheckedIOException;
+import java.io.Writer;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -147,9 +148,10 @@ public final class Main implements Callable<Integer> {
       if (parsed.hasSubcommand()) {
         lockstep.setErr(advising(lockstep.getErr(), parsed));
         // Other results are data, which must stay as it is.
-        if (parsed.subcommand().commandSpec().userObject() instanceof DoctorCommand doctor
-            && doctor.printsProse()) {
-          lockstep.setOut(advising(lockstep.getOut(), parsed));
+        if (parsed.subcommand().commandSpec().userObject() instanceof DoctorCommand doctor) {
+          String program = doctor.printsProse() ? AdviceWriter.program() : AdvisedCommand.PROGRAM;
+          doctor.completeAdviceWith(
+              new AdviceWriter(Writer.nullWriter(), parsed, program, Main::named)::complete);
         }
       }
       return new CommandLine.RunLast().execute(parsed);

@@ -5,6 +5,7 @@ import io.lockstep.core.Shell;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.ClusterChoice;
 import io.lockstep.tools.cli.options.MetricsOption;
+import io.lockstep.tools.cli.options.SameAgain;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.ProcessTable;
 import io.lockstep.tools.cli.output.Steps;
@@ -62,6 +63,7 @@ final class QuickstartCommand implements Callable<Integer> {
 
     @Option(
         names = "--dir",
+        preprocessor = SameAgain.class,
         paramLabel = "DIR",
         description =
             "its directory (default: that of the latest which runs, else ~/.lockstep/quickstart)")

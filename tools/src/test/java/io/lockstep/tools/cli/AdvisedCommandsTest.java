@@ -1,6 +1,7 @@
 package io.lockstep.tools.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.ClusterOptions;
@@ -190,6 +191,22 @@ class AdvisedCommandsTest {
         .setErr(new PrintWriter(err))
         .execute("top", "--dir=" + machine);
     assertThat(err.toString()).endsWith("next: lockstep cluster start --dir " + machine + "\n");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "volume list --dir",
+        "volume list --master",
+        "volume list --secret-file",
+        "cluster start --dir",
+        "quickstart --dir"
+      })
+  void scriptMayNameTheSameClusterAgainButNoOther(String line) {
+    String again = line + " /a" + line.substring(line.lastIndexOf(' '));
+    assertThat(during((again + "=/a").split(" ")).complete("lockstep doctor"))
+        .isEqualTo(during((line + " /a").split(" ")).complete("lockstep doctor"));
+    assertThatThrownBy(() -> during((again + " /b").split(" "))).hasMessageContaining("only once");
   }
 
   @Command(name = "top")

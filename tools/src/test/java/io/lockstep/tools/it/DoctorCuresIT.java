@@ -145,6 +145,18 @@ class DoctorCuresIT extends ClusterCase {
   }
 
   @Test
+  void drainWithoutRoomIsCancelledAsTheJsonAdvises() throws Exception {
+    String named = " --dir " + top;
+    operator.types("lockstep storage drain --force " + STORAGE);
+    operator.finds("", "", "--cancel");
+    String next =
+        operator.tries("lockstep doctor --output json" + named).json().findValue("next").asText();
+    assertThat(next).endsWith("--cancel" + named);
+    operator.types(Operator.command(next, "--cancel") + named);
+    operator.findsNothing();
+  }
+
+  @Test
   void replicaIsMissing() throws Exception {
     cluster.stop(STORAGE);
     TestCluster.removeTree(cluster.directory().data(STORAGE));

@@ -32,16 +32,22 @@ public final class ClusterOptions {
 
   @Option(
       names = "--master",
+      preprocessor = SameAgain.class,
       paramLabel = "HOST:PORT[,HOST:PORT...]",
       description =
           "masters of the cluster (default: that of --dir, LOCKSTEP_MASTER, the latest quickstart)")
   private String master;
 
-  @Option(names = "--dir", paramLabel = "DIR", description = "the directory of a quickstart")
+  @Option(
+      names = "--dir",
+      preprocessor = SameAgain.class,
+      paramLabel = "DIR",
+      description = "the directory of a quickstart")
   private Path directory;
 
   @Option(
       names = "--secret-file",
+      preprocessor = SameAgain.class,
       paramLabel = "FILE",
       description = "the cluster's secret (default: LOCKSTEP_SECRET_FILE, that of the quickstart)")
   private Path secretFile;
