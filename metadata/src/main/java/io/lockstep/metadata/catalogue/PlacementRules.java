@@ -230,6 +230,11 @@ public class PlacementRules {
     return failedNs >= repairAfterNs;
   }
 
+  /** P23: whether the members on a disk are replaced without waiting for the repair time. */
+  public boolean needsNoWait(boolean reportedAsFailed) {
+    return reportedAsFailed;
+  }
+
   /** P23: whether so many machines are silent that the network or the power is the likely cause. */
   public boolean isOutage(int silentMachines, int machines) {
     return 3 * silentMachines > machines;

@@ -71,7 +71,8 @@ final class Failures {
       Spell spell = spells.get(new Key(set.id(), member.id()));
       if (spell != null
           && spell.lastNs() == nowNs
-          && (spell.certain() || rules.isOverdue(nowNs - spell.firstNs(), repairAfterNs))) {
+          && (rules.needsNoWait(spell.certain())
+              || rules.isOverdue(nowNs - spell.firstNs(), repairAfterNs))) {
         overdue.add(member.daemon());
       }
     }

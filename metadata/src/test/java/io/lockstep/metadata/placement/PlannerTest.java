@@ -308,6 +308,14 @@ class PlannerTest {
   @Test
   void everyMutantIsKilled() {
     assertKilled(
+        this::diskThatIsKnownToHaveFailedIsRebuiltAtOnceUnlessRepairsPause,
+        new PlacementRules() {
+          @Override
+          public boolean needsNoWait(boolean reportedAsFailed) {
+            return false;
+          }
+        });
+    assertKilled(
         this::moveWaitsForASilentMemberThatTheLogCallsInStep,
         new PlacementRules() {
           @Override
