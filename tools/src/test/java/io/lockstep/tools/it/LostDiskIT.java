@@ -32,6 +32,7 @@ class LostDiskIT extends ClusterCase {
     succeeds("storage", "replace", "storage-5", "storage-6");
     isWellWith(6);
     assertThat(file).hasContent("kept");
+    assertThat(cluster.ask("events").out()).containsOnlyOnce(": add disk " + disk(4));
   }
 
   private static Path disk(int number) {

@@ -275,6 +275,7 @@ class MachineRecipesIT {
     follow(1, "client revoke MACHINE", lost);
     on(4).finds("has 2 of its 3 masters", "removed", "master add");
     follow(4, "master add");
+    assertThat(on(4).types("lockstep events").out()).contains(": add master");
     machines.mend();
     assertThat(on(3).tries("lockstep volume list").err()).contains("revoked");
   }
