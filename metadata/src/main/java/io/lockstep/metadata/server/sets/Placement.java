@@ -221,9 +221,10 @@ public final class Placement {
         String name = placed.volume().getName();
         return "the only replica of files of volume '"
             + name
-            + "' was on "
+            + "' is on "
             + place.name()
-            + ", so they are lost with that disk; copy those on other disks to another volume,"
+            + "; if that disk can still be read, mend or copy it, and start its daemon; if it is"
+            + " lost for good, so are they: copy the files on other disks to another volume,"
             + " delete this one (lockstep volume delete "
             + name
             + " --force), then repeat this command";

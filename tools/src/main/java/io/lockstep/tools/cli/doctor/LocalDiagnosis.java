@@ -7,6 +7,7 @@ import io.lockstep.tools.cli.views.ClusterViews;
 import io.lockstep.tools.cli.views.DaemonWarnings;
 import io.lockstep.tools.cli.views.DownFindings;
 import io.lockstep.tools.cli.views.DownView;
+import io.lockstep.tools.cli.views.LastCopies;
 import io.lockstep.tools.cli.views.MasterViews;
 import io.lockstep.tools.cli.views.Remedies;
 import io.lockstep.tools.cluster.AdminConnection;
@@ -58,7 +59,7 @@ public final class LocalDiagnosis {
     for (LocalProcesses.Row row : new LocalProcesses(local, step -> {}).status(connection, probe)) {
       boolean mount = row.role().equals(ClusterDirectory.MOUNT);
       if (!row.isWell() && (cluster == null || !mount)) {
-        found.add(mount ? mount(row) : daemon(row, directory, reason(directory, row, cluster)));
+        found.add(mount ? mount(row) : daemon(row, directory, cluster));
       }
     }
     return found;
@@ -137,8 +138,9 @@ public final class LocalDiagnosis {
   }
 
   private static Finding daemon(
-      LocalProcesses.Row row, ClusterDirectory directory, @Nullable DownView down)
+      LocalProcesses.Row row, ClusterDirectory directory, ClusterViews.@Nullable StatusView cluster)
       throws UserError, IOException {
+    DownView down = reason(directory, row, cluster);
     String role = row.role();
     Finding finding = Finding.of(name(role, directory), row.state(), row.next());
     Path data = directory.data(role);
@@ -150,7 +152,12 @@ public final class LocalDiagnosis {
     if (isTold && (down.kind() == DownReason.Kind.DISK_HANGS || !Files.notExists(data))) {
       return directory.masters().contains(role)
           ? DownFindings.master(finding.about(), row.state(), down, Remedies.here(directory))
-          : DownFindings.daemon(finding.about(), row.state(), down, Remedies.here(directory));
+          : DownFindings.daemon(
+              finding.about(),
+              row.state(),
+              down,
+              Remedies.here(directory),
+              cluster == null ? LastCopies.UNKNOWN : ClusterViews.lastCopies(cluster));
     }
     if (directory.disks().isMissing(role)) {
       Path disk = directory.data(role).getParent();

@@ -20,6 +20,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** The processes and volumes of a cluster, as {@code cluster status} shows them. Immutable. */
@@ -106,6 +107,15 @@ public final class ClusterViews {
     return states;
   }
 
+  public static LastCopies lastCopies(StatusView view) {
+    return new LastCopies(
+        view.volumes(),
+        view.daemons().stream()
+            .filter(daemon -> daemon.state() == ProcessState.RUNNING)
+            .map(DaemonView::name)
+            .collect(Collectors.toSet()));
+  }
+
   /** What is not well. */
   public static List<Finding> ill(StatusView view) throws UserError {
     List<Finding> ill = new ArrayList<>(MasterViews.ill(view.masters()));
@@ -116,7 +126,8 @@ public final class ClusterViews {
                 daemon.name(),
                 daemon.state(),
                 daemon.down(),
-                Remedies.on(daemon.machine(), view.leader())));
+                Remedies.on(daemon.machine(), view.leader()),
+                lastCopies(view)));
       } else if (daemon.state() != ProcessState.RUNNING) {
         ill.add(Finding.of(daemon.name(), daemon.state(), NextStep.forStorage(view.leader())));
       } else if (daemon.freeBytes() < DaemonWarnings.ROOM_BYTES_MIN) {

@@ -14,6 +14,7 @@ public final class DownFindings {
 
   /** One for each daemon that has given a reason. */
   public static List<Finding> of(ClusterStatusReply status) {
+    LastCopies last = LastCopies.of(status);
     return status.getDaemonsList().stream()
         .filter(DaemonRow::hasDown)
         .map(
@@ -22,13 +23,18 @@ public final class DownFindings {
                     Words.name(row.getName(), row.getDaemon()),
                     ProcessState.DEAD,
                     DownView.of(row.getDown()),
-                    Remedies.on(row.getMachine(), status.getLeader())))
+                    Remedies.on(row.getMachine(), status.getLeader()),
+                    last))
         .toList();
   }
 
-  public static Finding daemon(String name, ProcessState state, DownView down, Remedies remedies) {
+  public static Finding daemon(
+      String name, ProcessState state, DownView down, Remedies remedies, LastCopies last) {
     return new Finding(
-        name, state(state, down), remedies.why(down), "next: " + remedies.forDaemon(name, down));
+        name,
+        state(state, down),
+        remedies.why(down),
+        "next: " + remedies.forDaemon(name, down, last.on(name)));
   }
 
   public static Finding master(String name, ProcessState state, DownView down, Remedies remedies) {

@@ -56,27 +56,48 @@ public record Remedies(String machine, Optional<ClusterDirectory> directory) {
     return (machine.isEmpty() ? "" : "on machine " + machine + ", ") + down.text();
   }
 
-  public String forDaemon(String name, DownView down) {
-    return where()
-        + switch (down.kind()) {
-          case DISK_FAILED ->
-              "look at dmesg; to replace the disk, "
-                  + replace(name)
-                  + "; if the old disk works again instead: "
-                  + start()
-                  + (machine.isEmpty() || isAdded(down.directory()) ? "" : joinAnew(down));
-          case DISK_HANGS ->
-              "look at dmesg; a daemon that still runs goes on when its disk does; to replace the disk, "
-                  + replace(name);
-          case DAMAGED ->
-              "if the other replicas are well, move "
-                  + down.directory()
-                  + " away, then: "
-                  + startEmpty(down.directory())
-                  + "; then: "
-                  + command("doctor");
-          default -> forAny(down);
-        };
+  /**
+   * @param needing the volumes whose last good copy the daemon may have
+   */
+  public String forDaemon(String name, DownView down, List<String> needing) {
+    return where() + (needing.isEmpty() ? forReplaceable(name, down) : forLastCopy(down, needing));
+  }
+
+  private String forLastCopy(DownView down, List<String> volumes) {
+    String keep =
+        "keep this disk, which may have the last good copy of files of volume "
+            + Words.some(volumes)
+            + "; ";
+    return switch (down.kind()) {
+      case DISK_FAILED, DISK_HANGS ->
+          keep
+              + "look at dmesg; mend the disk, or copy it whole (ddrescue), check the copy (fsck) and mount that in its place; then: "
+              + start();
+      case DAMAGED -> keep + "bring back the other replicas, or restore a backup";
+      default -> forAny(down);
+    };
+  }
+
+  private String forReplaceable(String name, DownView down) {
+    return switch (down.kind()) {
+      case DISK_FAILED ->
+          "look at dmesg; to replace the disk, "
+              + replace(name)
+              + "; keep the old disk until all replicas are clean; if it works again instead: "
+              + start()
+              + (machine.isEmpty() || isAdded(down.directory()) ? "" : joinAnew(down));
+      case DISK_HANGS ->
+          "look at dmesg; a daemon that still runs goes on when its disk does; to replace the disk, "
+              + replace(name);
+      case DAMAGED ->
+          "if the other replicas are well, move "
+              + down.directory()
+              + " away, then: "
+              + startEmpty(down.directory())
+              + "; then: "
+              + command("doctor");
+      default -> forAny(down);
+    };
   }
 
   public String forMaster(DownView down) {

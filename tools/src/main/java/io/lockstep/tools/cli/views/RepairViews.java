@@ -161,6 +161,9 @@ public final class RepairViews {
     if (!member) {
       return "no volume needs it any more; if it is lost for good: lockstep storage remove " + name;
     }
+    if (!LastCopies.of(status).on(daemon.getName()).isEmpty()) {
+      return "some of its replicas cannot be rebuilt, because no other copy in step answers";
+    }
     if (!all.getHeldBecause().isEmpty()) {
       return "no repair begins while "
           + all.getHeldBecause()

@@ -2,13 +2,16 @@ package io.lockstep.tools.cli.views;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.protobuf.ByteString;
+import io.lockstep.core.MemberMode;
 import io.lockstep.tools.cli.output.Finding;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.DownReason;
+import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.MoveRow;
 import io.lockstep.wire.message.SetConfigMessage;
+import java.util.UUID;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -18,7 +21,7 @@ class RemediesTest {
   private DaemonRow.Builder daemon(String machine) {
     return status
         .addDaemonsBuilder()
-        .setDaemon(ByteString.copyFromUtf8(machine))
+        .setDaemon(Convert.message(new UUID(1, machine.hashCode())))
         .setName(machine + "-disk2")
         .setMachine(machine);
   }
@@ -47,5 +50,35 @@ class RemediesTest {
     MoveRow move = MoveRow.newBuilder().setDaemon(status.getDaemons(0).getDaemon()).build();
     assertThat(Remedies.forNoRoom(status.build(), move))
         .contains("on fir or oak: lockstep storage add DIR");
+  }
+
+  @Test
+  void diskWithTheLastGoodCopyIsNotGivenUp() {
+    daemon("oak").getDownBuilder().setKind(DownReason.Kind.DISK_FAILED).setText("read-only");
+    SetConfigMessage.Builder set =
+        status.addVolumesBuilder().setName("one").addSetsBuilder().setOpen(true);
+    set.addMembersBuilder()
+        .setDaemon(status.getDaemons(0).getDaemon())
+        .setName("oak-disk2")
+        .setMode(MemberMode.RW.number());
+    assertThat(advice())
+        .contains("keep this disk", "volume one", "cluster start")
+        .doesNotContain("remove");
+
+    DaemonRow.Builder elm = daemon("elm");
+    MemberMessage.Builder other =
+        set.addMembersBuilder()
+            .setDaemon(elm.getDaemon())
+            .setName(elm.getName())
+            .setMode(MemberMode.RW.number());
+    assertThat(advice()).as("the other one is silent").doesNotContain("remove");
+    elm.setAlive(true);
+    assertThat(advice()).contains("remove --gone");
+    other.setMode(MemberMode.WO.number());
+    assertThat(advice()).as("the other one heals").doesNotContain("remove");
+  }
+
+  private String advice() {
+    return DownFindings.of(status.build()).get(0).next();
   }
 }
