@@ -151,6 +151,34 @@ static bool seek_after_stores(void) {
   return lseek(fd, last, SEEK_DATA) == last;
 }
 
+// The write-back of an earlier store begins after the write is sent, and waits behind hundreds of slow writes to another file.
+// With its priority, if root runs it on one processor, the program sends all of them before the mount takes the first.
+static bool store_before_many_writes(void) {
+  enum { WRITES = 448, OVERWRITE = 340 };
+  int plain = open_in(a, O_RDWR), direct = open_in(a, O_RDWR | O_DIRECT);
+  int other = MUST(openat(a, "other", O_RDWR | O_CREAT | O_DIRECT | O_DSYNC, 0644));
+  aio_context_t context = 0;
+  MUST(syscall(SYS_io_setup, WRITES, &context));
+  fill(plain, 'o', PAGE);
+  fill(other, 'n', PAGE);
+  char *mapped = map(plain, PAGE);
+  mapped[0] = 'x';
+  sched_setscheduler(0, SCHED_FIFO, &(struct sched_param){1});
+  for (int i = 0; i < WRITES; i++) {
+    struct iocb block = {.aio_fildes = i == OVERWRITE ? direct : other, .aio_lio_opcode = IOCB_CMD_PWRITE,
+                         .aio_buf = (uintptr_t)page, .aio_nbytes = PAGE};
+    MUST(syscall(SYS_io_submit, context, 1L, (struct iocb *[]){&block}));
+  }
+  MUST(msync(mapped, PAGE, MS_SYNC));
+  for (int i = 0; i < WRITES; i++) {
+    struct io_event done;
+    MUST(syscall(SYS_io_getevents, context, 1L, 1L, &done, NULL));
+    if (done.res != PAGE) errx(1, "a write returned %lld", done.res);
+  }
+  MUST(unlinkat(a, "other", 0));
+  return byte_at(direct, 0) == 'n';
+}
+
 // Asks twice, because the first answer about a file is not kept.
 static bool shows(const char *path, mode_t mode, long size) {
   struct stat seen;
@@ -209,9 +237,10 @@ int main(int count, char **words) {
     CHECK(store_before_direct_write);
     CHECK(direct_read_after_store);
     CHECK(seek_after_stores);
-    // It takes seconds, so the shortest run leaves it out.
+    // These take seconds, so the shortest run leaves them out.
     rounds /= 3;
     if (rounds) CHECK(read_during_many_writes);
+    if (rounds) CHECK(store_before_many_writes);
   }
   return failed;
 }

@@ -93,7 +93,10 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
     this.journal = journal;
     this.life = lives.make("the mount on " + options.mountPoint(), this::tearDown);
     this.mappedWrites =
-        new MappedWrites(vfs.clock(), this::hasRequests, readsMax(options.threadsMax()));
+        new MappedWrites(
+            vfs.clock(),
+            this::hasRequests,
+            FuseSystem.backgroundMax(readsMax(options.threadsMax())));
     this.caches =
         new KernelCaches(
             vfs,

@@ -19,6 +19,8 @@ final class FuseSystem {
   private static final Path DEVICE = Path.of("/dev/fuse");
   private static final Path CONFIGURATION = Path.of("/etc/fuse.conf");
   private static final Path APPARMOR = Path.of("/etc/apparmor.d/fusermount3");
+  private static final Path USER_BACKGROUND_MAX =
+      Path.of("/sys/module/fuse/parameters/max_user_bgreq");
   private static final List<String> BINARIES =
       List.of("/bin", "/usr/bin", "/usr/local/bin", "/sbin", "/usr/sbin");
 
@@ -44,6 +46,19 @@ final class FuseSystem {
       return lines.anyMatch(line -> line.strip().equals("user_allow_other"));
     } catch (IOException e) {
       return false;
+    }
+  }
+
+  /**
+   * How many asynchronous requests the kernel is sure to send at once, if the mount asks for this
+   * many. Without CAP_SYS_ADMIN, it grants about 330 for each GiB of the machine's memory.
+   */
+  static int backgroundMax(int asked) {
+    try {
+      return Math.min(asked, Integer.parseInt(Files.readAllLines(USER_BACKGROUND_MAX).get(0)));
+    } catch (IOException e) {
+      // Without sysfs, allow for a small machine.
+      return asked / 4;
     }
   }
 

@@ -5,6 +5,7 @@ import io.lockstep.replication.pages.KernelCache.WriteBack;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
@@ -13,9 +14,11 @@ import java.util.function.BooleanSupplier;
  *
  * <p>Linux 6.12 and older write back a copy of a page, and take the page itself for clean at once.
  * So a drop does not wait for that request. It is either in the device, or with a thread that has
- * yet to announce it, or being served. This class waits for each place in that order.
+ * yet to announce it, or being served. This class waits for each place in that order. Before the
+ * device, the kernel has a queue that the mount cannot see. That queue is empty whenever the device
+ * is empty and the mount has fewer threads than the kernel may send requests.
  *
- * <p>Guarded by its concurrent set.
+ * <p>Guarded by its concurrent set and atomic counters.
  */
 final class MappedWrites {
   private static final long PAUSE_NS = TimeUnit.MICROSECONDS.toNanos(50);
@@ -28,6 +31,8 @@ final class MappedWrites {
   }
 
   private final Set<Receiver> receivers = ConcurrentHashMap.newKeySet();
+  private final AtomicLong added = new AtomicLong();
+  private final AtomicLong removed = new AtomicLong();
   private final Clock clock;
   private final BooleanSupplier deviceHasRequests;
   private final int backgroundMax;
@@ -42,25 +47,34 @@ final class MappedWrites {
   }
 
   void add(Receiver receiver) {
+    added.incrementAndGet();
     receivers.add(receiver);
   }
 
   void remove(Receiver receiver) {
     receivers.remove(receiver);
+    removed.incrementAndGet();
   }
 
   WriteBack await(long node, long timeoutNs) {
     long deadlineNs = clock.nowNs() + timeoutNs;
-    boolean crowded = isCrowded();
-    for (long pauseNs = PAUSE_NS;
-        !crowded && deviceHasRequests.getAsBoolean();
-        pauseNs += PAUSE_NS) {
+    for (long pauseNs = PAUSE_NS; ; pauseNs += PAUSE_NS) {
+      // In this order, the count includes every thread that lived during the look at the device.
+      long removedBefore = removed.get();
+      boolean empty = !deviceHasRequests.getAsBoolean();
+      if (added.get() - removedBefore >= backgroundMax) {
+        return WriteBack.UNSURE;
+      }
+      if (empty) {
+        return awaitReceivers(node, deadlineNs);
+      }
       if (!tryPause(pauseNs, deadlineNs)) {
         return WriteBack.LATE;
       }
-      crowded = isCrowded();
     }
-    crowded |= isCrowded();
+  }
+
+  private WriteBack awaitReceivers(long node, long deadlineNs) {
     for (Receiver receiver : receivers) {
       if (!awaitEnd(receiver::mayHoldUnannounced, deadlineNs)) {
         return WriteBack.LATE;
@@ -70,15 +84,7 @@ final class MappedWrites {
         return WriteBack.LATE;
       }
     }
-    return crowded ? WriteBack.UNSURE : WriteBack.DONE;
-  }
-
-  /**
-   * Whether the kernel may be holding requests back. Each request that it has sent keeps a thread.
-   * Half of the limit allows for the threads that end between two looks.
-   */
-  private boolean isCrowded() {
-    return receivers.size() >= backgroundMax / 2;
+    return WriteBack.DONE;
   }
 
   private boolean awaitEnd(BooleanSupplier state, long deadlineNs) {

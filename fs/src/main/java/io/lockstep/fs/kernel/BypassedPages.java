@@ -8,12 +8,14 @@ import io.lockstep.fs.kernel.Write.Store;
 import io.lockstep.fs.vfs.OperationLog;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.pages.KernelCache;
+import io.lockstep.replication.pages.KernelCache.WriteBack;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 
@@ -23,7 +25,8 @@ import java.util.function.Predicate;
  *
  * <ul>
  *   <li>Before such a read or write, the stores through mappings of its range must have arrived.
- *       From Linux 6.6 on, the kernel sees to that.
+ *       From Linux 6.6 on, the kernel sees to that. Before, the request waits until that is
+ *       certain, or fails: a late write-back would undo a write.
  *   <li>After such a write, and before its answer, its pages are dropped. All kernels need that:
  *       6.12 drops them itself, but too early for an asynchronous write, and no kernel knows the
  *       real offset of an append.
@@ -36,6 +39,7 @@ import java.util.function.Predicate;
  */
 final class BypassedPages {
   private static final long BRIEFLY_NS = TimeUnit.SECONDS.toNanos(1);
+  private static final long PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(20);
 
   private record Read(long node, Range bytes, long number) {}
 
@@ -63,7 +67,7 @@ final class BypassedPages {
       maybeWriteBack(node, handle, bytes);
       return () -> {};
     }
-    paged.onUse(node);
+    paged.onUse(node, bytes);
     Read read = new Read(node, bytes, readCount.incrementAndGet());
     reads.add(read);
     return () -> reads.remove(read);
@@ -72,7 +76,7 @@ final class BypassedPages {
   /** Runs the store of any write, and returns its result. {@link #onEnded} must follow. */
   long store(Write write, Store store) throws Outcome {
     if (write.route() != Route.DIRECT) {
-      paged.onUse(write.node());
+      paged.onUse(write.node(), write.bytes());
       return store.run();
     }
     Range bytes = write.bytes();
@@ -107,8 +111,11 @@ final class BypassedPages {
     Predicate<Read> earlier =
         read -> read.number <= newest && read.node == write.node() && read.bytes.overlaps(bytes);
     // Stores to the last page may go on beside an append. Beside an overwrite, they are a race.
+    // A write that had to wait for stores gains nothing by a guess, so it waits for its pages, too.
+    boolean mayBeMapped = mayHaveStores(write.node(), write.handle(), bytes);
     long inode = vfs.files().inode(write.handle());
-    BooleanSupplier mayBeDirty = () -> write.append() && vfs.files().isOpenToReadAndWrite(inode);
+    BooleanSupplier mayBeDirty =
+        () -> mayBeMapped || (write.append() && vfs.files().isOpenToReadAndWrite(inode));
     return tryDrop(
         write.node(),
         bytes,
@@ -155,21 +162,33 @@ final class BypassedPages {
   }
 
   /** Whether mappings may have stores that the kernel has not sent before a direct request. */
-  private boolean mayHaveStores(long node, long handle) throws Outcome {
+  private boolean mayHaveStores(long node, long handle, Range bytes) throws Outcome {
     return !kernel.writesBackBeforeBypass()
         && paged.isUsedSinceOpenOf(node, handle)
+        && paged.mayHaveUsed(node, bytes)
         && vfs.files().isOpenToReadAndWritePages(vfs.files().inode(handle));
   }
 
   private void maybeWriteBack(long node, long handle, Range bytes) throws Outcome {
-    if (!mayHaveStores(node, handle)) {
+    if (!mayHaveStores(node, handle, bytes)) {
       return;
     }
     // The kernel has waited for the write-backs before this request, but may have begun new ones.
-    if (!tryDrop(node, bytes, () -> false)
-        || kernel.awaitWriteBack(node, leftNs()) == KernelCache.WriteBack.LATE) {
+    if (!tryDrop(node, bytes, () -> false) || !tryAwaitWriteBack(node)) {
       throw lateWriteBack();
     }
+  }
+
+  private boolean tryAwaitWriteBack(long node) {
+    long deadlineNs = vfs.clock().nowNs() + leftNs();
+    for (long leftNs = leftNs(); leftNs > 0; leftNs = deadlineNs - vfs.clock().nowNs()) {
+      WriteBack found = kernel.awaitWriteBack(node, leftNs);
+      if (found != WriteBack.UNSURE || !kernel.rules().awaitsQueuedWriteBacks()) {
+        return found != WriteBack.LATE;
+      }
+      LockSupport.parkNanos(PAUSE_NS);
+    }
+    return false;
   }
 
   static Outcome lateWriteBack() {

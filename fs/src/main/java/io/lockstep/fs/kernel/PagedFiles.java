@@ -1,5 +1,8 @@
 package io.lockstep.fs.kernel;
 
+import io.lockstep.core.Range;
+import io.lockstep.core.RangeSet;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongPredicate;
@@ -12,10 +15,27 @@ import java.util.function.LongSupplier;
  */
 final class PagedFiles {
   private static final int FILES_MAX = 4096;
+  private static final int RANGES_MAX = 8;
 
-  /** For each node, the newest handle of the mount when its pages were last used. */
-  private final Map<Long, Long> used = new ConcurrentHashMap<>();
+  /**
+   * The uses of one node's pages.
+   *
+   * @param handle the newest handle of the mount at the last use
+   * @param pages include all that were ever used
+   */
+  private record Uses(long handle, List<Range> pages) {
+    /** Too many ranges become one, with their gaps. */
+    Uses with(Uses others) {
+      RangeSet all = RangeSet.of(pages);
+      others.pages.forEach(all::add);
+      if (all.count() > RANGES_MAX) {
+        all.add(new Range(all.ranges().get(0).offset(), all.end()));
+      }
+      return new Uses(Math.max(handle, others.handle), all.ranges());
+    }
+  }
 
+  private final Map<Long, Uses> used = new ConcurrentHashMap<>();
   private final LongSupplier newestHandle;
   private final LongPredicate mayBeOpen;
 
@@ -28,22 +48,29 @@ final class PagedFiles {
   }
 
   /** To be called before a read or write through the pages is served. */
-  void onUse(long node) {
-    used.merge(node, newestHandle.getAsLong(), Math::max);
+  void onUse(long node, Range bytes) {
+    used.merge(node, new Uses(newestHandle.getAsLong(), List.of(bytes.blocks())), Uses::with);
     if (used.size() >= forgetAt) {
       used.forEach(this::maybeForget);
       forgetAt = Math.max(FILES_MAX, 2 * used.size());
     }
   }
 
-  private void maybeForget(long node, long handle) {
+  private void maybeForget(long node, Uses uses) {
     if (!mayBeOpen.test(node)) {
       // A use after a new open has a newer handle, and stays.
-      used.remove(node, handle);
+      used.remove(node, uses);
     }
   }
 
   boolean isUsedSinceOpenOf(long node, long handle) {
-    return used.getOrDefault(node, 0L) >= handle;
+    Uses uses = used.get(node);
+    return uses != null && uses.handle >= handle;
+  }
+
+  /** False if no page of these bytes was used while the file was open. */
+  boolean mayHaveUsed(long node, Range bytes) {
+    Uses uses = used.get(node);
+    return uses != null && uses.pages.stream().anyMatch(bytes::overlaps);
   }
 }

@@ -14,7 +14,8 @@
  *   <li>{@code KernelCache}: A drop waits for locked pages, and writes dirty pages back. It takes
  *       no lock of the inode ({@code invalidate_inode_pages2_range}).
  *   <li>{@code MappedWrites}: A drop does not wait for a write-back that has begun, which sends a
- *       copy of the page ({@code fuse_launder_folio}).
+ *       copy of the page ({@code fuse_launder_folio}). The kernel holds it back only at its limit
+ *       of asynchronous requests ({@code flush_bg_queue}, {@code process_init_limits}).
  *   <li>{@code BypassedPages}: A write-back ends at the size that the kernel knows ({@code
  *       fuse_send_writepage}).
  *   <li>{@code BypassedPages}: In 5.15 and 6.1, direct I/O ignores the pages. 6.12 writes them back

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.Clock;
 import io.lockstep.replication.pages.KernelCache.WriteBack;
+import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
 
 /** Follows one write-back on its way. Each look at the clock takes a nanosecond. */
@@ -41,6 +42,24 @@ class MappedWritesTest implements Clock, MappedWrites.Receiver {
   @Test
   void kernelAtItsLimitMayHoldWritesBack() {
     assertThat(await(FILE, 100, 1)).isEqualTo(WriteBack.UNSURE);
+  }
+
+  @Test
+  void threadThatEndsDuringTheLookStillCounts() {
+    MappedWrites[] writes = new MappedWrites[1];
+    BooleanSupplier look =
+        () -> {
+          writes[0].remove(this);
+          return false;
+        };
+    writes[0] = new MappedWrites(this, look, 1);
+    writes[0].add(this);
+    assertThat(writes[0].await(FILE, 100)).isEqualTo(WriteBack.UNSURE);
+  }
+
+  @Test
+  void kernelJustBelowItsLimitHoldsNothingBack() {
+    assertThat(await(FILE, 100, 2)).isEqualTo(WriteBack.DONE);
   }
 
   @Override

@@ -45,7 +45,10 @@ final class OldKernel implements KernelCache.Invalidation, AutoCloseable {
   Step afterStore = () -> {};
 
   Step atAnswer = () -> {};
-  boolean crowded;
+
+  /** For so many looks of the mount, the kernel is at its limit and holds the copy back. */
+  int crowdedLooks;
+
   boolean writesBackItself;
   boolean awaitsCopies = true;
 
@@ -189,7 +192,8 @@ final class OldKernel implements KernelCache.Invalidation, AutoCloseable {
 
   @Override
   public WriteBack awaitWriteBack(long node, long timeoutNs) {
-    if (crowded) {
+    if (crowdedLooks > 0) {
+      crowdedLooks--;
       return WriteBack.UNSURE;
     }
     if (awaitsCopies) {

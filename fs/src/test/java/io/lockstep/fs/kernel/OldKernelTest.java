@@ -97,6 +97,34 @@ class OldKernelTest {
   }
 
   @Test
+  void queuedWriteBackDoesNotUndoADirectWrite() throws Outcome {
+    queueWriteBack();
+    kernel.write(direct, 0, "new");
+    kernel.msync();
+    assertThat(kernel.readDirectly(direct)).isEqualTo("new!");
+  }
+
+  @Test
+  void directReadSeesAQueuedWriteBack() throws Outcome {
+    queueWriteBack();
+    assertThat(kernel.readDirectly(direct)).isEqualTo("old!");
+  }
+
+  @Test
+  void writeOfAnUnusedPageDoesNotWaitForTheQueue() throws Outcome {
+    queueWriteBack();
+    kernel.write(direct, OldKernel.PAGE, "new");
+    assertThat(kernel.crowdedLooks).isEqualTo(2);
+  }
+
+  private void queueWriteBack() throws Outcome {
+    cache("old.");
+    kernel.storeThroughMapping(3, '!');
+    kernel.beginWriteBack();
+    kernel.crowdedLooks = 2;
+  }
+
+  @Test
   void directReadSeesAStore() throws Outcome {
     cache("old.");
     kernel.storeThroughMapping(3, '!');
@@ -106,7 +134,7 @@ class OldKernelTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void storeThatIsOnItsWayIsData(boolean crowded) throws Outcome {
-    kernel.crowded = crowded;
+    kernel.crowdedLooks = crowded ? 1 : 0;
     kernel.grow(OldKernel.PAGE);
     kernel.storeThroughMapping(0, 'x');
     kernel.beginWriteBack();
@@ -125,6 +153,10 @@ class OldKernelTest {
   /** The kernel has locked the first page for a read, which it sends only after an answer. */
   private CompletableFuture<Void> writeBesideLockedPage(long handle, long offset) throws Exception {
     kernel.pageLock.acquire();
+    return beginWrite(handle, offset);
+  }
+
+  private CompletableFuture<Void> beginWrite(long handle, long offset) {
     String text = "n".repeat(OldKernel.PAGE + 1);
     return CompletableFuture.runAsync(
         () -> OldKernel.run(() -> kernel.write(handle, offset, text)),
@@ -160,6 +192,16 @@ class OldKernelTest {
     waitsForWriteBack(600);
   }
 
+  @Test
+  void overwriteWaitsForALockedPageThatMayBeMapped() throws Exception {
+    cache("old");
+    kernel.afterStore = kernel.pageLock::acquireUninterruptibly;
+    CompletableFuture<Void> write = beginWrite(direct, 0);
+    assertWaits(write, 600);
+    kernel.pageLock.release();
+    write.get();
+  }
+
   private void waitsForWriteBack(long watchedMs) throws Exception {
     cache("old");
     kernel.storeThroughMapping(0, 'O');
@@ -191,6 +233,19 @@ class OldKernelTest {
         };
     assertCaught(mutant, this::appendCanBeReadWhenItIsAnswered);
     assertCaught(mutant, () -> laterStoreDoesNotUndoADirectWrite(true));
+  }
+
+  @Test
+  void overtakingAQueuedWriteBackIsCaught() throws Outcome {
+    CoherenceRules mutant =
+        new CoherenceRules() {
+          @Override
+          public boolean awaitsQueuedWriteBacks() {
+            return false;
+          }
+        };
+    assertCaught(mutant, this::queuedWriteBackDoesNotUndoADirectWrite);
+    assertCaught(mutant, this::directReadSeesAQueuedWriteBack);
   }
 
   @Test

@@ -135,6 +135,11 @@ public class CoherenceRules {
     return true;
   }
 
+  /** Whether a direct read or write waits for write-backs that the kernel may be holding back. */
+  public boolean awaitsQueuedWriteBacks() {
+    return true;
+  }
+
   /** Whether the last page is dropped before the kernel learns the size of an unanswered write. */
   public boolean dropsOldEnd() {
     return true;
