@@ -157,7 +157,7 @@ public final class CrashLoopRepro {
     AtomicBoolean seen = new AtomicBoolean();
     for (int tries = 0; !seen.get(); tries++) {
       if (tries == TRIES_MAX) {
-        throw UserError.failed("INCONCLUSIVE: %d rebuilds ended before they were seen", tries);
+        throw UserError.failed("%d rebuilds ended before they were seen", tries);
       }
       long before = health.incarnation(victim);
       cluster.kill(victim);

@@ -14,7 +14,7 @@ import java.util.function.Consumer;
 
 /**
  * Prints the steps of a reproduction, and sees to it that there is one verdict: also after Ctrl-C,
- * and if a step does not end. Guarded by its atomic and volatile fields.
+ * and if a step fails or does not end. Guarded by its atomic and volatile fields.
  */
 final class WatchedRun implements Consumer<String> {
   /** Longer than the waits of any step together, besides the load. */
@@ -55,6 +55,13 @@ final class WatchedRun implements Consumer<String> {
               print.accept(report);
             }
           });
+    } catch (UserError | IOException | Outcome e) {
+      if (steps.concluded.get()
+          || (e instanceof UserError user && user.exitCode() != ExitCodes.FAILED)) {
+        throw e;
+      }
+      throw UserError.failed(
+          "%s", steps.inconclusive(e instanceof UserError ? e.getMessage() : e.toString()));
     } finally {
       steps.concluded.set(true);
     }
@@ -78,12 +85,16 @@ final class WatchedRun implements Consumer<String> {
     }
   }
 
+  private String inconclusive(String reason) {
+    return "INCONCLUSIVE: " + reason + "; the last step: " + step;
+  }
+
   private boolean tryGiveUp(String reason) {
     if (concluded.getAndSet(true)) {
       return false;
     }
     PrintWriter out = output.isJson() ? output.err() : output.out();
-    out.println("INCONCLUSIVE: " + reason + "; the last step: " + step);
+    out.println(inconclusive(reason));
     out.flush();
     return true;
   }
