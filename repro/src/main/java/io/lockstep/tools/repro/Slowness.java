@@ -31,6 +31,12 @@ final class Slowness {
             machine.getAvailableProcessors());
   }
 
+  /** Whether a thread gets less than half of a processor. */
+  static boolean isOverloaded() {
+    OperatingSystemMXBean machine = ManagementFactory.getOperatingSystemMXBean();
+    return machine.getSystemLoadAverage() > 2 * machine.getAvailableProcessors();
+  }
+
   static String verdict(String slow) {
     return "INCONCLUSIVE: nothing hung, but " + slow;
   }

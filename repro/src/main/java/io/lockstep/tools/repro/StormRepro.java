@@ -133,7 +133,7 @@ public final class StormRepro {
       try {
         storm(host, volumes);
       } catch (IOException e) {
-        watch.onViolation(e.getMessage());
+        watch.onFailed(e.getMessage());
       }
       Report report = report(host);
       onReport.accept(report);
@@ -171,7 +171,7 @@ public final class StormRepro {
     }
     progress.accept(options.threads() + " threads work in the volumes, unmount and mount them");
     load(host, volumes);
-    if (watch.violation().isEmpty()) {
+    if (!watch.hasFailed()) {
       progress.accept("unmounting all, and looking for what is left");
       for (StormVolume volume : volumes) {
         volume.unmount(StormOrder.PLAIN);
@@ -191,7 +191,7 @@ public final class StormRepro {
     }
     List<Long> pids = List.of(ProcessHandle.current().pid(), host.pid());
     long endNs = System.nanoTime() + options.durationNs();
-    while (watch.violation().isEmpty() && !ended.await(LOOK_MS, TimeUnit.MILLISECONDS)) {
+    while (!watch.hasFailed() && !ended.await(LOOK_MS, TimeUnit.MILLISECONDS)) {
       watch.look(pids);
       boolean shown = host.races() > 0 && remounts.get() >= 2 * StormOrder.UNMOUNTS.size();
       over = System.nanoTime() - endNs >= (shown ? 0 : OVERTIME_NS);
@@ -202,7 +202,7 @@ public final class StormRepro {
     ThreadLocalRandom random = ThreadLocalRandom.current();
     List<StormOrder> ways = StormOrder.UNMOUNTS;
     try {
-      while (!over && watch.violation().isEmpty()) {
+      while (!over && !watch.hasFailed()) {
         StormVolume volume = volumes.get(random.nextInt(volumes.size()));
         if (random.nextInt(REMOUNT_ROUNDS) == 0) {
           volume.maybeRemount(ways.get(remounts.getAndIncrement() % ways.size()));
@@ -211,7 +211,7 @@ public final class StormRepro {
         }
       }
     } catch (IOException | InterruptedException e) {
-      watch.onViolation(e.toString());
+      watch.onFailed(e.toString());
     } finally {
       ended.countDown();
     }

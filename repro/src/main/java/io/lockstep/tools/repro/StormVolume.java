@@ -90,8 +90,7 @@ final class StormVolume {
   private void inTurn(Lock turn, StormWatch.Call work) throws IOException, InterruptedException {
     if (turn.tryLock(TURN_MS, TimeUnit.MILLISECONDS)) {
       try {
-        // After a violation, the volume may not be mounted.
-        if (watch.violation().isEmpty()) {
+        if (!watch.hasFailed()) {
           work.run();
         }
       } finally {
@@ -130,7 +129,8 @@ final class StormVolume {
           "reading " + file,
           () -> {
             if (!Arrays.equals(Files.readAllBytes(file), bytes(seed))) {
-              throw new IOException("it does not have the bytes that were fsynced");
+              watch.onViolation(
+                  "reading " + file + ": it does not have the bytes that were fsynced");
             }
           });
     }

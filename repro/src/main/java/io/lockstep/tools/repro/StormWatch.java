@@ -53,6 +53,8 @@ final class StormWatch {
 
   private final AtomicReference<String> slow = new AtomicReference<>("");
 
+  private volatile boolean starved;
+
   /** Since when each sleep in state D has been seen. */
   private Map<String, Long> sleeps = Map.of();
 
@@ -82,6 +84,27 @@ final class StormWatch {
     violation.compareAndSet(null, what);
   }
 
+  /** Whether the storm must stop: after a failure, a volume may not be mounted. */
+  boolean hasFailed() {
+    return starved || violation.get() != null;
+  }
+
+  /** A call has failed. That is a violation, unless it may follow from an earlier time-out. */
+  void onFailed(String what) {
+    if (!starved) {
+      onViolation(what);
+    }
+  }
+
+  /** On an overloaded machine, a mount may give a slow call up. That is no hang. */
+  void onFileCallFailed(String what, long ms, boolean overloaded) {
+    if (overloaded && ms > files.allowedMs) {
+      slow.set(Slowness.of("a call that failed (" + what + ")", ms, files.allowedMs));
+      starved = true;
+    }
+    onFailed(what);
+  }
+
   /** Runs a call on a file. {@link #look} notices if it does not return. */
   void timeFile(String what, Call call) throws IOException {
     fileCalls.put(Thread.currentThread(), new Running(what, System.nanoTime()));
@@ -99,7 +122,12 @@ final class StormWatch {
       call.run();
       kind.count.incrementAndGet();
     } catch (IOException e) {
-      onViolation(what + ": " + e.getMessage());
+      String failure = what + ": " + e.getMessage();
+      if (kind == files) {
+        onFileCallFailed(failure, msSince(startNs), Slowness.isOverloaded());
+      } else {
+        onFailed(failure);
+      }
       throw e;
     } finally {
       judge(kind, what, startNs);

@@ -14,6 +14,22 @@ class SlownessTest {
   }
 
   @Test
+  void onlyALateFailureOnAnOverloadedMachineIsInconclusive() {
+    StormWatch idle = new StormWatch();
+    idle.onFileCallFailed("sync failed", 29_000, false);
+    assertThat(idle.violation()).isPresent();
+    StormWatch prompt = new StormWatch();
+    prompt.onFileCallFailed("sync failed", 100, true);
+    assertThat(prompt.violation()).isPresent();
+
+    watch.onFileCallFailed("sync failed", 29_000, true);
+    assertThat(watch.hasFailed()).isTrue();
+    assertThat(after(1).verdict()).startsWith("INCONCLUSIVE").contains("sync failed");
+    watch.onViolation("wrong bytes");
+    assertThat(after(1).verdict()).startsWith("VIOLATED");
+  }
+
+  @Test
   void lateCallIsInconclusiveAndOneThatHangsIsAViolation() {
     assertThat(after(5_000).isGood()).isTrue();
     assertThat(after(5_001).isGood()).isFalse();
