@@ -61,7 +61,7 @@ final class FuseRequest extends KernelRequest implements AutoCloseable {
           .newDirectByteBuffer(structs + NOTICE, STRUCT_BYTES - NOTICE)
           .order(ByteOrder.nativeOrder());
   private final long request;
-  private long data;
+  private ThreadBuffer data;
   private ByteBuffer dataBuffer;
   private Caller caller = Caller.getDefaultInstance();
 
@@ -76,8 +76,9 @@ final class FuseRequest extends KernelRequest implements AutoCloseable {
   }
 
   private void growData(int sizeBytes) {
-    this.data = MEMORY.allocateMemory(sizeBytes, false);
-    this.dataBuffer = MEMORY.newDirectByteBuffer(data, sizeBytes).order(ByteOrder.nativeOrder());
+    this.data = new ThreadBuffer(sizeBytes);
+    this.dataBuffer =
+        MEMORY.newDirectByteBuffer(data.address(), sizeBytes).order(ByteOrder.nativeOrder());
   }
 
   long address() {
@@ -163,7 +164,7 @@ final class FuseRequest extends KernelRequest implements AutoCloseable {
   /** An empty buffer of this size, whose address is {@link #dataAddress}. */
   ByteBuffer data(int sizeBytes) {
     if (sizeBytes > dataBuffer.capacity()) {
-      MEMORY.freeMemory(data);
+      data.close();
       growData(Math.max(sizeBytes, DATA_BYTES_MAX));
     }
     return dataBuffer.clear().limit(sizeBytes);
@@ -181,7 +182,7 @@ final class FuseRequest extends KernelRequest implements AutoCloseable {
   }
 
   long dataAddress() {
-    return data;
+    return data.address();
   }
 
   /**
@@ -197,7 +198,7 @@ final class FuseRequest extends KernelRequest implements AutoCloseable {
     long parts = structs + PARTS;
     MEMORY.putLong(parts, header);
     MEMORY.putLong(parts + 8, REPLY_BYTES);
-    MEMORY.putLong(parts + 16, data);
+    MEMORY.putLong(parts + 16, data.address());
     MEMORY.putLong(parts + 24, dataBytes);
     return parts;
   }
@@ -240,6 +241,6 @@ final class FuseRequest extends KernelRequest implements AutoCloseable {
   @Override
   public void close() {
     MEMORY.freeMemory(structs);
-    MEMORY.freeMemory(data);
+    data.close();
   }
 }

@@ -1,7 +1,6 @@
 package io.lockstep.fs.fuse;
 
 import com.google.protobuf.ByteString;
-import com.kenai.jffi.MemoryIO;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.kernel.KernelWrites;
 
@@ -47,16 +46,16 @@ public interface Journal extends KernelWrites.Notes {
   }
 
   default Slot takeSlot() {
-    long address = MemoryIO.getInstance().allocateMemory(REQUEST_BYTES, false);
+    ThreadBuffer buffer = new ThreadBuffer(REQUEST_BYTES);
     return new Slot() {
       @Override
       public long address() {
-        return address;
+        return buffer.address();
       }
 
       @Override
       public void close() {
-        MemoryIO.getInstance().freeMemory(address);
+        buffer.close();
       }
     };
   }
