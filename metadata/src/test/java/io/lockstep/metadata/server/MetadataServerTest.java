@@ -273,7 +273,8 @@ class MetadataServerTest {
       assertThat(refused.getMessage())
           .isEqualTo(
               "volume 'demo' with 3 replicas needs 3 storage daemons on different machines, 2 are"
-                  + " running");
+                  + " running; start the others, let another machine join (lockstep cluster token),"
+                  + " or choose fewer --replicas");
     }
   }
 
