@@ -1,5 +1,6 @@
 package io.lockstep.simulation;
 
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.simulation.cluster.Variants;
 import java.io.PrintStream;
 import java.time.Duration;
@@ -13,7 +14,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * Runs short seeds on all cores, each by its own {@link Recipe}, and prints those that fail.
+ * Runs short seeds on all cores, each by its own {@link Recipe}, and prints those that fail. At the end, it lists the coverage marks that no seed has reached.
  * Guarded by itself.
  */
 final class Hunt {
@@ -27,7 +28,8 @@ final class Hunt {
   private final AtomicLong next;
   private final long startNs = System.nanoTime();
   private final SortedSet<Long> violated = new TreeSet<>();
-  private int seeds;
+  private final long[] countsBefore = Stream.of(RareBranch.values()).mapToLong(RareBranch::count).toArray();
+private int seeds;
   private long faults;
   private long virtualNs;
 
@@ -45,9 +47,15 @@ final class Hunt {
         .limit(Runtime.getRuntime().availableProcessors())
         .toList()
         .forEach(CompletableFuture::join);
-    out.println(summary());
+    printCoverage(); out.println(summary());
     return violated();
   }
+
+private void printCoverage() {
+List<RareBranch> missed = Stream.of(RareBranch.values()).filter(mark -> mark.count() == countsBefore[mark.ordinal()]).toList();
+out.println("reached " + (countsBefore.length - missed.size()) + " of " + countsBefore.length + " coverage marks");
+missed.forEach(mark -> out.println("  never reached: " + mark));
+}
 
   private static void startThread(Runnable task) {
     new Thread(task, "hunt").start();

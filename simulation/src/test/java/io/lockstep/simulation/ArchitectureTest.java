@@ -1,5 +1,6 @@
 package io.lockstep.simulation;
 
+import io.lockstep.core.coverage.RareBranch;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -84,7 +85,7 @@ class ArchitectureTest {
           "com.google.errorprone.annotations",
           "com.google.errorprone.annotations.concurrent",
           "org.jspecify.annotations",
-          "io.lockstep.core",
+          "io.lockstep.core", "io.lockstep.core.coverage",
           "io.lockstep.wire",
           "io.lockstep.wire.message",
           "io.lockstep.wire.posix");
@@ -149,7 +150,17 @@ class ArchitectureTest {
         .check(PRODUCTION);
   }
 
-  @Test
+  @Test void eachCoverageMarkStandsInOneBranch() {
+JavaClass marks = PRODUCTION.get(RareBranch.class);
+assertThat(marks.getFieldAccessesToSelf()).filteredOn(access -> !access.getOriginOwner().equals(marks))
+.map(access -> RareBranch.valueOf(access.getName())).containsExactlyInAnyOrder(RareBranch.values());
+}
+
+@Test void onlyTheSimulatorReadsCoverageMarks() {
+noClasses().that().resideOutsideOfPackage("io.lockstep.simulation..").should().callMethod(RareBranch.class, "count").check(PRODUCTION);
+}
+
+@Test
   void vfsKnowsNoFuseType() {
     classes()
         .that()

@@ -58,7 +58,7 @@ class HuntTest {
         new Hunt(out, HuntTest::misplacingWrites, 1, false).run(Duration.ofMinutes(5));
 
     assertThat(failed).isNotEmpty();
-    assertThat(printed.toString(UTF_8)).contains("lockstep simulate --replay " + failed.get(0));
+    assertThat(printed.toString(UTF_8)).contains("lockstep simulate --replay " + failed.get(0), "never reached: ");
   }
 
   private static Variants misplacingWrites() {

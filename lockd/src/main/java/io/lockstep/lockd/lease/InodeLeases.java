@@ -1,5 +1,6 @@
 package io.lockstep.lockd.lease;
 
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.RetryPause;
@@ -182,6 +183,7 @@ final class InodeLeases {
   void onAcquire(LeaseRequest asked, long nowNs) {
     Lease held = holders.get(asked.session());
     if (held != null && held.id == asked.lease()) {
+RareBranch.LEASE_GRANTED_AGAIN.reach();
       grantAgain(held, asked);
       return;
     }
@@ -195,10 +197,12 @@ final class InodeLeases {
       return;
     }
     if (isOvertaken(asked, held, waiting)) {
+RareBranch.LEASE_REQUEST_OVERTAKEN.reach();
       refuse(asked, ErrorCode.STALE_LEASE, "a newer id than " + asked.lease() + " was seen");
       return;
     }
     if (waiting != null) {
+RareBranch.LEASE_REQUEST_REPLACED.reach();
       dequeue(waiting, ErrorCode.STALE_LEASE, "lease " + asked.lease() + " took its place");
       book.remember(waiting.session, inode, waiting.lease, nowNs);
     }
@@ -272,6 +276,7 @@ final class InodeLeases {
     untold.onKnown(session, lease);
     Waiter waiting = waiterOf(session);
     if (waiting != null && waiting.lease <= lease) {
+RareBranch.LEASE_RELEASED_BEFORE_GRANT.reach();
       dequeue(waiting, ErrorCode.STALE_LEASE, "released before it was granted");
     }
     if (isHeldBy(session, lease) && book.rules.endsByRelease(session, inode, lease)) {
@@ -290,6 +295,7 @@ final class InodeLeases {
     for (Lease held : List.copyOf(holders.values())) {
       boolean meant = session == 0 || held.session == session;
       if (meant && nowNs - held.grantedNs >= ageNs) {
+RareBranch.LEASE_CLEARED_BY_FORCE.reach();
         cleared.accept(held);
         end(held, false, "cleared by force, of session " + held.session, nowNs);
         untold.add(held.session, held.id, nowNs);
@@ -302,6 +308,7 @@ final class InodeLeases {
     untold.forget(session);
     Waiter waiting = waiterOf(session);
     if (waiting != null) {
+RareBranch.LEASE_WAITER_LOST_SESSION.reach();
       dequeue(waiting, ErrorCode.SESSION_ENDED, reason);
     }
     Lease held = holders.get(session);
@@ -315,6 +322,7 @@ final class InodeLeases {
   /** Takes over a lease that an earlier lockd granted (P5). False if that is not possible. */
   boolean onReclaim(long session, ReclaimedLease item, long nowNs) {
     if (isHeldBy(session, item.lease())) {
+RareBranch.LEASE_RECLAIMED_TWICE.reach();
       return true;
     }
     Waiter lease = new Waiter(item.asRequest(session), nowNs);
@@ -376,6 +384,7 @@ final class InodeLeases {
     if (code.isOk()) {
       keeping.onKept();
     } else if (code == ErrorCode.NO_SPACE || code == ErrorCode.CORRUPT) {
+RareBranch.KEEPING_REFUSES_WRITER.reach();
       keeping.giveUp();
       // Mounts repeat a request that is refused with CORRUPT.
       ErrorCode told = code == ErrorCode.CORRUPT ? ErrorCode.IO_ERROR : code;
@@ -415,6 +424,7 @@ final class InodeLeases {
     List<Waiter> expired = new ArrayList<>();
     for (Waiter waiter : queue) {
       if (waiter.isExpired(nowNs)) {
+RareBranch.LEASE_WAIT_EXPIRED.reach();
         expired.add(waiter);
       }
     }
@@ -422,6 +432,7 @@ final class InodeLeases {
     queries.onTick(sizeOwner(), nowNs);
     untold.onTick(nowNs);
     if (settle != null && !settle.asked && settle.repeat.tryRepeat(nowNs)) {
+RareBranch.SETTLING_WITH_NEWER_TOKEN.reach();
       // A newer token each time: the failed try may have sealed some members with the last one.
       settle.token = book.nextToken();
       settle.asked = true;
@@ -440,6 +451,7 @@ final class InodeLeases {
       if (held.isRecallDue(nowNs)) {
         emitRecall(held);
         if (nowNs - held.recalledNs() >= book.limits.recallLimitNs()) {
+RareBranch.LEASE_RECALLED_IN_VAIN.reach();
           book.emit(
               new LeaseEffect.AskEndSession(
                   held.session, held + " on inode " + inode + " was recalled in vain"));
@@ -490,6 +502,7 @@ final class InodeLeases {
   private boolean maybeSettleFirst(long set, long nowNs) {
     boolean first = isUnswept(set);
     if (first) {
+RareBranch.LEASE_IN_UNSWEPT_SET.reach();
       startSettle(set, "its set was away when this term began", nowNs);
     }
     return first;

@@ -1,5 +1,6 @@
 package io.lockstep.lockd.lease;
 
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.RetryPause;
 import io.lockstep.core.Token;
 
@@ -88,6 +89,7 @@ final class KeepFirst {
     if (!writers) {
       giveUp();
     } else if (repeat.tryRepeat(nowNs)) {
+RareBranch.KEEPING_REPEATED.reach();
       ask();
     }
   }

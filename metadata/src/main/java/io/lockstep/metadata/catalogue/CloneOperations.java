@@ -1,5 +1,6 @@
 package io.lockstep.metadata.catalogue;
 
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
@@ -182,6 +183,7 @@ final class CloneOperations {
     CloneRecords.put(state, origin, next);
     if (!Cloning.isUnderWay(next)) {
       boolean done = next.getPhase() == Phase.DONE;
+(done ? RareBranch.CLONE_DONE : RareBranch.CLONE_FAILED).reach();
       VolumeRecord.State ended = done ? VolumeRecord.State.LIVE : VolumeRecord.State.DELETING;
       Catalogue.put(
           state, volume.toBuilder().setState(ended).setRoot(next.getRoot()).clearOrigin().build());

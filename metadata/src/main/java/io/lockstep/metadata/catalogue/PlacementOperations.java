@@ -1,5 +1,6 @@
 package io.lockstep.metadata.catalogue;
 
+import io.lockstep.core.coverage.RareBranch;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Member;
@@ -52,6 +53,7 @@ public final class PlacementOperations {
       return Replies.failure(ErrorCode.NOT_FOUND, "this storage daemon is not known");
     }
     if (change.getStay()) {
+RareBranch.DRAIN_CANCELLED.reach();
       Catalogue.put(state, daemon.toBuilder().clearRetirement().build());
     }
     if (change.hasZone()) {

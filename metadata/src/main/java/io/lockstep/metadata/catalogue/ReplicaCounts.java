@@ -1,5 +1,6 @@
 package io.lockstep.metadata.catalogue;
 
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
@@ -74,6 +75,7 @@ final class ReplicaCounts {
         after.getReplicas() > before.getReplicas()
             && config.members().size() > before.getReplicas();
     if (least != config.minReplicas() || (leaveUnderWay && rules.outdatesLeaves())) {
+RareBranch.REPLICA_COUNT_RAISES_EPOCH.reach();
       SetRecord.Builder next = set.toBuilder().setReason("min-replicas is " + least);
       next.getConfigBuilder().setEpoch(config.epoch() + 1).setMinReplicas(least);
       Catalogue.put(state, next.build());
@@ -117,6 +119,7 @@ final class ReplicaCounts {
     if (least > volume.getReplicas()
         || surplus > 1
         || (surplus == 1 && inStep <= mostWithThatMajority)) {
+RareBranch.RESTORE_RAISES_REPLICA_COUNT.reach();
       int replicas = Math.max(inStep, Math.min(found.members().size(), mostWithThatMajority));
       Catalogue.put(
           state,

@@ -1,5 +1,6 @@
 package io.lockstep.metadata.catalogue;
 
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Member;
@@ -188,6 +189,7 @@ public final class ReplicaSetController {
       if (rules.isHealed(clean) && promotion.epoch == config.epoch()) {
         promotion.clean = true;
       } else {
+RareBranch.HEAL_REPORTED_TOO_EARLY.reach();
         endPromotion(ErrorCode.CONFLICT, "not healed yet");
       }
     }
@@ -200,6 +202,7 @@ public final class ReplicaSetController {
       if (complete && proposal == null) {
         reopen(nowNs);
       } else if (proposal == null) {
+RareBranch.REOPENING_FAILED.reach();
         settlePause.onRefused(nowNs);
         become(State.GATHERING);
       }
@@ -419,6 +422,7 @@ public final class ReplicaSetController {
     if (!returned.isEmpty()) {
       propose(next, true, "members " + returned + " are back, to be healed");
     } else if (!config.open()) {
+RareBranch.REOPENING_NOT_NEEDED.reach();
       propose(next, true, "a member is in step after all");
     }
   }
@@ -489,6 +493,7 @@ public final class ReplicaSetController {
               && watch.adoptFailures() >= ADOPT_FAILURES_MAX
               && othersHeard >= config.minReplicas();
       if (othersHeard > 0 && (gone || mute)) {
+RareBranch.HEAL_DROPS_SILENT_SOURCE.reach();
         propose(
             replace(member.with(MemberMode.ERR, member.incarnation())),
             true,
@@ -521,6 +526,7 @@ public final class ReplicaSetController {
 
   private void decideSettling(long nowNs) {
     if (!present(nowNs).containsAll(settling)) {
+RareBranch.REOPENING_LOST_MEMBER.reach();
       become(State.GATHERING);
     }
   }
@@ -542,6 +548,7 @@ public final class ReplicaSetController {
       if (settled != null) {
         next.add(settled);
       } else if (member.mode() == MemberMode.WO && watch.isHeard(nowNs)) {
+RareBranch.REOPENING_WITH_HEALING_MEMBER.reach();
         next.add(member.with(MemberMode.WO, watch.incarnation()));
       } else {
         next.add(member.with(MemberMode.ERR, member.incarnation()));

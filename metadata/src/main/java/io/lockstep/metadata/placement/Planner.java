@@ -1,5 +1,6 @@
 package io.lockstep.metadata.placement;
 
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.Member;
 import io.lockstep.metadata.catalogue.PlacementRules;
 import io.lockstep.metadata.catalogue.PlacementRules.Place;
@@ -61,6 +62,7 @@ public final class Planner {
     failures.onTick(layout, nowNs);
     boolean outage = policy.automatic() && isOutage(layout);
     if (outage) {
+RareBranch.MOVES_HELD_BY_OUTAGE.reach();
       // Machines return one after another, and the last ones get the whole time, too.
       failures.clear();
     }
@@ -208,6 +210,7 @@ public final class Planner {
       }
       if (step instanceof Step.Join join) {
         if (!tryBegin(set, join.place().daemon())) {
+RareBranch.MOVE_WAITS_FOR_SLOT.reach();
           calm = false;
           return PlacementRules.KEEP;
         }
@@ -251,6 +254,7 @@ public final class Planner {
      */
     private Step guarded(PlacedSet set, Step.Leave leave) {
       if (set.pinned() && leave.members().stream().anyMatch(layout.sources(set)::contains)) {
+RareBranch.MOVE_WAITS_FOR_CLONE_OR_REVERT.reach();
         return new Step.Keep("a clone or a revert of the volume has to end first");
       }
       if (leave.members().stream()
@@ -261,6 +265,7 @@ public final class Planner {
         Disk.Replica replica = layout.replica(set, member);
         boolean stays = !leave.members().contains(member);
         if (stays && replica.incomplete()) {
+RareBranch.MOVE_WAITS_FOR_MISSING_COPY.reach();
           return new Step.Keep(
               layout.places().get(member.daemon()).name() + " cannot heal some files");
         }
@@ -277,6 +282,7 @@ public final class Planner {
         return policy.paused() ? new Step.Keep(PAUSED) : PlacementRules.KEEP;
       }
       if (layout.sources(set).isEmpty()) {
+RareBranch.MOVE_HAS_NO_SOURCE.reach();
         return new Step.Keep("none of its replicas in step answers");
       }
       return layout
@@ -300,6 +306,7 @@ public final class Planner {
       for (Balance.Move move : new Balance(layout, movable).plan()) {
         Route route = new Route(move.from().daemon(), move.to().daemon());
         if (tryBegin(move.set(), route.to())) {
+RareBranch.MOVE_FOR_BALANCE.reach();
           routes.put(move.set().id(), route);
           Step join = new Step.Join(move.to().place());
           changes.add(new Plan.Change(move.set(), join, List.of(route.from()), true));

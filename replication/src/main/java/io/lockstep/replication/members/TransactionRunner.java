@@ -1,5 +1,6 @@
 package io.lockstep.replication.members;
 
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.RetryPause;
 import io.lockstep.core.SetConfig;
@@ -121,6 +122,7 @@ public final class TransactionRunner {
 
   private void send(TransactionEffect.Send send) {
     if (message.hasLostItsLease()) {
+RareBranch.LEASE_LOST_BEFORE_SEND.reach();
       run(transaction.onLeaseLost());
       return;
     }
@@ -140,6 +142,7 @@ public final class TransactionRunner {
       newer = view == null ? null : view.config();
     }
     if (message.hasLostItsLease()) {
+RareBranch.LEASE_LOST_BEFORE_ANSWER.reach();
       run(transaction.onLeaseLost());
       return;
     }

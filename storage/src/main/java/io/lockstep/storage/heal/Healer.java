@@ -1,5 +1,6 @@
 package io.lockstep.storage.heal;
 
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.RetryPause;
@@ -186,6 +187,7 @@ public final class Healer {
           }
           item.missedBy.addAll(found.missedBy());
           if (found.missing()) {
+RareBranch.HEAL_SOURCE_MISSES_OBJECT.reach();
             item.missingSources.add(member);
           }
           if (found.pendingVersion() != 0) {

@@ -1,5 +1,6 @@
 package io.lockstep.metadata.server.sets;
 
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Member;
@@ -218,6 +219,7 @@ public final class MasterSettler {
         running++;
         start.run();
       } else if (waiting.size() < WAITING_MAX) {
+RareBranch.SETTLING_QUEUED.reach();
         waiting.add(start);
       } else {
         refuse.run();
@@ -366,6 +368,7 @@ public final class MasterSettler {
         listed.inodes().removeAll(leased);
         holdBack(set, listed.inodes(), held -> end(set, held));
       } else if (config.readers().size() == 1 && failed.mode() == MemberMode.RW) {
+RareBranch.SWEEP_LOST_LAST_MEMBER.reach();
         // The last member in step failed, so this set cannot be read or written. It closes when
         // that member starts again.
         end(set, false);

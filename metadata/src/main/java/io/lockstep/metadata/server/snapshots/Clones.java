@@ -1,5 +1,6 @@
 package io.lockstep.metadata.server.snapshots;
 
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
@@ -94,6 +95,7 @@ public final class Clones {
     if (clone.getPhase() == CloneRecord.Phase.PREPARING) {
       volumes.ensureReplicas(volume, run::onEnsured);
     } else if (clone.getPhase() == CloneRecord.Phase.COPYING) {
+RareBranch.CLONE_RESUMED.reach();
       run.awaitMembers(AdvanceClone.newBuilder());
     } else {
       run.log(AdvanceClone.newBuilder());
@@ -180,6 +182,7 @@ public final class Clones {
         missingSinceNs = null;
         forgetFailures();
       } else if (!ready && missingSinceNs == null) {
+RareBranch.CLONE_WAITS_FOR_MEMBER.reach();
         LOG.info(
             "volume {}: clone waits for the replicas of {}", volume.getName(), origin.getName());
         missingSinceNs = ports.nowNs();
@@ -241,6 +244,7 @@ public final class Clones {
           LogOperation.newBuilder().setChangeSet(change),
           reply -> {
             if (Replies.isOk(reply)) {
+RareBranch.CLONE_TAKES_RESTARTED_MEMBER.reach();
               twins.put(origin, next);
               forgetFailures();
               tellMembers(next, then);

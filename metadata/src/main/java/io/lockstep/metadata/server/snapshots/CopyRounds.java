@@ -1,5 +1,6 @@
 package io.lockstep.metadata.server.snapshots;
 
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
@@ -108,9 +109,11 @@ final class CopyRounds {
       if (code.isOk()) {
         whole.add(result.getKey());
       } else if (tooLong || code == ErrorCode.NO_SPACE || code == ErrorCode.CORRUPT) {
+RareBranch.COPY_GIVEN_UP.reach();
         broken.add(0, result.getKey());
         failure = describe(code);
       } else {
+RareBranch.COPY_REPEATED.reach();
         broken.add(result.getKey());
       }
     }

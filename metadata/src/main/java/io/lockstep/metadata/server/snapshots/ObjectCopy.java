@@ -1,5 +1,6 @@
 package io.lockstep.metadata.server.snapshots;
 
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
@@ -189,6 +190,7 @@ public final class ObjectCopy {
     if (!wanted.getAsBoolean()) {
       then.accept(ErrorCode.CLOSING);
     } else if (hasDamage(replies)) {
+RareBranch.COPY_SOURCE_DAMAGED.reach();
       copyFromOthers(offset);
     } else if (!endedByFailure(replies, false)) {
       copying.removeIf(
@@ -260,6 +262,7 @@ public final class ObjectCopy {
           boolean slow = code == ErrorCode.TIMED_OUT;
           boolean own = alone || (!slow && sources.get(member.id()).equals(member));
           if (own || code == ErrorCode.IO_ERROR) {
+RareBranch.COPY_BLAMES_MEMBER.reach();
             settler.blame(config, member, code, reply -> then.accept(code));
           } else {
             // Perhaps its source has failed. The seal of the next try shows a member that is

@@ -1,5 +1,6 @@
 package io.lockstep.metadata.server.snapshots;
 
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.lockd.server.Lockd;
@@ -104,6 +105,7 @@ public final class Snapshots {
     for (VolumeRecord volume : volumes) {
       for (SnapshotRecord each : snapshots(volume.getVolume()).getSnapshotsList()) {
         if (each.getState() == State.CUT) {
+RareBranch.SNAPSHOT_LEFT_BY_FORMER_LEADER.reach();
           retire(volume.getVolume(), each.getSnapshot(), reply -> {});
         } else if (each.getState() == State.DELETING) {
           retired.add(new Retired(volume.getVolume(), each.getSnapshot()));
@@ -328,6 +330,7 @@ public final class Snapshots {
 
     private void onSuspended(ErrorCode code) {
       if (!code.isOk()) {
+RareBranch.SNAPSHOT_WAITS_FOR_DELEGATION.reach();
         tryAgain(code, "a mount did not give back its directories in time");
         return;
       }
@@ -342,6 +345,7 @@ public final class Snapshots {
       if (frozen.code().isOk()) {
         cut(term);
       } else {
+RareBranch.SNAPSHOT_WAITS_FOR_WRITER.reach();
         tryAgain(frozen.code(), describe(frozen));
       }
     }
@@ -392,6 +396,7 @@ public final class Snapshots {
         unsure.add(volume.getVolume());
         end(notMade());
       } else if (code == ErrorCode.CONFLICT || code == ErrorCode.BUSY) {
+RareBranch.SNAPSHOT_CUT_REFUSED.reach();
         lockd.thaw(volume.getSetsList(), 0);
         tryAgain(code, reply.getMessage());
       } else if (code.isOk()) {
@@ -407,6 +412,7 @@ public final class Snapshots {
 
     private void onSynced(long snapshot, ErrorCode code) {
       if (!code.isOk()) {
+RareBranch.SNAPSHOT_NOT_SYNCED.reach();
         giveUp(snapshot, code);
         return;
       }

@@ -1,5 +1,6 @@
 package io.lockstep.storage.server.objects;
 
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
@@ -83,6 +84,7 @@ public final class ObjectReset extends DiskOperation {
             && !object.repair().isChangedSince(view.config().reopenedEpoch())
             && !object.isUnusable();
     if (due) {
+RareBranch.SEAL_RESETS_FAILED_COPY.reach();
       agent.resume(new ObjectReset(replica, object, seal, /* empties= */ false));
     }
     return due;
@@ -130,6 +132,7 @@ public final class ObjectReset extends DiskOperation {
     // Another reset of this batch may have come first.
     if (object.failure() != null) {
       if (empties) {
+RareBranch.UNUSABLE_COPY_REPLACED.reach();
         agent.table().replace(object);
       } else {
         object.reopen();

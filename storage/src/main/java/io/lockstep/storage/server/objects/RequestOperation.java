@@ -1,5 +1,6 @@
 package io.lockstep.storage.server.objects;
 
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
@@ -58,6 +59,7 @@ public abstract class RequestOperation extends DiskOperation {
     if (suspect
         && call.responder().peer().role() == Role.STORAGE
         && agent.healRules().withholdsResidue()) {
+RareBranch.HEAL_SOURCE_HAS_RESTARTED.reach();
       throw new Outcome(
           ErrorCode.BUSY, "object " + object.key() + " is not healed since the last start");
     }

@@ -1,5 +1,6 @@
 package io.lockstep.storage.server.repair;
 
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.MemberMode;
@@ -243,6 +244,7 @@ final class ObjectScrub {
           object -> object.audit().restoreBlock(block, ByteBuffer.wrap(bytes)),
           (done, code) -> {
             if (done != null && done) {
+RareBranch.SCRUB_REPAIRS_BLOCK.reach();
               ObjectTask.sync(
                   context,
                   key,

@@ -1,5 +1,6 @@
 package io.lockstep.storage.server.repair;
 
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.heal.HealEffect;
@@ -83,6 +84,7 @@ final class RepairGiveUp extends RepairOperation {
             : rules.onGivenUp(marks, dirty, outOfStep(missedBy), owner.epoch());
     agent.putMarks(owner.replica(), object(), next, batch, true);
     if (spared) {
+RareBranch.HEAL_LEAVES_COPY_TO_SETTLING.reach();
       owner.replica().missing.onLeftToSettling(giveUp.inode());
     }
     return true;
