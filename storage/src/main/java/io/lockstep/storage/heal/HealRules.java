@@ -147,6 +147,11 @@ public class HealRules {
     return true;
   }
 
+  /** P1: whether the source of a settling gets back the checksums that a restart has voided. */
+  public boolean restoresSumsOfSource() {
+    return true;
+  }
+
   /** Whether a repair goes on where the last try stopped. */
   public boolean keepsPosition() {
     return true;

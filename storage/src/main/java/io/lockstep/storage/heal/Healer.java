@@ -1,9 +1,9 @@
 package io.lockstep.storage.heal;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.RetryPause;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.storage.marks.DirtyMark;
 import io.lockstep.storage.marks.Regions;
 import java.util.ArrayDeque;
@@ -187,7 +187,7 @@ public final class Healer {
           }
           item.missedBy.addAll(found.missedBy());
           if (found.missing()) {
-RareBranch.HEAL_SOURCE_MISSES_OBJECT.reach();
+            RareBranch.HEAL_SOURCE_MISSES_OBJECT.reach();
             item.missingSources.add(member);
           }
           if (found.pendingVersion() != 0) {

@@ -1,10 +1,10 @@
 package io.lockstep.storage.heal;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Range;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.storage.heal.HealEffect.Begin;
 import io.lockstep.storage.heal.HealEffect.ClearPendingAt;
 import io.lockstep.storage.heal.HealEffect.Compare;
@@ -191,7 +191,7 @@ final class ObjectRepair {
    * In place of {@link #start}. The local mark then stands for the pending marks of the sources.
    */
   HealEffect giveUp(Set<Integer> missedBy, Set<Integer> missingSources) {
-RareBranch.HEAL_GIVES_UP.reach();
+    RareBranch.HEAL_GIVES_UP.reach();
     state = State.GIVE_UP;
     endsWhole = false;
     // A missed write leaves a pending mark on every source (P2).
@@ -206,7 +206,7 @@ RareBranch.HEAL_GIVES_UP.reach();
       return nextSource(code);
     }
     if (found.tombstone()) {
-RareBranch.HEAL_DELETES_OBJECT.reach();
+      RareBranch.HEAL_DELETES_OBJECT.reach();
       state = State.DELETE;
       endsWhole = false;
       return new DeleteLocal(inode, task, found.newest());
@@ -278,7 +278,7 @@ RareBranch.HEAL_DELETES_OBJECT.reach();
     Check.that(state == State.BEGIN, "object %x was begun in %s", inode, state);
     scope = toCompare;
     if (code == ErrorCode.OBJECT_DELETED) {
-RareBranch.HEAL_OF_DELETED_OBJECT.reach();
+      RareBranch.HEAL_OF_DELETED_OBJECT.reach();
       endsWhole = false;
       return beginClearing();
     }
@@ -325,7 +325,7 @@ RareBranch.HEAL_OF_DELETED_OBJECT.reach();
 
   private HealEffect borrowOrCompare(long blocksInRegion) {
     if (borrows && offset >= borrowed) {
-RareBranch.HEAL_BORROWS_BLOCKS.reach();
+      RareBranch.HEAL_BORROWS_BLOCKS.reach();
       state = State.BORROW;
       int blocks = (int) Math.min(HealEffect.Borrow.BLOCKS_MAX, blocksInRegion);
       borrowed = offset + (long) blocks * Limits.BLOCK_BYTES;

@@ -3,6 +3,8 @@ package io.lockstep.storage.store;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
+import io.lockstep.storage.marks.Regions;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -22,6 +24,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ObjectAudit {
   private static final int BLOCK = Limits.BLOCK_BYTES;
+
+  /** More would hold up the disk agent. */
+  private static final int LEARNED_BLOCKS_MAX = 1024;
 
   private final ObjectKey key;
   private final ObjectBacking backing;
@@ -111,6 +116,30 @@ public final class ObjectAudit {
    */
   public BlockHashes verifiedHashes(long offset, int blocks) throws Outcome {
     return hashes(offset, blocks, (block, bytes) -> checks.verify(bytes.slice(), block * BLOCK));
+  }
+
+  /** The same, and keeps the checksums that were not known. */
+  public BlockHashes verifyAndLearn(long offset, int blocks) throws Outcome {
+    return hashes(
+        offset,
+        blocks,
+        (block, bytes) -> {
+          checks.verify(bytes.slice(), block * BLOCK);
+          checks.learn(block, bytes);
+        });
+  }
+
+  /** Computes the unknown checksums in the first 4 MiB of these regions. */
+  public void learnSome(Regions regions) throws IOException, Outcome {
+    int left = LEARNED_BLOCKS_MAX;
+    for (Range range : regions.narrowedTo(Regions.of(0, backing.size())).ranges()) {
+      for (long block = range.offset() / BLOCK; block * BLOCK < range.end() && left > 0; block++) {
+        left--;
+        if (!checks.sums().isKnown(block)) {
+          learnHashes(block * BLOCK, 1);
+        }
+      }
+    }
   }
 
   private BlockHashes hashes(long offset, int blocks, BlockChecks.Visitor visitor) throws Outcome {

@@ -161,6 +161,11 @@ public abstract class ItemOperation extends DiskOperation {
           agent.sync(object, (code, message) -> onSynced(agent, code, message));
           return false;
         }
+        boolean recovered = !byMount || object.repair().hasResidue();
+        if (recovered && admit.marks().isSettled() && agent.healRules().restoresSumsOfSource()) {
+          // No other member may have asked this one for its hashes.
+          object.audit().learnSome(object.marks().regions().unsettled());
+        }
         settle(agent, replica, object, admit.marks(), batch);
         return true;
       }

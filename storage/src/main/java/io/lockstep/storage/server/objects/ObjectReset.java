@@ -1,9 +1,9 @@
 package io.lockstep.storage.server.objects;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.marks.ObjectMarks;
@@ -84,7 +84,7 @@ public final class ObjectReset extends DiskOperation {
             && !object.repair().isChangedSince(view.config().reopenedEpoch())
             && !object.isUnusable();
     if (due) {
-RareBranch.SEAL_RESETS_FAILED_COPY.reach();
+      RareBranch.SEAL_RESETS_FAILED_COPY.reach();
       agent.resume(new ObjectReset(replica, object, seal, /* empties= */ false));
     }
     return due;
@@ -132,7 +132,7 @@ RareBranch.SEAL_RESETS_FAILED_COPY.reach();
     // Another reset of this batch may have come first.
     if (object.failure() != null) {
       if (empties) {
-RareBranch.UNUSABLE_COPY_REPLACED.reach();
+        RareBranch.UNUSABLE_COPY_REPLACED.reach();
         agent.table().replace(object);
       } else {
         object.reopen();

@@ -189,7 +189,7 @@ public final class Reads {
         object.refresh();
         BlockHashes hashes =
             request.getVerified() && agent.healRules().verifiesSource()
-                ? object.audit().verifiedHashes(request.getOffset(), blocks)
+                ? sourceHashes(agent, object, request.getOffset(), blocks)
                 : object.audit().hashesOnDisk(request.getOffset(), blocks);
         reply(
             Reply.newBuilder()
@@ -203,6 +203,16 @@ public final class Reads {
         return false;
       }
     };
+  }
+
+  /** A restart has voided the checksums of marked regions. No repair restores those of a source. */
+  private static BlockHashes sourceHashes(
+      DiskAgent agent, StoredObject source, long offset, int blocks) throws Outcome {
+    return source.repair().hasResidue()
+            && !source.isLost()
+            && agent.healRules().restoresSumsOfSource()
+        ? source.audit().verifyAndLearn(offset, blocks)
+        : source.audit().verifiedHashes(offset, blocks);
   }
 
   /** Stores a newer token as the fence, and makes the old holder's writes durable (P1). */

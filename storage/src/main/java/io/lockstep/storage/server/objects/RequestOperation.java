@@ -1,10 +1,10 @@
 package io.lockstep.storage.server.objects;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.DiskOperation;
 import io.lockstep.storage.server.disk.Replica;
@@ -59,7 +59,7 @@ public abstract class RequestOperation extends DiskOperation {
     if (suspect
         && call.responder().peer().role() == Role.STORAGE
         && agent.healRules().withholdsResidue()) {
-RareBranch.HEAL_SOURCE_HAS_RESTARTED.reach();
+      RareBranch.HEAL_SOURCE_HAS_RESTARTED.reach();
       throw new Outcome(
           ErrorCode.BUSY, "object " + object.key() + " is not healed since the last start");
     }

@@ -1,9 +1,9 @@
 package io.lockstep.storage.server.repair;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.MemberMode;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.ObjectTask;
 import io.lockstep.storage.server.disk.Replica;
@@ -244,7 +244,7 @@ final class ObjectScrub {
           object -> object.audit().restoreBlock(block, ByteBuffer.wrap(bytes)),
           (done, code) -> {
             if (done != null && done) {
-RareBranch.SCRUB_REPAIRS_BLOCK.reach();
+              RareBranch.SCRUB_REPAIRS_BLOCK.reach();
               ObjectTask.sync(
                   context,
                   key,

@@ -1,10 +1,10 @@
 package io.lockstep.storage.server.repair;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.heal.SourceState;
@@ -66,7 +66,7 @@ final class RepairBegin extends RepairOperation {
     checkNotSettling();
     checkClaim(agent);
     if (object().failure() != null && !object().marks().tombstone()) {
-RareBranch.HEAL_RESETS_FAILED_COPY.reach();
+      RareBranch.HEAL_RESETS_FAILED_COPY.reach();
       ObjectReset.before(agent, owner.replica(), object(), this);
       return false;
     }
@@ -101,7 +101,7 @@ RareBranch.HEAL_RESETS_FAILED_COPY.reach();
   private void checkClaim(DiskAgent agent) throws Outcome {
     boolean stale = !owner.settling() && !owner.replica().healClaims.holds(begin.inode());
     if (stale && agent.healRules().asksAgainAfterSettling()) {
-RareBranch.HEAL_OVERTAKEN_BY_SETTLING.reach();
+      RareBranch.HEAL_OVERTAKEN_BY_SETTLING.reach();
       throw new Outcome(ErrorCode.CONFLICT, "the object was settled meanwhile");
     }
   }

@@ -1,8 +1,8 @@
 package io.lockstep.storage.server.repair;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.DirtyMark;
@@ -84,7 +84,7 @@ final class RepairGiveUp extends RepairOperation {
             : rules.onGivenUp(marks, dirty, outOfStep(missedBy), owner.epoch());
     agent.putMarks(owner.replica(), object(), next, batch, true);
     if (spared) {
-RareBranch.HEAL_LEAVES_COPY_TO_SETTLING.reach();
+      RareBranch.HEAL_LEAVES_COPY_TO_SETTLING.reach();
       owner.replica().missing.onLeftToSettling(giveUp.inode());
     }
     return true;

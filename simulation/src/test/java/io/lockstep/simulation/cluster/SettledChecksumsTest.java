@@ -1,0 +1,63 @@
+package io.lockstep.simulation.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.storage.heal.HealRules;
+import io.lockstep.storage.marks.MarkRules;
+import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.ReplicaDirectory;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/**
+ * A restart voids the checksums of dirty regions. After settling, each copy must have them again.
+ */
+class SettledChecksumsTest {
+  /** The second offset is beyond the blocks that a member reads when its mark is cleared. */
+  @ParameterizedTest(name = "{0} replicas, at offset {1}")
+  @CsvSource({"1, 0", "2, 4300000"})
+  void eachMemberNoticesAChangedByte(int replicas, long offset) throws IOException {
+    HealRules mutant =
+        new HealRules() {
+          @Override
+          public boolean restoresSumsOfSource() {
+            return false;
+          }
+        };
+    assertThat(readAfterDamage(mutant, replicas, offset)).isEqualTo(ErrorCode.OK);
+    assertThat(readAfterDamage(HealRules.DEFAULT, replicas, offset))
+        .isIn(ErrorCode.CORRUPT, ErrorCode.IO_ERROR);
+  }
+
+  private static ErrorCode readAfterDamage(HealRules rules, int replicas, long offset)
+      throws IOException {
+    try (SizeCase it =
+        new SizeCase(1, replicas, Variants.production().with(MarkRules.DEFAULT).with(rules))) {
+      it.first.run(file -> file.append("head").truncate(offset).append("tail").fsync());
+      it.cutPower();
+      it.restorePower();
+      it.pass(10);
+      ObjectKey key = new ObjectKey(it.cluster.masters().config().set(), it.first.inode());
+      for (StorageNode node : it.cluster.storages()) {
+        Path object = new ReplicaDirectory(node.disk().root(), node.id()).object(key);
+        try (FileChannel channel = FileChannel.open(object, StandardOpenOption.WRITE)) {
+          channel.write(ByteBuffer.allocate(1), offset);
+        }
+      }
+      MountNode reader = it.second.mount;
+      it.second.start(
+          file ->
+              reader
+                  .vfs()
+                  .files()
+                  .read(Applications.open(reader).handle(), offset, ByteBuffer.allocate(4)));
+      return it.second.await();
+    }
+  }
+}
