@@ -100,16 +100,21 @@ final class Convergence {
       if (node.isDiskMissing()) {
         continue;
       }
-      scrub(node, true);
-      cluster.await(
-          "a scrub to end",
-          REST_SECONDS,
-          () -> scrub(node, false).stream().noneMatch(ScrubRow::getRunning));
-      scrub(node, false).stream()
+      scrub(node).stream()
           .filter(row -> row.getWrongBlocks() > 0)
           .forEach(row -> wrong.add("wrong checksums on " + node.host().name() + ": " + row));
     }
     return wrong;
+  }
+
+  /** Scrubs all replicas of a daemon, and returns the results. */
+  List<ScrubRow> scrub(StorageNode node) {
+    scrub(node, true);
+    cluster.await(
+        "a scrub to end",
+        REST_SECONDS,
+        () -> scrub(node, false).stream().noneMatch(ScrubRow::getRunning));
+    return scrub(node, false);
   }
 
   private List<ScrubRow> scrub(StorageNode node, boolean start) {

@@ -7,20 +7,16 @@ import io.lockstep.simulation.world.VirtualTime;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetRepair;
-import io.lockstep.wire.message.VolumeRecord;
-import java.util.HashMap;
-import java.util.Map;
 import java.util.Random;
 
 /**
  * Keeps replicas on the move, beside the faults: repairs begin after seconds, other programs fill
  * and empty the disks, and one disk is lost. In two runs of three, the number of replicas changes,
- * too. Checks that no member leaves a set before enough others are in step (P23), and when a set
- * needs more of them for a write (P25). Confined to the thread of the simulation.
+ * too. Confined to the thread of the simulation.
  */
 final class DiskChurn {
   private static final long SECOND_NS = 1_000_000_000L;
-  private static final long LOOK_NS = SECOND_NS / 50;
+
   private static final long REPAIR_AFTER_MS = 2000;
 
   /** Until moves that were decided on old heartbeats have begun. */
@@ -31,25 +27,19 @@ final class DiskChurn {
   private final Random random;
   private final ReplicaChurn numbers;
   private final StorageNode doomed;
-  private final Map<Long, SetConfig> seen = new HashMap<>();
+
   private boolean stopped;
-  private int moved;
-  private int seenReplicas;
 
   DiskChurn(Cluster cluster, Random random, int replicas) {
     this.cluster = cluster;
     this.time = cluster.time();
     this.random = random;
-    this.seenReplicas = replicas;
+
     this.doomed = anyDaemon();
     this.numbers = new ReplicaChurn(cluster, random, replicas);
   }
 
-  int moved() {
-    return moved;
-  }
-
-  void start() {
+  void start(MoveWatch watch) {
     Request set =
         Request.newBuilder()
             .setSetRepair(SetRepair.newBuilder().setAfterMs(REPAIR_AFTER_MS))
@@ -57,7 +47,7 @@ final class DiskChurn {
     boolean[] done = {false};
     cluster.ask(cluster.masters().leaderAddress(), set, reply -> done[0] = Replies.isOk(reply));
     cluster.await("early repairs", 10, () -> done[0]);
-    look();
+    watch.start();
     refill();
     time.at(time.nowNs() + random.nextLong(30 * SECOND_NS), "disk", this::loseDisk);
     if (random.nextInt(3) > 0) {
@@ -82,47 +72,6 @@ final class DiskChurn {
       doomed.diskMissing(true);
       doomed.kill(true);
     }
-  }
-
-  private void look() {
-    VolumeRecord volume = cluster.masters().volume();
-    int replicas = Math.min(seenReplicas, volume.getReplicas());
-    seenReplicas = volume.getReplicas();
-    for (SetConfig set : cluster.masters().configs()) {
-      SetConfig before = seen.put(set.set(), set);
-      if (before == null || before.epoch() == set.epoch()) {
-        continue;
-      }
-      time.note("log", describe(set));
-      checkMinimum(before, set, volume);
-      if (before.members().stream().anyMatch(member -> set.member(member.id()) == null)) {
-        moved++;
-        if (set.epoch() == before.epoch() + 1 && set.readers().size() < replicas) {
-          throw new AssertionError("P23 a member has left too early: " + describe(set));
-        }
-      }
-    }
-    time.at(time.nowNs() + LOOK_NS, "members", this::look);
-  }
-
-  private void checkMinimum(SetConfig before, SetConfig set, VolumeRecord volume) {
-    boolean raised = set.epoch() == before.epoch() + 1 && set.minReplicas() > before.minReplicas();
-    boolean whole = set.open() && set.readers().size() >= volume.getReplicas();
-    if ((raised && !set.isWritable()) || (whole && set.minReplicas() != volume.getMinReplicas())) {
-      throw new AssertionError("P25 min-replicas is " + set.minReplicas() + " in " + describe(set));
-    }
-  }
-
-  private String describe(SetConfig set) {
-    return "set "
-        + set.set()
-        + (set.open() ? "" : " closed")
-        + " at epoch "
-        + set.epoch()
-        + ": "
-        + cluster.members(set).stream()
-            .map(node -> node.host().name() + "=" + set.memberOn(node.id()).mode())
-            .toList();
   }
 
   /** The disk stays lost, unless other faults have left a set that cannot do without it (P3). */

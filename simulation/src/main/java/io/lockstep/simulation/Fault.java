@@ -50,10 +50,12 @@ public enum Fault {
   /** A machine with a mount, a master and a storage daemon loses power or its network. */
   MACHINE,
   /** Single kills and failed syncs do not spare the last member in step. */
-  LAST_MEMBER;
+  LAST_MEMBER,
+  /** A few outages overlap while the applications work, and more of them hit the recovery. */
+  STORM;
 
   /** The default faults of a simulation. */
   public static Set<Fault> usual() {
-    return EnumSet.complementOf(EnumSet.of(BIT_FLIP, AIMED, TRAPS, MACHINE, LAST_MEMBER));
+    return EnumSet.complementOf(EnumSet.of(BIT_FLIP, AIMED, TRAPS, MACHINE, LAST_MEMBER, STORM));
   }
 }

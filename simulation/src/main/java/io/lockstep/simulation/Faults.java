@@ -39,6 +39,7 @@ final class Faults implements AimedFaults.Outages {
   private final List<Fault> sudden = new ArrayList<>();
   private final AimedFaults aimed;
   private final Traps traps;
+  private final Storm storm;
 
   /** Between two sudden faults. Aimed faults need a cluster that works most of the time. */
   private final int gapSecondsMax;
@@ -48,6 +49,7 @@ final class Faults implements AimedFaults.Outages {
   private long calmUntilNs;
   private long stalledUntilNs;
   private int happened;
+  private int restartsDue;
 
   Faults(Cluster cluster, Random random, History history, Workload workload, Set<Fault> kinds) {
     this.cluster = cluster;
@@ -58,11 +60,12 @@ final class Faults implements AimedFaults.Outages {
     this.kinds = kinds;
     this.aimed = new AimedFaults(cluster, random, this, workload::onAimedFault);
     this.traps = new Traps(time, random, this, this::kill);
+    this.storm = new Storm(cluster, random, this, workload);
     this.gapSecondsMax = kinds.contains(Fault.AIMED) ? 8 << random.nextInt(6) : 4;
     Set<Fault> steady =
         EnumSet.of(Fault.LOSS, Fault.DUPLICATION, Fault.BREAKAGE, Fault.DELAY, Fault.CLOCKS);
     kinds.stream().filter(kind -> !steady.contains(kind)).forEach(sudden::add);
-    sudden.removeAll(EnumSet.of(Fault.AIMED, Fault.TRAPS, Fault.LAST_MEMBER));
+    sudden.removeAll(EnumSet.of(Fault.AIMED, Fault.TRAPS, Fault.LAST_MEMBER, Fault.STORM));
   }
 
   /** Chooses some of {@code possible} at random. */
@@ -78,7 +81,16 @@ final class Faults implements AimedFaults.Outages {
 
   /** The number of sudden faults so far, such as kills and cuts. */
   int happened() {
-    return happened + aimed.hits() + traps.sprung();
+    return happened + aimed.hits() + traps.sprung() + storm.blows();
+  }
+
+  boolean isStormy() {
+    return storm.isRaging();
+  }
+
+  /** After {@link #stop}: whether a process is still paused, or has a restart before it. */
+  boolean lingers() {
+    return restartsDue > 0 || hosts().stream().anyMatch(SimHost::isPaused);
   }
 
   void start(List<AimedFaults.Plot> plots) {
@@ -101,6 +113,9 @@ final class Faults implements AimedFaults.Outages {
     if (kinds.contains(Fault.AIMED)) {
       aimed.start(plots);
     }
+    if (kinds.contains(Fault.STORM)) {
+      storm.start();
+    }
     cluster.network().stalls(this::onSend);
   }
 
@@ -108,6 +123,9 @@ final class Faults implements AimedFaults.Outages {
     Stall stall = aimed.onSend(from, to, kind);
     if (kinds.contains(Fault.TRAPS) && stall.equals(Stall.NONE)) {
       stall = traps.onSend(from, to, kind);
+    }
+    if (storm.isRaging() && stall.equals(Stall.NONE)) {
+      stall = storm.onSend(from, to, kind);
     }
     long stallNs = Math.max(stall.requestsNs(), stall.answersNs());
     stalledUntilNs = Math.max(stalledUntilNs, time.nowNs() + stallNs);
@@ -150,7 +168,9 @@ final class Faults implements AimedFaults.Outages {
    * are still promised.
    */
   private void onStorageStopped(StorageNode node) {
-    restartLater(node);
+    if (stopped || !storm.keepsDown(node)) {
+      restartLater(node);
+    }
     if (standing(node) == 0) {
       onNobodyStands();
     }
@@ -510,11 +530,13 @@ final class Faults implements AimedFaults.Outages {
       } else {
         node.disk().failSyncs(1);
       }
+      restartsDue++;
       // The status of the daemon shows the failure. After a while an operator restarts it.
       time.at(
           time.nowNs() + SECOND_NS + uptoNs(20),
           "operator",
           () -> {
+            restartsDue--;
             if (node.host().isUp()) {
               time.note(node.host().name(), "is started again by somebody");
               node.kill(false);

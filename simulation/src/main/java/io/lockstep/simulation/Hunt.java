@@ -6,16 +6,18 @@ import java.io.PrintStream;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Runs short seeds on all cores, each by its own {@link Recipe}, and prints those that fail. At the end, it lists the coverage marks that no seed has reached.
- * Guarded by itself.
+ * Runs short seeds on all cores, each by its own {@link Recipe}, and prints those that fail. At the
+ * end, it lists the coverage marks that no seed has reached. Guarded by itself.
  */
 final class Hunt {
   private static final int PROBLEMS_MAX = 4;
@@ -28,8 +30,9 @@ final class Hunt {
   private final AtomicLong next;
   private final long startNs = System.nanoTime();
   private final SortedSet<Long> violated = new TreeSet<>();
-  private final long[] countsBefore = Stream.of(RareBranch.values()).mapToLong(RareBranch::count).toArray();
-private int seeds;
+  private final Map<RareBranch, Long> countsBefore =
+      Stream.of(RareBranch.values()).collect(Collectors.toMap(mark -> mark, RareBranch::count));
+  private int seeds;
   private long faults;
   private long virtualNs;
 
@@ -47,15 +50,24 @@ private int seeds;
         .limit(Runtime.getRuntime().availableProcessors())
         .toList()
         .forEach(CompletableFuture::join);
-    printCoverage(); out.println(summary());
+    printCoverage();
+    out.println(summary());
     return violated();
   }
 
-private void printCoverage() {
-List<RareBranch> missed = Stream.of(RareBranch.values()).filter(mark -> mark.count() == countsBefore[mark.ordinal()]).toList();
-out.println("reached " + (countsBefore.length - missed.size()) + " of " + countsBefore.length + " coverage marks");
-missed.forEach(mark -> out.println("  never reached: " + mark));
-}
+  private void printCoverage() {
+    List<RareBranch> missed =
+        Stream.of(RareBranch.values())
+            .filter(mark -> mark.count() == countsBefore.get(mark))
+            .toList();
+    out.println(
+        "reached "
+            + (countsBefore.size() - missed.size())
+            + " of "
+            + countsBefore.size()
+            + " coverage marks");
+    missed.forEach(mark -> out.println("  never reached: " + mark));
+  }
 
   private static void startThread(Runnable task) {
     new Thread(task, "hunt").start();

@@ -3,8 +3,8 @@ package io.lockstep.simulation;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
-import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
+import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.raft.ReplicatedLog;
 import io.lockstep.replication.leases.EagerLockHooks;
 import io.lockstep.simulation.check.LockHistory;
@@ -14,7 +14,6 @@ import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.simulation.cluster.Variants.WatchedMount;
 import io.lockstep.simulation.world.VirtualTime;
-import io.lockstep.storage.marks.MarksFormat;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerIdentity;
@@ -23,14 +22,13 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.WriteBundle;
+import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.ObjectContext;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.TokenMessage;
-import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -52,6 +50,8 @@ import java.util.TreeSet;
  *   <li>I15: a member finds another length than a change assumes only if all members have
  *       restarted, and the object is not settled yet. Programs get EIO for that, which would excuse
  *       a wrong size.
+ *   <li>I15: after each report of a size and each clear, a file without marks has the length of its
+ *       objects.
  * </ul>
  *
  * <p>{@link LeaseWatch} checks I1 at the mounts, after every event of a lease. {@link ReportWatch}
@@ -69,12 +69,8 @@ import java.util.TreeSet;
 final class InvariantWatch {
   private static final int VIOLATIONS_MAX = 20;
 
-  /** The kind of a row of marks, see the package documentation of the store. */
-  private static final byte MARKS = 'O';
-
-  private static final int CHECKSUM_BYTES = 4;
-
   private final LockHistory locks;
+  private final Namespace namespace = new Namespace();
   private final LeaseWatch leases = new LeaseWatch(this::violated);
   private final Map<List<Long>, SetConfig> configs = new HashMap<>();
   private final Map<String, Violation> violations = new LinkedHashMap<>();
@@ -191,6 +187,11 @@ final class InvariantWatch {
         }
       }
       case TRUNCATE_OBJECT -> onWritten(host, request.getTruncateObject().getContext());
+      case REFRESH_INODES ->
+          request.getRefreshInodes().getUpdatesList().forEach(each -> checkSize(each.getInode()));
+      case SET_ATTRIBUTES -> checkSize(request.getSetAttributes().getInode());
+      case CLEAR_DIRTY ->
+          request.getClearDirty().getItemsList().forEach(each -> checkSize(each.getInode()));
       case SEAL_OBJECT ->
           locks.accepted(
               host,
@@ -236,6 +237,30 @@ final class InvariantWatch {
     }
   }
 
+  /** I15, before a later change or report can mend the size. */
+  private void checkSize(long inode) {
+    Attributes file = cluster.masters().read(state -> namespace.attributes(state, inode));
+    SetConfig set = file == null ? null : cluster.masters().config(file.getSet());
+    if (set == null || !set.open() || file.getNlink() == 0) {
+      return;
+    }
+    List<ObjectMarks> copies =
+        cluster.members(set).stream()
+            .filter(node -> set.memberOn(node.id()).mode() == MemberMode.RW)
+            .map(node -> MarkRows.current(node, set.set(), inode))
+            .toList();
+    List<Long> lengths = copies.stream().map(ObjectMarks::size).distinct().toList();
+    if (copies.stream().allMatch(ObjectMarks::isSettled)
+        && !lengths.equals(List.of(file.getSize()))) {
+      violated(
+          object(inode),
+          "I15 no dirty mark, but the size is "
+              + file.getSize()
+              + " and the lengths are "
+              + lengths);
+    }
+  }
+
   /** I15. */
   private void onWrongSize(String host, Request request, Reply reply) {
     ObjectContext context =
@@ -246,11 +271,11 @@ final class InvariantWatch {
           default -> throw new AssertionError(request.getBodyCase() + " assumes no length");
         };
     SetConfig config = cluster.masters().config(context.getSet());
-    byte[] key = marksKey(context.getSet(), context.getInode());
+
     boolean isDirty =
         cluster.members(config).stream()
-            .map(node -> decode(node.disk().durableRow(key)))
-            .anyMatch(marks -> marks != null && marks.dirty() != null);
+            .map(node -> MarkRows.durable(node, context.getSet(), context.getInode()))
+            .anyMatch(marks -> marks.dirty() != null);
     if (config.reopenedEpoch() == 0 || !isDirty) {
       violated(object(context.getInode()), "I15 on " + host + ", " + reply.getMessage());
     }
@@ -261,9 +286,8 @@ final class InvariantWatch {
     writes++;
     String object = object(context.getInode());
     locks.accepted(host, object, fence(context.getToken()), true, time.nowNs());
-    byte[] row = node(host).disk().durableRow(marksKey(context.getSet(), context.getInode()));
-    ObjectMarks marks = decode(row);
-    if (marks == null || marks.dirty() == null) {
+    ObjectMarks marks = MarkRows.durable(node(host), context.getSet(), context.getInode());
+    if (marks.dirty() == null) {
       violated(object, "I5 " + host + " answered a write without a durable dirty mark");
     }
     Set<Integer> missing = new TreeSet<>(context.getAbsentList());
@@ -272,24 +296,9 @@ final class InvariantWatch {
       missing.addAll(then.absent());
     }
     for (int absent : missing) {
-      if (marks != null && !marks.hasPendingFor(absent)) {
+      if (!marks.hasPendingFor(absent)) {
         violated(object, "P2 " + host + " has no durable pending mark for member " + absent);
       }
-    }
-  }
-
-  private static byte[] marksKey(long set, long inode) {
-    return ByteBuffer.allocate(17).put(MARKS).putLong(set).putLong(inode).array();
-  }
-
-  private static ObjectMarks decode(byte[] row) {
-    try {
-      // The row ends with a checksum.
-      return row == null
-          ? null
-          : MarksFormat.decode(Arrays.copyOf(row, row.length - CHECKSUM_BYTES));
-    } catch (Outcome e) {
-      throw new AssertionError(e);
     }
   }
 

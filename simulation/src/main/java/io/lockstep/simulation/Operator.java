@@ -1,13 +1,23 @@
 package io.lockstep.simulation;
 
+import com.google.protobuf.ByteString;
+import io.lockstep.core.Agent;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.simulation.cluster.Cluster;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.ClearLeases;
+import io.lockstep.wire.message.CloneSnapshot;
+import io.lockstep.wire.message.ConfigureDaemon;
 import io.lockstep.wire.message.ConfigureVolume;
+import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.RaiseLevel;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.RetireDaemon;
 import io.lockstep.wire.message.ScrubReplicas;
 import io.lockstep.wire.message.VolumeOptions;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Random;
 
 /**
@@ -15,44 +25,63 @@ import java.util.Random;
  * simulation.
  */
 final class Operator {
-  private static final String VOLUME = "volume";
-  private static final long PAUSE_NS_MAX = 10_000_000_000L;
+
+  private static final long PAUSE_NS_MAX = 3_000_000_000L;
 
   /** A command that is given again and again. */
   enum Chore {
     UPGRADE,
     SCRUB,
     QUOTA,
-    CLONE
+    SNAPSHOT,
+    CLONE,
+    DRAIN,
+    CLEAR_LEASES,
+    BACKUP
   }
 
   private final Cluster cluster;
   private final Random random;
-  private final Progress progress;
+  private final List<Agent.Timer> planned = new ArrayList<>();
   private int requests;
+  private long backup;
 
-  Operator(Cluster cluster, Random random, Progress progress) {
+  Operator(Cluster cluster, Random random) {
     this.cluster = cluster;
     this.random = random;
-    this.progress = progress;
+    this.backup = cluster.masters().appliedIndex();
   }
 
-  /** Until the applications are done. */
+  /** The last log entry in the backup of the metadata. */
+  long backup() {
+    return backup;
+  }
+
+  /** Until {@link #stop}. */
   void repeat(Chore chore) {
     long atNs = cluster.time().nowNs() + random.nextLong(PAUSE_NS_MAX);
-    cluster.time().at(atNs, "operator", () -> give(chore));
+    planned.add(cluster.time().at(atNs, "operator", () -> give(chore)));
+  }
+
+  void stop() {
+    planned.forEach(Agent.Timer::cancel);
+    planned.clear();
   }
 
   private void give(Chore chore) {
-    if (progress.isDone()) {
-      return;
-    }
     Request.Builder request = Request.newBuilder();
     switch (chore) {
       case UPGRADE ->
           askLeader(request.setRaiseLevel(RaiseLevel.newBuilder().setLevel(FeatureLevel.HIGHEST)));
       case QUOTA -> askLeader(request.setConfigureVolume(anyQuota()));
-      case CLONE -> snapshotOrClone();
+      case SNAPSHOT -> askLeader(request.setCreateSnapshot(anySnapshot()));
+      case CLONE -> askLeader(request.setCloneSnapshot(anyClone()));
+      case DRAIN -> askLeader(drainOrCancel());
+      case CLEAR_LEASES ->
+          askLeader(
+              request.setClearLeases(
+                  ClearLeases.newBuilder().setOlderThanMs(1 + random.nextInt(2000))));
+      case BACKUP -> backup = random.nextInt(8) == 0 ? cluster.masters().appliedIndex() : backup;
       case SCRUB ->
           ask(
               cluster.storages().get(random.nextInt(cluster.storages().size())).address(),
@@ -65,25 +94,43 @@ final class Operator {
   private ConfigureVolume.Builder anyQuota() {
     long bytes = random.nextBoolean() ? 0 : 1L << random.nextInt(16, 22);
     return ConfigureVolume.newBuilder()
-        .setName(VOLUME)
+        .setName(Cluster.VOLUME)
         .setOptions(VolumeOptions.newBuilder().setQuotaBytes(bytes));
   }
 
-  /** In turns. The names repeat, which bounds the number of volumes. */
-  private void snapshotOrClone() {
-    String name = "copy-" + requests / 2 % 2;
+  /** The names repeat, which bounds the number of snapshots and volumes. */
+  private String anyName() {
+    return "copy-" + random.nextInt(2);
+  }
+
+  private CreateSnapshot.Builder anySnapshot() {
+    return CreateSnapshot.newBuilder()
+        .setVolume(Cluster.VOLUME)
+        .setName(anyName())
+        .setRequestId(nextRequestId());
+  }
+
+  private CloneSnapshot.Builder anyClone() {
+    String name = anyName();
+    return CloneSnapshot.newBuilder()
+        .setVolume(Cluster.VOLUME)
+        .setName(name)
+        .setNewVolume(name)
+        .setRequestId(nextRequestId());
+  }
+
+  /** Negative, because {@link SnapshotWork} counts up. */
+  long nextRequestId() {
+    return --requests;
+  }
+
+  /** Always of the first daemon, so that the others have room for all replicas. */
+  private Request.Builder drainOrCancel() {
+    ByteString daemon = Convert.message(cluster.storages().get(0).id());
     Request.Builder request = Request.newBuilder();
-    if (++requests % 2 == 1) {
-      request.getCreateSnapshotBuilder().setVolume(VOLUME).setName(name).setRequestId(requests);
-    } else {
-      request
-          .getCloneSnapshotBuilder()
-          .setVolume(VOLUME)
-          .setName(name)
-          .setNewVolume(name)
-          .setRequestId(requests);
-    }
-    askLeader(request);
+    return random.nextInt(3) == 0
+        ? request.setConfigureDaemon(ConfigureDaemon.newBuilder().setDaemon(daemon).setStay(true))
+        : request.setRetireDaemon(RetireDaemon.newBuilder().setDaemon(daemon));
   }
 
   private void askLeader(Request.Builder request) {

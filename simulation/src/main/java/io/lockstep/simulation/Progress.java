@@ -35,6 +35,12 @@ final class Progress {
     stopped = true;
   }
 
+  /** The applications may do as many steps again. */
+  void resume() {
+    begun = 0;
+    stopped = false;
+  }
+
   void onBegin() {
     begun++;
   }

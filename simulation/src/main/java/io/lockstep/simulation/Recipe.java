@@ -2,7 +2,10 @@ package io.lockstep.simulation;
 
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.catalogue.PlacementRules;
+import io.lockstep.simulation.Drills.Drill;
+import io.lockstep.simulation.Operator.Chore;
 import io.lockstep.simulation.cluster.Variants;
+import java.util.Collections;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
@@ -22,7 +25,8 @@ record Recipe(
     Work work,
     int operations,
     Set<Feature> features,
-    Set<Fault> faults) {
+    Set<Fault> faults,
+    Simulation.Agenda agenda) {
 
   /** What the applications do. */
   enum Work {
@@ -42,7 +46,13 @@ record Recipe(
     UPGRADE,
     QUOTAS,
     CLONES,
-    SCRUBS
+    SCRUBS,
+    DRAINS,
+    REPLICA_COUNTS,
+    CLEARED_LEASES,
+    ROT,
+    REVERT,
+    RESTORE
   }
 
   static Recipe of(long seed) {
@@ -56,8 +66,8 @@ record Recipe(
           case 3, 4, 5 -> Work.SHARED_FILES;
           default -> Work.BURSTS;
         };
-    Set<Feature> features = features(random, work);
     Set<Fault> faults = faults(random);
+    Set<Feature> features = features(random, work, faults);
     int level = FeatureLevel.HIGHEST;
     if (features.contains(Feature.UPGRADE)) {
       // Sets and moves need the second level.
@@ -66,14 +76,37 @@ record Recipe(
     }
     int operations = random.nextInt(30, work == Work.SHARED_FILES ? 300 : 120);
     return new Recipe(
-        seed, shape(random, features, faults), level, work, operations, features, faults);
+        seed,
+        shape(random, features, faults),
+        level,
+        work,
+        operations,
+        features,
+        faults,
+        agenda(random, features, faults));
   }
 
-  private static EnumSet<Feature> features(SplittableRandom random, Work work) {
-    EnumSet<Feature> features = some(random, EnumSet.range(Feature.SNAPSHOTS, Feature.SCRUBS), 7);
+  private static EnumSet<Feature> features(SplittableRandom random, Work work, Set<Fault> faults) {
+    EnumSet<Feature> features =
+        some(
+            random,
+            EnumSet.range(Feature.SNAPSHOTS, Feature.RESTORE),
+            pick(random, List.of(5, 10, 20)));
     if (features.contains(Feature.MOVES)) {
       features.add(Feature.SETS);
+      // Moves change the number themselves.
+      features.remove(Feature.REPLICA_COUNTS);
+    }
+    if (features.contains(Feature.MOVES) || features.contains(Feature.REPLICA_COUNTS)) {
       // A clone would keep the number of replicas that its origin had for a moment.
+      features.remove(Feature.CLONES);
+    }
+    if (faults.contains(Fault.ELECTIONS)) {
+      // No simulated master can join a restored one.
+      features.remove(Feature.RESTORE);
+    }
+    if (features.contains(Feature.RESTORE)) {
+      // A clone that was under way in the backup would wait for an operator.
       features.remove(Feature.CLONES);
     }
     // The other works count on each change of a directory as soon as its call returns.
@@ -84,6 +117,13 @@ record Recipe(
   }
 
   private static EnumSet<Fault> faults(SplittableRandom random) {
+    if (random.nextInt(3) > 0) {
+      // A storm needs a cluster that is healthy when it begins.
+      EnumSet<Fault> faults = some(random, Fault.usual(), 20);
+      faults.add(Fault.STORM);
+      return faults;
+    }
+
     EnumSet<Fault> faults = some(random, Fault.usual(), pick(random, List.of(3, 6, 12)));
     faults.addAll(some(random, EnumSet.of(Fault.AIMED, Fault.TRAPS), 2));
     faults.addAll(some(random, EnumSet.of(Fault.MACHINE, Fault.LAST_MEMBER), 4));
@@ -94,13 +134,61 @@ record Recipe(
       SplittableRandom random, Set<Feature> features, Set<Fault> faults) {
     int replicas = pick(random, List.of(1, 2, 2, 3, 3, 3, 3, 3, 4, 5));
     int spare = features.contains(Feature.SETS) ? random.nextInt(3) : 0;
+    if (features.contains(Feature.DRAINS) || features.contains(Feature.REPLICA_COUNTS)) {
+      spare = Math.max(1, spare);
+    }
+    if (features.contains(Feature.ROT)) {
+      replicas = Math.max(2, replicas);
+    }
     if (features.contains(Feature.MOVES)) {
       // One disk will be lost.
       replicas = 3;
       spare = 2;
     }
-    int masters = faults.contains(Fault.ELECTIONS) || random.nextInt(8) == 0 ? 3 : 1;
+    boolean several = faults.contains(Fault.ELECTIONS) || random.nextInt(8) == 0;
+    int masters = several && !features.contains(Feature.RESTORE) ? 3 : 1;
     return new Simulation.Shape(masters, replicas + spare, random.nextInt(2, 4), replicas);
+  }
+
+  private static Simulation.Agenda agenda(
+      SplittableRandom random, Set<Feature> features, Set<Fault> faults) {
+    Set<Chore> chores = EnumSet.noneOf(Chore.class);
+    Set<Drill> drills = EnumSet.noneOf(Drill.class);
+    for (Feature feature : features) {
+      switch (feature) {
+        case UPGRADE -> {
+          chores.add(Chore.UPGRADE);
+          drills.add(Drill.UPGRADE);
+        }
+        case CLONES -> {
+          Collections.addAll(chores, Chore.SNAPSHOT, Chore.CLONE);
+          drills.add(Drill.CLONE);
+        }
+        case REVERT -> {
+          chores.add(Chore.SNAPSHOT);
+          drills.add(Drill.REVERT);
+        }
+        case RESTORE -> {
+          chores.add(Chore.BACKUP);
+          drills.add(Drill.RESTORE);
+        }
+        case QUOTAS -> chores.add(Chore.QUOTA);
+        case SCRUBS -> chores.add(Chore.SCRUB);
+        case DRAINS -> chores.add(Chore.DRAIN);
+        case CLEARED_LEASES -> chores.add(Chore.CLEAR_LEASES);
+        case ROT -> drills.add(Drill.ROT);
+        case NAMES_BEHIND, SNAPSHOTS, SETS, MOVES, REPLICA_COUNTS -> {}
+      }
+    }
+    boolean stormy = faults.contains(Fault.STORM);
+    int rounds = stormy ? random.nextInt(2, 5) : pick(random, List.of(1, 1, 1, 2));
+    if (features.contains(Feature.MOVES)) {
+      // They end with the first calm phase.
+      rounds = 1;
+    }
+    int crowd = stormy ? random.nextInt(1, 4) : 1;
+    return new Simulation.Agenda(
+        rounds, crowd, features.contains(Feature.REPLICA_COUNTS), chores, drills);
   }
 
   private static <T extends Enum<T>> EnumSet<T> some(
@@ -119,17 +207,14 @@ record Recipe(
    */
   Simulation simulation(Variants variants) {
     variants.withFirstLevel(level);
-    Simulation simulation = new Simulation(seed, operations, variants, faults, shape);
+    Simulation simulation = new Simulation(seed, operations, variants, faults, shape).with(agenda);
     for (Feature feature : features) {
       switch (feature) {
         case NAMES_BEHIND -> variants.withNamesBehind();
         case SNAPSHOTS -> simulation.withSnapshots();
         case SETS -> variants.withTinySets();
         case MOVES -> variants.withMoves(PlacementRules.PRODUCTION);
-        case UPGRADE -> simulation.with(Operator.Chore.UPGRADE);
-        case QUOTAS -> simulation.with(Operator.Chore.QUOTA);
-        case CLONES -> simulation.with(Operator.Chore.CLONE);
-        case SCRUBS -> simulation.with(Operator.Chore.SCRUB);
+        default -> {}
       }
     }
     return switch (work) {

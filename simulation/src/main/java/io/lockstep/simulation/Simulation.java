@@ -1,8 +1,11 @@
 package io.lockstep.simulation;
 
+import io.lockstep.core.Check;
+import io.lockstep.core.Member;
 import io.lockstep.simulation.check.History;
 import io.lockstep.simulation.check.Violation;
 import io.lockstep.simulation.cluster.Cluster;
+import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.simulation.cluster.Variants;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -21,6 +24,7 @@ public final class Simulation {
   private static final long SECOND_NS = 1_000_000_000L;
   private static final long SAFETY_NS = 600 * SECOND_NS;
   private static final long REST_SECONDS = 240;
+
   private static final int STORY_MAX = 60;
   private static final int REPLICAS = 3;
   private static final int NOTE_WHO_INDEX = 11;
@@ -50,6 +54,22 @@ public final class Simulation {
   /** How many there are of each. Immutable. */
   record Shape(int masters, int daemons, int mounts, int replicas) {}
 
+  /**
+   * What a seed of a hunt adds to the applications and faults. Immutable.
+   *
+   * @param rounds of work and faults; a calm phase follows each, in which all must heal and be read
+   * @param crowd multiplies the applications
+   * @param recounts whether the number of replicas changes
+   */
+  record Agenda(
+      int rounds,
+      int crowd,
+      boolean recounts,
+      Set<Operator.Chore> chores,
+      Set<Drills.Drill> drills) {
+    static final Agenda NONE = new Agenda(1, 1, false, Set.of(), Set.of());
+  }
+
   private final long seed;
   private final int operations;
   private final Random random;
@@ -60,7 +80,8 @@ public final class Simulation {
   private final Cluster cluster;
   private final Variants variants;
   private final DelegationWatch delegations = new DelegationWatch();
-  private final Set<Operator.Chore> chores = EnumSet.noneOf(Operator.Chore.class);
+  private final MoveWatch moves;
+  private Agenda agenda = Agenda.NONE;
   private boolean snapshots;
   private boolean trees;
   private boolean images;
@@ -71,6 +92,9 @@ public final class Simulation {
   private Workload workload;
   private Faults faults;
   private DiskChurn churn;
+  private ReplicaChurn recounts;
+  private Operator operator;
+  private int formerFaults;
 
   /** Runs with some of the possible faults, which the seed chooses. */
   public Simulation(long seed, int operations, Variants variants, Set<Fault> possible) {
@@ -110,6 +134,7 @@ public final class Simulation {
     this.replicas = shape.replicas();
     this.cluster =
         new Cluster(clusterSeed, shape.masters(), shape.daemons(), shape.mounts(), variants);
+    this.moves = new MoveWatch(cluster);
     watch.begin(cluster);
   }
 
@@ -127,7 +152,7 @@ public final class Simulation {
 
   /** How many members have left their sets. */
   public int moved() {
-    return churn == null ? 0 : churn.moved();
+    return moves.moved();
   }
 
   /** Snapshots are made, too. */
@@ -183,8 +208,8 @@ public final class Simulation {
     return this;
   }
 
-  Simulation with(Operator.Chore chore) {
-    chores.add(chore);
+  Simulation with(Agenda planned) {
+    agenda = planned;
     return this;
   }
 
@@ -216,8 +241,11 @@ public final class Simulation {
     cluster.time().tell(trace);
     List<String> problems = new ArrayList<>();
     try {
-      safety();
-      liveness();
+      prepare();
+      for (int round = 0; round < agenda.rounds(); round++) {
+        safety();
+        liveness();
+      }
       violations.addAll(watch.violations());
       violations.addAll(history.violations());
       violations.addAll(delegations.violations());
@@ -227,6 +255,10 @@ public final class Simulation {
       problems.addAll(rest.problems());
       if (!kinds.contains(Fault.BIT_FLIP)) {
         problems.addAll(rest.wrongChecksums());
+      }
+      if (problems.isEmpty() && !agenda.drills().isEmpty()) {
+        drill();
+        watch.violations().forEach(violation -> problems.add(violation.toString()));
       }
     } catch (RuntimeException | Error e) {
       problems.add(describe(e));
@@ -242,11 +274,15 @@ public final class Simulation {
         cluster.time().steps(),
         workload == null ? 0 : workload.progress().ended(),
         workload == null ? 0 : workload.progress().failed(),
-        faults == null ? 0 : faults.happened(),
+        faultsHappened(),
         cluster.time().nowNs());
   }
 
-  private void safety() {
+  private int faultsHappened() {
+    return formerFaults + (faults == null ? 0 : faults.happened());
+  }
+
+  private void prepare() {
     cluster.time().note("world", "seed " + seed + " with " + kinds);
     cluster.start(replicas);
     workload = new Workload(new Random(random.nextLong()), history, operations);
@@ -273,33 +309,91 @@ public final class Simulation {
     if (variants.hasTinySets()) {
       workload.spreadFiles();
     }
+    workload.crowd(agenda.crowd());
     workload.prepare(cluster);
     if (variants.hasMoves()) {
       churn = new DiskChurn(cluster, new Random(random.nextLong()), REPLICAS);
-      churn.start();
+      churn.start(moves);
+    } else if (agenda.recounts() || agenda.chores().contains(Operator.Chore.DRAIN)) {
+      moves.start();
     }
-    faults = new Faults(cluster, new Random(random.nextLong()), history, workload, kinds);
+    if (agenda.recounts()) {
+      recounts = new ReplicaChurn(cluster, random, replicas);
+      recounts.start();
+    }
+    operator = new Operator(cluster, random);
+  }
+
+  private void newFaults(Set<Fault> chosen) {
+    formerFaults = faultsHappened();
+    faults = new Faults(cluster, new Random(random.nextLong()), history, workload, chosen);
+  }
+
+  private void safety() {
+    newFaults(kinds);
+    workload.progress().resume();
     cluster.mounts().forEach(workload::begin);
     faults.start(plots);
-    chores.forEach(new Operator(cluster, random, workload.progress())::repeat);
+    agenda.chores().forEach(operator::repeat);
     long endNs = cluster.time().nowNs() + SAFETY_NS;
-    while (!workload.progress().isDone()
+    while ((!workload.progress().isDone() || faults.isStormy())
         && cluster.time().nowNs() < endNs
         && cluster.time().step()) {}
   }
 
   private void liveness() {
+    operator.stop();
     faults.stop();
     workload.progress().stop();
     if (churn != null) {
       churn.stop();
+    }
+    if (recounts != null) {
+      recounts.stop();
     }
     cluster.await("every operation to end", REST_SECONDS, () -> workload.running() == 0);
     cluster.await("all members to be in step", REST_SECONDS, this::isWhole);
     workload.readAll(cluster, cluster.mounts().get(0));
   }
 
+  private void drill() {
+    moves.stop();
+    agenda.drills().forEach(new Drills(cluster, random, operator, new DrillStage())::run);
+  }
+
+  private final class DrillStage implements Drills.Stage {
+    @Override
+    public void shake() {
+      Set<Fault> chosen = EnumSet.of(Fault.TRAPS, Fault.STORM);
+      chosen.addAll(kinds);
+      newFaults(chosen);
+      faults.start(plots);
+
+      cluster.await("the storm to end", REST_SECONDS, () -> !faults.isStormy());
+      faults.stop();
+      cluster.await("all members to be in step", REST_SECONDS, Simulation.this::isWhole);
+    }
+
+    @Override
+    public void rest() {
+      cluster.await("all members to be in step", REST_SECONDS, Simulation.this::isReplicated);
+      List<String> problems = new Convergence(cluster).problems();
+      Check.that(problems.isEmpty(), "after a drill: %s", problems);
+    }
+  }
+
+  /** A daemon that is still being drained must lose all its replicas. */
+  private boolean isDraining(Member member) {
+    return cluster.masters().catalogue(all -> all.daemon(member.daemon())).hasRetirement();
+  }
+
   private boolean isWhole() {
+    return (agenda.equals(Agenda.NONE) || !faults.lingers())
+        && cluster.mounts().stream().allMatch(MountNode::isMounted)
+        && isReplicated();
+  }
+
+  private boolean isReplicated() {
     return cluster.masters().isLeading()
         && cluster.masters().volume().getReplicas() == replicas
         && cluster.masters().configs().stream()
@@ -307,8 +401,8 @@ public final class Simulation {
                 set ->
                     set.open()
                         && cluster.inStep(set).size() == replicas
-                        && set.members().size() == replicas)
-        && cluster.mounts().stream().allMatch(mount -> mount.isMounted());
+                        && set.members().size() == replicas
+                        && set.members().stream().noneMatch(this::isDraining));
   }
 
   private static String describe(Throwable e) {

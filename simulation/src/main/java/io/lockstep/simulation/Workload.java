@@ -33,6 +33,7 @@ final class Workload {
   /** Null = no application keeps making new files. */
   private NewFileWork.@Nullable Board newFiles;
 
+  private int crowd = 1;
   private int running;
   private int applications;
 
@@ -60,6 +61,11 @@ final class Workload {
     if (bursts != null) {
       bursts.onAimedFault();
     }
+  }
+
+  /** Each mount runs so many times the usual applications. */
+  void crowd(int factor) {
+    crowd = factor;
   }
 
   void writeImages() {
@@ -146,7 +152,7 @@ final class Workload {
 
   /** Starts applications on a mount that has just come up. They end with the mount. */
   void begin(MountNode mount) {
-    int count = 2 + random.nextInt(2);
+    int count = crowd * (2 + random.nextInt(2));
     for (int i = 0; i < count; i++) {
       start(mount, app -> app.run(works(app)));
     }

@@ -1,6 +1,5 @@
 package io.lockstep.simulation;
 
-import io.lockstep.core.coverage.RareBranch;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -17,6 +16,7 @@ import com.tngtech.archunit.lang.ArchCondition;
 import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.lang.ConditionEvents;
 import com.tngtech.archunit.lang.SimpleConditionEvent;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.simulation.fixture.pure.Impure;
 import io.lockstep.simulation.fixture.pure.Pure;
 import java.util.Arrays;
@@ -85,7 +85,8 @@ class ArchitectureTest {
           "com.google.errorprone.annotations",
           "com.google.errorprone.annotations.concurrent",
           "org.jspecify.annotations",
-          "io.lockstep.core", "io.lockstep.core.coverage",
+          "io.lockstep.core",
+          "io.lockstep.core.coverage",
           "io.lockstep.wire",
           "io.lockstep.wire.message",
           "io.lockstep.wire.posix");
@@ -150,17 +151,26 @@ class ArchitectureTest {
         .check(PRODUCTION);
   }
 
-  @Test void eachCoverageMarkStandsInOneBranch() {
-JavaClass marks = PRODUCTION.get(RareBranch.class);
-assertThat(marks.getFieldAccessesToSelf()).filteredOn(access -> !access.getOriginOwner().equals(marks))
-.map(access -> RareBranch.valueOf(access.getName())).containsExactlyInAnyOrder(RareBranch.values());
-}
+  @Test
+  void eachCoverageMarkStandsInOneBranch() {
+    JavaClass marks = PRODUCTION.get(RareBranch.class);
+    assertThat(marks.getFieldAccessesToSelf())
+        .filteredOn(access -> !access.getOriginOwner().equals(marks))
+        .map(access -> RareBranch.valueOf(access.getName()))
+        .containsExactlyInAnyOrder(RareBranch.values());
+  }
 
-@Test void onlyTheSimulatorReadsCoverageMarks() {
-noClasses().that().resideOutsideOfPackage("io.lockstep.simulation..").should().callMethod(RareBranch.class, "count").check(PRODUCTION);
-}
+  @Test
+  void onlyTheSimulatorReadsCoverageMarks() {
+    noClasses()
+        .that()
+        .resideOutsideOfPackage("io.lockstep.simulation..")
+        .should()
+        .callMethod(RareBranch.class, "count")
+        .check(PRODUCTION);
+  }
 
-@Test
+  @Test
   void vfsKnowsNoFuseType() {
     classes()
         .that()

@@ -17,6 +17,9 @@ import org.junit.jupiter.api.Timeout;
 
 @Timeout(1_800)
 class HuntTest {
+  /** Short ones that together run every drill. */
+  private static final List<Long> FIXED_SEEDS = List.of(3L, 14L, 66L, 81L, 106L);
+
   private static Simulation.Result run(long seed) {
     return Recipe.of(seed).simulation(Variants.production()).run(note -> {});
   }
@@ -38,7 +41,7 @@ class HuntTest {
   @Test
   void fixedSeedsPassAndReplayAlsoBesideEachOther() {
     int faults = 0;
-    for (long seed : LongStream.rangeClosed(1, 6).toArray()) {
+    for (long seed : FIXED_SEEDS) {
       CompletableFuture<Simulation.Result> beside = CompletableFuture.supplyAsync(() -> run(seed));
       Simulation.Result result = run(seed);
 
@@ -47,6 +50,9 @@ class HuntTest {
       faults += result.faultsHappened();
     }
     assertThat(faults).isGreaterThan(20);
+    assertThat(FIXED_SEEDS)
+        .flatMap(seed -> Recipe.of(seed).agenda().drills())
+        .contains(Drills.Drill.values());
   }
 
   @Test
@@ -58,7 +64,8 @@ class HuntTest {
         new Hunt(out, HuntTest::misplacingWrites, 1, false).run(Duration.ofMinutes(5));
 
     assertThat(failed).isNotEmpty();
-    assertThat(printed.toString(UTF_8)).contains("lockstep simulate --replay " + failed.get(0), "never reached: ");
+    assertThat(printed.toString(UTF_8))
+        .contains("lockstep simulate --replay " + failed.get(0), "never reached: ");
   }
 
   private static Variants misplacingWrites() {

@@ -1,10 +1,10 @@
 package io.lockstep.lockd.lease;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.RetryPause;
 import io.lockstep.core.Token;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.wire.message.LeaseMode;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -183,7 +183,7 @@ final class InodeLeases {
   void onAcquire(LeaseRequest asked, long nowNs) {
     Lease held = holders.get(asked.session());
     if (held != null && held.id == asked.lease()) {
-RareBranch.LEASE_GRANTED_AGAIN.reach();
+      RareBranch.LEASE_GRANTED_AGAIN.reach();
       grantAgain(held, asked);
       return;
     }
@@ -197,12 +197,12 @@ RareBranch.LEASE_GRANTED_AGAIN.reach();
       return;
     }
     if (isOvertaken(asked, held, waiting)) {
-RareBranch.LEASE_REQUEST_OVERTAKEN.reach();
+      RareBranch.LEASE_REQUEST_OVERTAKEN.reach();
       refuse(asked, ErrorCode.STALE_LEASE, "a newer id than " + asked.lease() + " was seen");
       return;
     }
     if (waiting != null) {
-RareBranch.LEASE_REQUEST_REPLACED.reach();
+      RareBranch.LEASE_REQUEST_REPLACED.reach();
       dequeue(waiting, ErrorCode.STALE_LEASE, "lease " + asked.lease() + " took its place");
       book.remember(waiting.session, inode, waiting.lease, nowNs);
     }
@@ -276,7 +276,7 @@ RareBranch.LEASE_REQUEST_REPLACED.reach();
     untold.onKnown(session, lease);
     Waiter waiting = waiterOf(session);
     if (waiting != null && waiting.lease <= lease) {
-RareBranch.LEASE_RELEASED_BEFORE_GRANT.reach();
+      RareBranch.LEASE_RELEASED_BEFORE_GRANT.reach();
       dequeue(waiting, ErrorCode.STALE_LEASE, "released before it was granted");
     }
     if (isHeldBy(session, lease) && book.rules.endsByRelease(session, inode, lease)) {
@@ -295,7 +295,7 @@ RareBranch.LEASE_RELEASED_BEFORE_GRANT.reach();
     for (Lease held : List.copyOf(holders.values())) {
       boolean meant = session == 0 || held.session == session;
       if (meant && nowNs - held.grantedNs >= ageNs) {
-RareBranch.LEASE_CLEARED_BY_FORCE.reach();
+        RareBranch.LEASE_CLEARED_BY_FORCE.reach();
         cleared.accept(held);
         end(held, false, "cleared by force, of session " + held.session, nowNs);
         untold.add(held.session, held.id, nowNs);
@@ -308,7 +308,7 @@ RareBranch.LEASE_CLEARED_BY_FORCE.reach();
     untold.forget(session);
     Waiter waiting = waiterOf(session);
     if (waiting != null) {
-RareBranch.LEASE_WAITER_LOST_SESSION.reach();
+      RareBranch.LEASE_WAITER_LOST_SESSION.reach();
       dequeue(waiting, ErrorCode.SESSION_ENDED, reason);
     }
     Lease held = holders.get(session);
@@ -322,7 +322,7 @@ RareBranch.LEASE_WAITER_LOST_SESSION.reach();
   /** Takes over a lease that an earlier lockd granted (P5). False if that is not possible. */
   boolean onReclaim(long session, ReclaimedLease item, long nowNs) {
     if (isHeldBy(session, item.lease())) {
-RareBranch.LEASE_RECLAIMED_TWICE.reach();
+      RareBranch.LEASE_RECLAIMED_TWICE.reach();
       return true;
     }
     Waiter lease = new Waiter(item.asRequest(session), nowNs);
@@ -384,7 +384,7 @@ RareBranch.LEASE_RECLAIMED_TWICE.reach();
     if (code.isOk()) {
       keeping.onKept();
     } else if (code == ErrorCode.NO_SPACE || code == ErrorCode.CORRUPT) {
-RareBranch.KEEPING_REFUSES_WRITER.reach();
+      RareBranch.KEEPING_REFUSES_WRITER.reach();
       keeping.giveUp();
       // Mounts repeat a request that is refused with CORRUPT.
       ErrorCode told = code == ErrorCode.CORRUPT ? ErrorCode.IO_ERROR : code;
@@ -424,7 +424,7 @@ RareBranch.KEEPING_REFUSES_WRITER.reach();
     List<Waiter> expired = new ArrayList<>();
     for (Waiter waiter : queue) {
       if (waiter.isExpired(nowNs)) {
-RareBranch.LEASE_WAIT_EXPIRED.reach();
+        RareBranch.LEASE_WAIT_EXPIRED.reach();
         expired.add(waiter);
       }
     }
@@ -432,7 +432,7 @@ RareBranch.LEASE_WAIT_EXPIRED.reach();
     queries.onTick(sizeOwner(), nowNs);
     untold.onTick(nowNs);
     if (settle != null && !settle.asked && settle.repeat.tryRepeat(nowNs)) {
-RareBranch.SETTLING_WITH_NEWER_TOKEN.reach();
+      RareBranch.SETTLING_WITH_NEWER_TOKEN.reach();
       // A newer token each time: the failed try may have sealed some members with the last one.
       settle.token = book.nextToken();
       settle.asked = true;
@@ -451,7 +451,7 @@ RareBranch.SETTLING_WITH_NEWER_TOKEN.reach();
       if (held.isRecallDue(nowNs)) {
         emitRecall(held);
         if (nowNs - held.recalledNs() >= book.limits.recallLimitNs()) {
-RareBranch.LEASE_RECALLED_IN_VAIN.reach();
+          RareBranch.LEASE_RECALLED_IN_VAIN.reach();
           book.emit(
               new LeaseEffect.AskEndSession(
                   held.session, held + " on inode " + inode + " was recalled in vain"));
@@ -502,7 +502,7 @@ RareBranch.LEASE_RECALLED_IN_VAIN.reach();
   private boolean maybeSettleFirst(long set, long nowNs) {
     boolean first = isUnswept(set);
     if (first) {
-RareBranch.LEASE_IN_UNSWEPT_SET.reach();
+      RareBranch.LEASE_IN_UNSWEPT_SET.reach();
       startSettle(set, "its set was away when this term began", nowNs);
     }
     return first;

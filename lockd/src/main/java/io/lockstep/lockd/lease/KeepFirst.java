@@ -1,8 +1,8 @@
 package io.lockstep.lockd.lease;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.RetryPause;
 import io.lockstep.core.Token;
+import io.lockstep.core.coverage.RareBranch;
 
 /**
  * Has the master keep the bytes of one file before a session may write it for the first time since
@@ -89,7 +89,7 @@ final class KeepFirst {
     if (!writers) {
       giveUp();
     } else if (repeat.tryRepeat(nowNs)) {
-RareBranch.KEEPING_REPEATED.reach();
+      RareBranch.KEEPING_REPEATED.reach();
       ask();
     }
   }

@@ -1,11 +1,11 @@
 package io.lockstep.metadata.catalogue;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.namespace.Cloning;
 import io.lockstep.metadata.namespace.Namespace;
@@ -183,7 +183,7 @@ final class CloneOperations {
     CloneRecords.put(state, origin, next);
     if (!Cloning.isUnderWay(next)) {
       boolean done = next.getPhase() == Phase.DONE;
-(done ? RareBranch.CLONE_DONE : RareBranch.CLONE_FAILED).reach();
+      (done ? RareBranch.CLONE_DONE : RareBranch.CLONE_FAILED).reach();
       VolumeRecord.State ended = done ? VolumeRecord.State.LIVE : VolumeRecord.State.DELETING;
       Catalogue.put(
           state, volume.toBuilder().setState(ended).setRoot(next.getRoot()).clearOrigin().build());

@@ -1,10 +1,10 @@
 package io.lockstep.metadata.catalogue;
 
-import io.lockstep.core.coverage.RareBranch;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Member;
 import io.lockstep.core.SetConfig;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.wire.Convert;
@@ -53,7 +53,7 @@ public final class PlacementOperations {
       return Replies.failure(ErrorCode.NOT_FOUND, "this storage daemon is not known");
     }
     if (change.getStay()) {
-RareBranch.DRAIN_CANCELLED.reach();
+      RareBranch.DRAIN_CANCELLED.reach();
       Catalogue.put(state, daemon.toBuilder().clearRetirement().build());
     }
     if (change.hasZone()) {

@@ -1,10 +1,10 @@
 package io.lockstep.metadata.catalogue;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.SetConfig;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ChangeVolume;
@@ -75,7 +75,7 @@ final class ReplicaCounts {
         after.getReplicas() > before.getReplicas()
             && config.members().size() > before.getReplicas();
     if (least != config.minReplicas() || (leaveUnderWay && rules.outdatesLeaves())) {
-RareBranch.REPLICA_COUNT_RAISES_EPOCH.reach();
+      RareBranch.REPLICA_COUNT_RAISES_EPOCH.reach();
       SetRecord.Builder next = set.toBuilder().setReason("min-replicas is " + least);
       next.getConfigBuilder().setEpoch(config.epoch() + 1).setMinReplicas(least);
       Catalogue.put(state, next.build());
@@ -119,7 +119,7 @@ RareBranch.REPLICA_COUNT_RAISES_EPOCH.reach();
     if (least > volume.getReplicas()
         || surplus > 1
         || (surplus == 1 && inStep <= mostWithThatMajority)) {
-RareBranch.RESTORE_RAISES_REPLICA_COUNT.reach();
+      RareBranch.RESTORE_RAISES_REPLICA_COUNT.reach();
       int replicas = Math.max(inStep, Math.min(found.members().size(), mostWithThatMajority));
       Catalogue.put(
           state,

@@ -1,12 +1,12 @@
 package io.lockstep.metadata.catalogue;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.RetryPause;
 import io.lockstep.core.SetConfig;
+import io.lockstep.core.coverage.RareBranch;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -189,7 +189,7 @@ public final class ReplicaSetController {
       if (rules.isHealed(clean) && promotion.epoch == config.epoch()) {
         promotion.clean = true;
       } else {
-RareBranch.HEAL_REPORTED_TOO_EARLY.reach();
+        RareBranch.HEAL_REPORTED_TOO_EARLY.reach();
         endPromotion(ErrorCode.CONFLICT, "not healed yet");
       }
     }
@@ -202,7 +202,7 @@ RareBranch.HEAL_REPORTED_TOO_EARLY.reach();
       if (complete && proposal == null) {
         reopen(nowNs);
       } else if (proposal == null) {
-RareBranch.REOPENING_FAILED.reach();
+        RareBranch.REOPENING_FAILED.reach();
         settlePause.onRefused(nowNs);
         become(State.GATHERING);
       }
@@ -422,7 +422,7 @@ RareBranch.REOPENING_FAILED.reach();
     if (!returned.isEmpty()) {
       propose(next, true, "members " + returned + " are back, to be healed");
     } else if (!config.open()) {
-RareBranch.REOPENING_NOT_NEEDED.reach();
+      RareBranch.REOPENING_NOT_NEEDED.reach();
       propose(next, true, "a member is in step after all");
     }
   }
@@ -493,7 +493,7 @@ RareBranch.REOPENING_NOT_NEEDED.reach();
               && watch.adoptFailures() >= ADOPT_FAILURES_MAX
               && othersHeard >= config.minReplicas();
       if (othersHeard > 0 && (gone || mute)) {
-RareBranch.HEAL_DROPS_SILENT_SOURCE.reach();
+        RareBranch.HEAL_DROPS_SILENT_SOURCE.reach();
         propose(
             replace(member.with(MemberMode.ERR, member.incarnation())),
             true,
@@ -526,7 +526,7 @@ RareBranch.HEAL_DROPS_SILENT_SOURCE.reach();
 
   private void decideSettling(long nowNs) {
     if (!present(nowNs).containsAll(settling)) {
-RareBranch.REOPENING_LOST_MEMBER.reach();
+      RareBranch.REOPENING_LOST_MEMBER.reach();
       become(State.GATHERING);
     }
   }
@@ -548,7 +548,7 @@ RareBranch.REOPENING_LOST_MEMBER.reach();
       if (settled != null) {
         next.add(settled);
       } else if (member.mode() == MemberMode.WO && watch.isHeard(nowNs)) {
-RareBranch.REOPENING_WITH_HEALING_MEMBER.reach();
+        RareBranch.REOPENING_WITH_HEALING_MEMBER.reach();
         next.add(member.with(MemberMode.WO, watch.incarnation()));
       } else {
         next.add(member.with(MemberMode.ERR, member.incarnation()));

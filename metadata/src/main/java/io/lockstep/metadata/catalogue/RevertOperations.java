@@ -1,7 +1,7 @@
 package io.lockstep.metadata.catalogue;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Reverting;
@@ -113,7 +113,7 @@ final class RevertOperations {
   static void put(KvTransaction state, long volume, VolumeSnapshotsRecord all, RevertRecord next) {
     VolumeSnapshotsRecord.Builder changed = all.toBuilder().setRevert(next);
     if (Reverting.isUnderWay(all.getRevert()) && next.getPhase() == RevertRecord.Phase.DONE) {
-RareBranch.REVERT_DONE.reach();
+      RareBranch.REVERT_DONE.reach();
       changed.setSessionMin(Catalogue.nextId(state));
     }
     Catalogue.put(state, volume, changed.build());

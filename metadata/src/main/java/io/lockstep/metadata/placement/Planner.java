@@ -1,7 +1,7 @@
 package io.lockstep.metadata.placement;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.Member;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.metadata.catalogue.PlacementRules;
 import io.lockstep.metadata.catalogue.PlacementRules.Place;
 import io.lockstep.metadata.catalogue.PlacementRules.Step;
@@ -62,7 +62,7 @@ public final class Planner {
     failures.onTick(layout, nowNs);
     boolean outage = policy.automatic() && isOutage(layout);
     if (outage) {
-RareBranch.MOVES_HELD_BY_OUTAGE.reach();
+      RareBranch.MOVES_HELD_BY_OUTAGE.reach();
       // Machines return one after another, and the last ones get the whole time, too.
       failures.clear();
     }
@@ -210,7 +210,7 @@ RareBranch.MOVES_HELD_BY_OUTAGE.reach();
       }
       if (step instanceof Step.Join join) {
         if (!tryBegin(set, join.place().daemon())) {
-RareBranch.MOVE_WAITS_FOR_SLOT.reach();
+          RareBranch.MOVE_WAITS_FOR_SLOT.reach();
           calm = false;
           return PlacementRules.KEEP;
         }
@@ -254,7 +254,7 @@ RareBranch.MOVE_WAITS_FOR_SLOT.reach();
      */
     private Step guarded(PlacedSet set, Step.Leave leave) {
       if (set.pinned() && leave.members().stream().anyMatch(layout.sources(set)::contains)) {
-RareBranch.MOVE_WAITS_FOR_CLONE_OR_REVERT.reach();
+        RareBranch.MOVE_WAITS_FOR_CLONE_OR_REVERT.reach();
         return new Step.Keep("a clone or a revert of the volume has to end first");
       }
       if (leave.members().stream()
@@ -265,7 +265,7 @@ RareBranch.MOVE_WAITS_FOR_CLONE_OR_REVERT.reach();
         Disk.Replica replica = layout.replica(set, member);
         boolean stays = !leave.members().contains(member);
         if (stays && replica.incomplete()) {
-RareBranch.MOVE_WAITS_FOR_MISSING_COPY.reach();
+          RareBranch.MOVE_WAITS_FOR_MISSING_COPY.reach();
           return new Step.Keep(
               layout.places().get(member.daemon()).name() + " cannot heal some files");
         }
@@ -282,7 +282,7 @@ RareBranch.MOVE_WAITS_FOR_MISSING_COPY.reach();
         return policy.paused() ? new Step.Keep(PAUSED) : PlacementRules.KEEP;
       }
       if (layout.sources(set).isEmpty()) {
-RareBranch.MOVE_HAS_NO_SOURCE.reach();
+        RareBranch.MOVE_HAS_NO_SOURCE.reach();
         return new Step.Keep("none of its replicas in step answers");
       }
       return layout
@@ -306,7 +306,7 @@ RareBranch.MOVE_HAS_NO_SOURCE.reach();
       for (Balance.Move move : new Balance(layout, movable).plan()) {
         Route route = new Route(move.from().daemon(), move.to().daemon());
         if (tryBegin(move.set(), route.to())) {
-RareBranch.MOVE_FOR_BALANCE.reach();
+          RareBranch.MOVE_FOR_BALANCE.reach();
           routes.put(move.set().id(), route);
           Step join = new Step.Join(move.to().place());
           changes.add(new Plan.Change(move.set(), join, List.of(route.from()), true));

@@ -1,9 +1,9 @@
 package io.lockstep.replication.members;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.RetryPause;
 import io.lockstep.core.SetConfig;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.transaction.Transaction;
@@ -122,7 +122,7 @@ public final class TransactionRunner {
 
   private void send(TransactionEffect.Send send) {
     if (message.hasLostItsLease()) {
-RareBranch.LEASE_LOST_BEFORE_SEND.reach();
+      RareBranch.LEASE_LOST_BEFORE_SEND.reach();
       run(transaction.onLeaseLost());
       return;
     }
@@ -142,7 +142,7 @@ RareBranch.LEASE_LOST_BEFORE_SEND.reach();
       newer = view == null ? null : view.config();
     }
     if (message.hasLostItsLease()) {
-RareBranch.LEASE_LOST_BEFORE_ANSWER.reach();
+      RareBranch.LEASE_LOST_BEFORE_ANSWER.reach();
       run(transaction.onLeaseLost());
       return;
     }

@@ -1,7 +1,7 @@
 package io.lockstep.replication.writes;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.replication.buffer.WriteBuffer;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
@@ -76,7 +76,7 @@ final class Refresher {
   /** Has the master make a change under the exclusive lease, whose buffer must be empty. */
   void set(WriteCycles file, SetAttributes change, Consumer<Reply> then) {
     if (!maySend(file)) {
-RareBranch.SIZE_WAITS_FOR_REPORT.reach();
+      RareBranch.SIZE_WAITS_FOR_REPORT.reach();
       underWay.get(file).add(() -> set(file, change, then));
     } else if (file.buffer().isSizeLeftToMembers()) {
       then.accept(Replies.failure(ErrorCode.IO_ERROR, "the lease has ended"));
@@ -159,7 +159,7 @@ RareBranch.SIZE_WAITS_FOR_REPORT.reach();
         reply -> {
           ErrorCode code = Replies.code(reply);
           if (!code.isOk() && code.advice() != ErrorCode.Advice.FIX) {
-RareBranch.SIZE_REPORT_UNANSWERED.reach();
+            RareBranch.SIZE_REPORT_UNANSWERED.reach();
             files.forEach(WriteCycles::onReportUnanswered);
           }
           then.accept(reply);

@@ -26,6 +26,8 @@ import java.util.function.Consumer;
  * on every daemon. Confined to the thread of the simulation.
  */
 public final class Cluster implements AutoCloseable {
+  public static final String VOLUME = "volume";
+
   private static final long SECOND_NS = 1_000_000_000L;
 
   private final VirtualTime time = new VirtualTime();
@@ -133,7 +135,7 @@ public final class Cluster implements AutoCloseable {
         "the daemons to register",
         10,
         () -> storages.stream().allMatch(node -> node.daemon().isRegistered()));
-    CreateVolume create = CreateVolume.newBuilder().setName("volume").setReplicas(replicas).build();
+    CreateVolume create = CreateVolume.newBuilder().setName(VOLUME).setReplicas(replicas).build();
     boolean[] made = {false};
     ask(
         masters.leaderAddress(),

@@ -3,6 +3,7 @@ package io.lockstep.simulation.cluster;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.Restoring;
+import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.SimNetwork;
@@ -118,10 +119,29 @@ public final class MasterNodes {
     return volume;
   }
 
+  /** Reads the state of the log that has executed most. */
+  public <T> T read(Function<KvReader, T> reader) {
+    configs();
+    try (KvStore.Snapshot state = newest.store().snapshot()) {
+      return reader.apply(state);
+    }
+  }
+
+  public <T> T catalogue(Function<Catalogue, T> reader) {
+    return read(state -> reader.apply(new Catalogue(state)));
+  }
+
+  /** The last entry that any master has executed. */
+  public long appliedIndex() {
+    configs();
+    return configsIndex;
+  }
+
   /** Restores the only master from a backup that was taken at this entry of its log. */
-  void restore(long index, Restoring restoring) {
+  public void restore(long index, Restoring restoring) {
     nodes.get(0).restore(index, restoring);
     newest = null;
+    configsIndex = 0;
   }
 
   /** The number of states that somebody still reads (I9). */

@@ -43,7 +43,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class MountNode implements Peer, MasterPort, Variants.WatchedMount {
   private static final long PAUSE_NS = 200_000_000;
-  private static final String VOLUME = "volume";
 
   private final SimHost host;
   private final SimNetwork network;
@@ -132,13 +131,22 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
 
   /** Begins a run. The volume is mounted when the master has opened a session. */
   public void start() {
-    start(LongUnaryOperator.identity());
+    start(Cluster.VOLUME);
+  }
+
+  /** The same for any volume. */
+  public void start(String volume) {
+    start(volume, LongUnaryOperator.identity());
   }
 
   /**
    * @param root finds the top of the mount from that of the volume
    */
   void start(LongUnaryOperator root) {
+    start(Cluster.VOLUME, root);
+  }
+
+  private void start(String volume, LongUnaryOperator root) {
     host.restart();
     run++;
     forget();
@@ -153,7 +161,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
           fibers.kill(host);
         });
     master = new MasterSession(masters.addresses(), peers, host.newAgent("mount"), threads, random);
-    fibers.start(host, "mounting", () -> mount(root));
+    fibers.start(host, "mounting", () -> mount(volume, root));
   }
 
   private void onPush(Push push) {
@@ -169,9 +177,9 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   }
 
   /** Tries again where the real process would exit, and be started anew. */
-  private void mount(LongUnaryOperator root) {
+  private void mount(String volume, LongUnaryOperator root) {
     OpenSession open =
-        OpenSession.newBuilder().setVolume(VOLUME).setHost(host.name()).setPid(run).build();
+        OpenSession.newBuilder().setVolume(volume).setHost(host.name()).setPid(run).build();
     while (vfs == null) {
       try {
         SessionReply opened = master.open(open, 0, List.of());

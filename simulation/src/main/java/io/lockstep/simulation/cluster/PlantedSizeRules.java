@@ -5,8 +5,6 @@ import io.lockstep.lockd.lease.LeaseLimits;
 import io.lockstep.lockd.lease.LeaseRules;
 import io.lockstep.lockd.server.LockdServer;
 import io.lockstep.metadata.catalogue.KeeperRules;
-import io.lockstep.replication.eagerlock.EagerLock;
-import io.lockstep.replication.leases.EagerLockHooks;
 import io.lockstep.replication.pages.CoherenceRules;
 import io.lockstep.simulation.disk.SimMarkRules;
 
@@ -23,9 +21,14 @@ public final class PlantedSizeRules {
             return rules;
           }
         };
-    Variants variants = Variants.production();
-    variants.hooks = watcher -> mount(watcher, rules);
-    return variants
+    return Variants.production()
+        .with(
+            new CoherenceRules() {
+              @Override
+              public SizeRules sizes() {
+                return rules;
+              }
+            })
         .withLockd(
             (agent, times) -> new LockdServer(agent, times, LeaseLimits.of(times), () -> lockd))
         .with(
@@ -42,26 +45,5 @@ public final class PlantedSizeRules {
                 return rules;
               }
             });
-  }
-
-  private static EagerLockHooks mount(EagerLockHooks watcher, SizeRules rules) {
-    CoherenceRules coherence =
-        new CoherenceRules() {
-          @Override
-          public SizeRules sizes() {
-            return rules;
-          }
-        };
-    return new EagerLockHooks() {
-      @Override
-      public CoherenceRules coherence() {
-        return coherence;
-      }
-
-      @Override
-      public void afterEvent(long inode, EagerLock lock) {
-        watcher.afterEvent(inode, lock);
-      }
-    };
   }
 }

@@ -3,6 +3,7 @@ package io.lockstep.simulation.cluster;
 import io.lockstep.core.Agent;
 import io.lockstep.core.Clock;
 import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.SizeRules;
 import io.lockstep.core.Times;
 import io.lockstep.fs.behind.BehindRules;
 import io.lockstep.fs.behind.ChangeQueue;
@@ -13,7 +14,9 @@ import io.lockstep.lockd.server.LockdServer;
 import io.lockstep.metadata.catalogue.KeeperRules;
 import io.lockstep.metadata.catalogue.PlacementRules;
 import io.lockstep.metadata.raft.ReplicatedLog;
+import io.lockstep.replication.eagerlock.EagerLock;
 import io.lockstep.replication.leases.EagerLockHooks;
+import io.lockstep.replication.pages.CoherenceRules;
 import io.lockstep.simulation.disk.SimMarkRules;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.storage.heal.HealRules;
@@ -134,8 +137,14 @@ public final class Variants {
   /** A replica set is full with a few objects, so the volume gains sets all the time (P22). */
   public Variants withTinySets() {
     tinySets = true;
+    SizeRules sizes = keeperRules.sizes();
     return with(
         new KeeperRules() {
+          @Override
+          public SizeRules sizes() {
+            return sizes;
+          }
+
           @Override
           public long targetObjects() {
             return 2;
@@ -219,6 +228,23 @@ public final class Variants {
   /** The same with the rules of production, unless others are set. */
   public Variants withNamesBehind() {
     return behind == null ? with(BehindRules.PRODUCTION) : this;
+  }
+
+  public Variants with(CoherenceRules rules) {
+    hooks =
+        watcher ->
+            new EagerLockHooks() {
+              @Override
+              public CoherenceRules coherence() {
+                return rules;
+              }
+
+              @Override
+              public void afterEvent(long inode, EagerLock lock) {
+                watcher.afterEvent(inode, lock);
+              }
+            };
+    return this;
   }
 
   /** Watches the leases that the mounts hold. */

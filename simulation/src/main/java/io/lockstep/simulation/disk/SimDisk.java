@@ -66,6 +66,11 @@ public final class SimDisk {
     return rows.durable(key);
   }
 
+  /** The row as the daemon would read it now, or null. */
+  public byte[] row(byte[] key) {
+    return rows.current(key);
+  }
+
   VirtualTime time() {
     return time;
   }

@@ -86,6 +86,10 @@ final class SimRows {
     return durable.get(key);
   }
 
+  byte[] current(byte[] key) {
+    return current.get(key);
+  }
+
   Session open() {
     open = new Session();
     return open;

@@ -1,6 +1,5 @@
 package io.lockstep.metadata.server.sets;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Member;
@@ -8,6 +7,7 @@ import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.SizeRules;
 import io.lockstep.core.Token;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.lockd.server.Lockd;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.server.context.MasterContext;
@@ -219,7 +219,7 @@ public final class MasterSettler {
         running++;
         start.run();
       } else if (waiting.size() < WAITING_MAX) {
-RareBranch.SETTLING_QUEUED.reach();
+        RareBranch.SETTLING_QUEUED.reach();
         waiting.add(start);
       } else {
         refuse.run();
@@ -368,7 +368,7 @@ RareBranch.SETTLING_QUEUED.reach();
         listed.inodes().removeAll(leased);
         holdBack(set, listed.inodes(), held -> end(set, held));
       } else if (config.readers().size() == 1 && failed.mode() == MemberMode.RW) {
-RareBranch.SWEEP_LOST_LAST_MEMBER.reach();
+        RareBranch.SWEEP_LOST_LAST_MEMBER.reach();
         // The last member in step failed, so this set cannot be read or written. It closes when
         // that member starts again.
         end(set, false);

@@ -1,6 +1,5 @@
 package io.lockstep.metadata.server.sets;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
@@ -8,6 +7,7 @@ import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.SizeRules;
 import io.lockstep.core.Token;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.wire.Convert;
@@ -146,7 +146,7 @@ final class ObjectSettling {
     members.stream().filter(this::misses).forEach(missing::add);
     members.removeAll(missing);
     if (!missing.isEmpty() && members.stream().noneMatch(each -> each.mode() == MemberMode.RW)) {
-RareBranch.SETTLING_FINDS_NO_COPY.reach();
+      RareBranch.SETTLING_FINDS_NO_COPY.reach();
       onNoCopy();
       return;
     }
@@ -166,7 +166,7 @@ RareBranch.SETTLING_FINDS_NO_COPY.reach();
     }
     Member source = source();
     if (states.get(source.id()).getHalfRepaired()) {
-RareBranch.SETTLING_KEEPS_HALF_COPY.reach();
+      RareBranch.SETTLING_KEEPS_HALF_COPY.reach();
       ports.askAll(
           List.of(source),
           member -> settleRequest(source, 0),
@@ -198,7 +198,7 @@ RareBranch.SETTLING_KEEPS_HALF_COPY.reach();
   private void onEqual() {
     List<Member> sources = members.stream().filter(each -> each.mode() == MemberMode.RW).toList();
     if (!missing.isEmpty()) {
-RareBranch.SETTLING_FETCHES_MISSING_COPY.reach();
+      RareBranch.SETTLING_FETCHES_MISSING_COPY.reach();
       // One of them may have a bad block, so each try picks one by chance.
       int turn = Long.hashCode(ports.nowNs() / 1000);
       Request fetch = settleRequest(sources.get(Math.floorMod(turn, sources.size())), REPORT_MS);
@@ -299,7 +299,7 @@ RareBranch.SETTLING_FETCHES_MISSING_COPY.reach();
       Reply reply = replies.get(member.id());
       ErrorCode code = Replies.code(reply);
       if (!code.isOk() && code != ErrorCode.IO_ERROR && code != ErrorCode.NO_SPACE) {
-RareBranch.SETTLING_PULL_FAILED.reach();
+        RareBranch.SETTLING_PULL_FAILED.reach();
         // The source itself may have failed. The seal of the next try shows which member it is.
         then.onEnded(
             code == ErrorCode.OBJECT_DELETED
@@ -317,7 +317,7 @@ RareBranch.SETTLING_PULL_FAILED.reach();
     if (busy.isEmpty()) {
       next.run();
     } else {
-RareBranch.SETTLING_TAKES_LONG.reach();
+      RareBranch.SETTLING_TAKES_LONG.reach();
       onBusy(source, busy, next);
     }
   }
@@ -362,7 +362,7 @@ RareBranch.SETTLING_TAKES_LONG.reach();
     }
     Reply reply = replies.get(source.id());
     if (reply.getSyncObjects().getFailuresCount() > 0) {
-RareBranch.SETTLING_SOURCE_CANNOT_SYNC.reach();
+      RareBranch.SETTLING_SOURCE_CANNOT_SYNC.reach();
       int code = reply.getSyncObjects().getFailures(0).getCode();
       then.onEnded(
           new Result(ErrorCode.ofNumber(code), source, name(source) + " cannot sync its copy"));
@@ -463,7 +463,7 @@ RareBranch.SETTLING_SOURCE_CANNOT_SYNC.reach();
         ports.times().memberCallNs(),
         replies -> {
           if (replies.values().stream().allMatch(Replies::isOk)) {
-RareBranch.SETTLING_MARKS_ABSENT_MEMBERS.reach();
+            RareBranch.SETTLING_MARKS_ABSENT_MEMBERS.reach();
             Map<Integer, ClearDirty.Item> marks = new TreeMap<>();
             members.forEach(member -> marks.put(member.id(), item(token, cycle)));
             clear(marks);
@@ -519,7 +519,7 @@ RareBranch.SETTLING_MARKS_ABSENT_MEMBERS.reach();
           } else {
             clear.addItems(item(newest));
             if (own.getDirty() && !item(own).equals(item(newest))) {
-RareBranch.SETTLING_CLEARS_OLDER_MARK.reach();
+              RareBranch.SETTLING_CLEARS_OLDER_MARK.reach();
               clear.addItems(item(own));
             }
           }

@@ -1,8 +1,8 @@
 package io.lockstep.metadata.server.sets;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.Member;
 import io.lockstep.core.SetConfig;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.lockd.server.Lockd;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.server.context.MasterContext;
@@ -95,7 +95,7 @@ public final class OrphanMarks {
   private void onListed(long set, ObjectState state) {
     Mark mark = new Mark(set, state.getInode(), state.getDirtyToken(), state.getDirtyCycle());
     if (lastRound.remove(mark) && !isBeingCopied(mark.inode)) {
-RareBranch.SETTLING_OF_ORPHAN_MARK.reach();
+      RareBranch.SETTLING_OF_ORPHAN_MARK.reach();
       lockd.holdBack(set, List.of(mark.inode), false, code -> {});
     } else if (thisRound.size() < MARKS_MAX) {
       thisRound.add(mark);

@@ -1,12 +1,12 @@
 package io.lockstep.metadata.server.sets;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.SetOperations;
 import io.lockstep.metadata.namespace.Namespace;
@@ -160,7 +160,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
         && volume.getState() == VolumeRecord.State.LIVE
         && !volume.getSetsList().contains(replica.getSet())
         && ports.level() >= FeatureLevel.SECOND) {
-RareBranch.RESTORE_ADOPTS_SET.reach();
+      RareBranch.RESTORE_ADOPTS_SET.reach();
       LOG.info("volume {}: set {} is newer than the backup", volume.getName(), replica.getSet());
       AdoptSet.Builder adopt =
           AdoptSet.newBuilder()
@@ -220,7 +220,7 @@ RareBranch.RESTORE_ADOPTS_SET.reach();
             }
           }
           if (!daemons(newest.members()).containsAll(daemons(found.members()))) {
-RareBranch.RESTORE_FOLLOWS_MOVED_SET.reach();
+            RareBranch.RESTORE_FOLLOWS_MOVED_SET.reach();
             findNewest(record, restored, found, answered, then);
           } else {
             takeOver(record, restored, found, answered, then);
@@ -277,7 +277,7 @@ RareBranch.RESTORE_FOLLOWS_MOVED_SET.reach();
     // With fewer, there may be a newer configuration under which clients have written.
     int needed = Math.max(1, Math.min(newest.minReplicas(), readers.size()));
     if (newest.epoch() == 0 || heard < needed) {
-RareBranch.RESTORE_WAITS_FOR_MEMBERS.reach();
+      RareBranch.RESTORE_WAITS_FOR_MEMBERS.reach();
       LOG.info("restored set {} waits: {} of {} members answer", restored.set(), heard, needed);
       then.accept(false);
       return;
@@ -426,7 +426,7 @@ RareBranch.RESTORE_WAITS_FOR_MEMBERS.reach();
         if (first && (object == null || object.getTombstone())) {
           onMissing(row, adopt);
         } else if (first && object.getExists() && hasChanged(row.getAttributes(), object)) {
-RareBranch.RESTORE_FINDS_CHANGED_FILE.reach();
+          RareBranch.RESTORE_FINDS_CHANGED_FILE.reach();
           // A record without a file says nothing: the other members may have the bytes.
           changed++;
           adopt.addItems(item(object));
@@ -437,7 +437,7 @@ RareBranch.RESTORE_FINDS_CHANGED_FILE.reach();
             Boolean.TRUE.equals(
                 ports.catalogue(catalogue -> catalogue.isDead(config.set(), object.getInode())));
         if (!dead && (object.getExists() || object.getTombstone())) {
-RareBranch.RESTORE_FINDS_NAMELESS_FILE.reach();
+          RareBranch.RESTORE_FINDS_NAMELESS_FILE.reach();
           nameless += object.getTombstone() ? 0 : 1;
           adopt.addItems(item(object));
         }

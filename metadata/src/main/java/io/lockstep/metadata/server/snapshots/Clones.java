@@ -1,9 +1,9 @@
 package io.lockstep.metadata.server.snapshots;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.CloneRecords;
 import io.lockstep.metadata.namespace.Cloning;
@@ -95,7 +95,7 @@ public final class Clones {
     if (clone.getPhase() == CloneRecord.Phase.PREPARING) {
       volumes.ensureReplicas(volume, run::onEnsured);
     } else if (clone.getPhase() == CloneRecord.Phase.COPYING) {
-RareBranch.CLONE_RESUMED.reach();
+      RareBranch.CLONE_RESUMED.reach();
       run.awaitMembers(AdvanceClone.newBuilder());
     } else {
       run.log(AdvanceClone.newBuilder());
@@ -182,7 +182,7 @@ RareBranch.CLONE_RESUMED.reach();
         missingSinceNs = null;
         forgetFailures();
       } else if (!ready && missingSinceNs == null) {
-RareBranch.CLONE_WAITS_FOR_MEMBER.reach();
+        RareBranch.CLONE_WAITS_FOR_MEMBER.reach();
         LOG.info(
             "volume {}: clone waits for the replicas of {}", volume.getName(), origin.getName());
         missingSinceNs = ports.nowNs();
@@ -244,7 +244,7 @@ RareBranch.CLONE_WAITS_FOR_MEMBER.reach();
           LogOperation.newBuilder().setChangeSet(change),
           reply -> {
             if (Replies.isOk(reply)) {
-RareBranch.CLONE_TAKES_RESTARTED_MEMBER.reach();
+              RareBranch.CLONE_TAKES_RESTARTED_MEMBER.reach();
               twins.put(origin, next);
               forgetFailures();
               tellMembers(next, then);

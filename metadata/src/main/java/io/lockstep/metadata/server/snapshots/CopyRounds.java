@@ -1,9 +1,9 @@
 package io.lockstep.metadata.server.snapshots;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.metadata.server.sets.ReplicaSets;
@@ -109,11 +109,11 @@ final class CopyRounds {
       if (code.isOk()) {
         whole.add(result.getKey());
       } else if (tooLong || code == ErrorCode.NO_SPACE || code == ErrorCode.CORRUPT) {
-RareBranch.COPY_GIVEN_UP.reach();
+        RareBranch.COPY_GIVEN_UP.reach();
         broken.add(0, result.getKey());
         failure = describe(code);
       } else {
-RareBranch.COPY_REPEATED.reach();
+        RareBranch.COPY_REPEATED.reach();
         broken.add(result.getKey());
       }
     }

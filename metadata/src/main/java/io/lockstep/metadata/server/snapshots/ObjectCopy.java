@@ -1,11 +1,11 @@
 package io.lockstep.metadata.server.snapshots;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.wire.Convert;
@@ -190,7 +190,7 @@ public final class ObjectCopy {
     if (!wanted.getAsBoolean()) {
       then.accept(ErrorCode.CLOSING);
     } else if (hasDamage(replies)) {
-RareBranch.COPY_SOURCE_DAMAGED.reach();
+      RareBranch.COPY_SOURCE_DAMAGED.reach();
       copyFromOthers(offset);
     } else if (!endedByFailure(replies, false)) {
       copying.removeIf(
@@ -262,7 +262,7 @@ RareBranch.COPY_SOURCE_DAMAGED.reach();
           boolean slow = code == ErrorCode.TIMED_OUT;
           boolean own = alone || (!slow && sources.get(member.id()).equals(member));
           if (own || code == ErrorCode.IO_ERROR) {
-RareBranch.COPY_BLAMES_MEMBER.reach();
+            RareBranch.COPY_BLAMES_MEMBER.reach();
             settler.blame(config, member, code, reply -> then.accept(code));
           } else {
             // Perhaps its source has failed. The seal of the next try shows a member that is

@@ -1,9 +1,9 @@
 package io.lockstep.metadata.server.snapshots;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.metadata.catalogue.SnapshotOperations;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.server.context.MasterContext;
@@ -81,7 +81,7 @@ public final class ObjectKeeper {
     }
     Long inode = ports.read(state -> SnapshotOperations.copiedFrom(namespace, state, copy));
     if (inode != null && inode != 0) {
-RareBranch.KEEPING_LEFT_HALF_COPY.reach();
+      RareBranch.KEEPING_LEFT_HALF_COPY.reach();
       giveUp(inode, copy, () -> {});
     }
   }

@@ -1,8 +1,8 @@
 package io.lockstep.metadata.server.snapshots;
 
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.SetConfig;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.lockd.server.Lockd;
 import io.lockstep.metadata.catalogue.SnapshotOperations;
 import io.lockstep.metadata.server.context.MasterContext;
@@ -105,7 +105,7 @@ public final class Snapshots {
     for (VolumeRecord volume : volumes) {
       for (SnapshotRecord each : snapshots(volume.getVolume()).getSnapshotsList()) {
         if (each.getState() == State.CUT) {
-RareBranch.SNAPSHOT_LEFT_BY_FORMER_LEADER.reach();
+          RareBranch.SNAPSHOT_LEFT_BY_FORMER_LEADER.reach();
           retire(volume.getVolume(), each.getSnapshot(), reply -> {});
         } else if (each.getState() == State.DELETING) {
           retired.add(new Retired(volume.getVolume(), each.getSnapshot()));
@@ -330,7 +330,7 @@ RareBranch.SNAPSHOT_LEFT_BY_FORMER_LEADER.reach();
 
     private void onSuspended(ErrorCode code) {
       if (!code.isOk()) {
-RareBranch.SNAPSHOT_WAITS_FOR_DELEGATION.reach();
+        RareBranch.SNAPSHOT_WAITS_FOR_DELEGATION.reach();
         tryAgain(code, "a mount did not give back its directories in time");
         return;
       }
@@ -345,7 +345,7 @@ RareBranch.SNAPSHOT_WAITS_FOR_DELEGATION.reach();
       if (frozen.code().isOk()) {
         cut(term);
       } else {
-RareBranch.SNAPSHOT_WAITS_FOR_WRITER.reach();
+        RareBranch.SNAPSHOT_WAITS_FOR_WRITER.reach();
         tryAgain(frozen.code(), describe(frozen));
       }
     }
@@ -396,7 +396,7 @@ RareBranch.SNAPSHOT_WAITS_FOR_WRITER.reach();
         unsure.add(volume.getVolume());
         end(notMade());
       } else if (code == ErrorCode.CONFLICT || code == ErrorCode.BUSY) {
-RareBranch.SNAPSHOT_CUT_REFUSED.reach();
+        RareBranch.SNAPSHOT_CUT_REFUSED.reach();
         lockd.thaw(volume.getSetsList(), 0);
         tryAgain(code, reply.getMessage());
       } else if (code.isOk()) {
@@ -412,7 +412,7 @@ RareBranch.SNAPSHOT_CUT_REFUSED.reach();
 
     private void onSynced(long snapshot, ErrorCode code) {
       if (!code.isOk()) {
-RareBranch.SNAPSHOT_NOT_SYNCED.reach();
+        RareBranch.SNAPSHOT_NOT_SYNCED.reach();
         giveUp(snapshot, code);
         return;
       }

@@ -1,0 +1,252 @@
+package io.lockstep.simulation;
+
+import io.lockstep.core.Check;
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.Restoring;
+import io.lockstep.metadata.namespace.Cloning;
+import io.lockstep.metadata.namespace.Reverting;
+import io.lockstep.simulation.cluster.Cluster;
+import io.lockstep.simulation.cluster.MasterNodes;
+import io.lockstep.simulation.cluster.StorageNode;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.CloneRecord;
+import io.lockstep.wire.message.CloneSnapshot;
+import io.lockstep.wire.message.CreateSnapshot;
+import io.lockstep.wire.message.RaiseLevel;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.RevertRecord;
+import io.lockstep.wire.message.RevertSnapshot;
+import io.lockstep.wire.message.SnapshotRecord;
+import io.lockstep.wire.message.VolumeSnapshotsRecord;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Runs operations on the whole volume after the applications have ended, most of them under new
+ * faults. No program writes meanwhile, so each result is known exactly. A drill begins and ends
+ * with a cluster at rest. Confined to the thread of the simulation.
+ */
+final class Drills {
+  private static final int FLIPS_MAX = 12;
+  private static final long END_SECONDS = 240;
+
+  /** In the order in which they run. */
+  enum Drill {
+    /** The feature level rises, unless it has risen under load. */
+    UPGRADE,
+    /** Bits flip on one disk. No program sees them, and a scrub repairs all. */
+    ROT,
+    /** Each clone equals its snapshot, also those that were made under load. */
+    CLONE,
+    /** The volume equals a snapshot, or is unchanged if the revert has failed. */
+    REVERT,
+    /** The master goes back to a backup, and each file keeps its newest bytes. */
+    RESTORE
+  }
+
+  /** What a drill needs from its simulation. */
+  interface Stage {
+    /** Injects faults for a few seconds, and waits until all members are in step again. */
+    void shake();
+
+    /** Unmounts, and fails unless the replicas are equal. */
+    void rest();
+  }
+
+  private final Cluster cluster;
+  private final MasterNodes masters;
+  private final Random random;
+  private final Operator operator;
+  private final Stage stage;
+
+  Drills(Cluster cluster, Random random, Operator operator, Stage stage) {
+    this.cluster = cluster;
+    this.masters = cluster.masters();
+    this.random = random;
+    this.operator = operator;
+    this.stage = stage;
+  }
+
+  void run(Drill drill) {
+    cluster.time().note("operator", "begins the drill " + drill);
+    switch (drill) {
+      case UPGRADE -> upgrade();
+      case ROT -> rot();
+      case CLONE -> cloneSnapshot();
+      case REVERT -> revert();
+      case RESTORE -> restore();
+    }
+  }
+
+  private void upgrade() {
+    order(
+        Request.newBuilder().setRaiseLevel(RaiseLevel.newBuilder().setLevel(FeatureLevel.HIGHEST)));
+    int level = masters.catalogue(Catalogue::level);
+    Check.that(level == FeatureLevel.HIGHEST, "the level is %d after an upgrade", level);
+  }
+
+  /**
+   * No other fault happens: a crash leaves dirty regions without checksums, which is a known limit.
+   */
+  private void rot() {
+    TreeImage before = readVolume();
+    StorageNode node = pick(cluster.members(masters.config()));
+    for (int left = 1 + random.nextInt(FLIPS_MAX); left > 0; left--) {
+      if (node.disk().flipBit()) {
+        cluster.time().note(node.host().name(), "a bit flips");
+      }
+    }
+    if (random.nextInt(3) == 0) {
+      requireClone(before, "rotten");
+    }
+    if (random.nextBoolean()) {
+      readVolume().requireSameAs(before, "with flipped bits");
+    }
+    new Convergence(cluster).scrub(node);
+    stage.rest();
+    readVolume().requireSameAs(before, "after a scrub");
+  }
+
+  private void cloneSnapshot() {
+    orderClone(anySnapshot(), "clone");
+    stage.shake();
+    awaitCopies();
+    stage.rest();
+    if (snapshots().getClonesList().stream()
+        .noneMatch(clone -> clone.getPhase() == CloneRecord.Phase.DONE)) {
+      // Faults may fail a clone, but not its repetition after them.
+      requireClone(readVolume(), "repeated");
+    }
+    for (CloneRecord clone : snapshots().getClonesList()) {
+      if (clone.getPhase() == CloneRecord.Phase.DONE) {
+        TreeImage.read(cluster, clone.getNewName())
+            .requireSameAs(readSnapshot(clone.getName()), "P16 the clone of " + clone.getName());
+      }
+    }
+  }
+
+  private void requireClone(TreeImage expected, String volume) {
+    orderClone(newSnapshot(), volume);
+    awaitCopies();
+    TreeImage.read(cluster, volume).requireSameAs(expected, "P16 the clone '" + volume + "'");
+  }
+
+  private void orderClone(String snapshot, String volume) {
+    order(
+        Request.newBuilder()
+            .setCloneSnapshot(
+                CloneSnapshot.newBuilder()
+                    .setVolume(Cluster.VOLUME)
+                    .setName(snapshot)
+                    .setNewVolume(volume)
+                    .setRequestId(operator.nextRequestId())));
+  }
+
+  private void revert() {
+    String name = anySnapshot();
+    TreeImage goal = readSnapshot(name);
+    TreeImage before = readVolume();
+    String undo = newSnapshot();
+    orderRevert(name);
+    stage.shake();
+    awaitCopies();
+    stage.rest();
+    if (snapshots().getRevert().getPhase() == RevertRecord.Phase.FAILED) {
+      readVolume().requireSameAs(before, "P16 after a failed revert");
+      orderRevert(name);
+      awaitCopies();
+    }
+    readVolume().requireSameAs(goal, "P16 after a revert");
+    readSnapshot(name).requireSameAs(goal, "P16 the snapshot of a revert");
+    readSnapshot(undo).requireSameAs(before, "P16 the last snapshot before a revert");
+  }
+
+  private void orderRevert(String name) {
+    cluster.await(
+        "all sessions to end", END_SECONDS, () -> masters.catalogue(Catalogue::sessions).isEmpty());
+    order(
+        Request.newBuilder()
+            .setRevertSnapshot(
+                RevertSnapshot.newBuilder()
+                    .setVolume(Cluster.VOLUME)
+                    .setName(name)
+                    .setRequestId(operator.nextRequestId())));
+  }
+
+  private void restore() {
+    TreeImage before = readVolume();
+    List<Long> sets = masters.volume().getSetsList();
+    masters.restore(operator.backup(), new Restoring(0, cluster.time().nowNs()));
+    cluster.await("the restored master", END_SECONDS, masters::isLeading);
+    stage.shake();
+    cluster.await(
+        "all sets to be found",
+        END_SECONDS,
+        () -> masters.volume().getSetsList().containsAll(sets));
+    stage.rest();
+    readVolume().requireFilesOf(before, "after a restore");
+  }
+
+  private void awaitCopies() {
+    cluster.await(
+        "clones and reverts to end",
+        END_SECONDS,
+        () ->
+            !Reverting.isUnderWay(snapshots().getRevert())
+                && snapshots().getClonesList().stream().noneMatch(Cloning::isUnderWay));
+  }
+
+  private VolumeSnapshotsRecord snapshots() {
+    return masters.catalogue(catalogue -> catalogue.snapshots(masters.volume().getVolume()));
+  }
+
+  private String anySnapshot() {
+    List<SnapshotRecord> ready =
+        snapshots().getSnapshotsList().stream()
+            .filter(each -> each.getState() == SnapshotRecord.State.READY)
+            .toList();
+    return ready.isEmpty() ? newSnapshot() : pick(ready).getName();
+  }
+
+  private String newSnapshot() {
+    long id = operator.nextRequestId();
+    String name = "drill" + id;
+    order(
+        Request.newBuilder()
+            .setCreateSnapshot(
+                CreateSnapshot.newBuilder()
+                    .setVolume(Cluster.VOLUME)
+                    .setName(name)
+                    .setRequestId(id)));
+    return name;
+  }
+
+  private TreeImage readVolume() {
+    return TreeImage.read(cluster, Cluster.VOLUME);
+  }
+
+  private TreeImage readSnapshot(String name) {
+    return TreeImage.read(cluster, Cluster.VOLUME, ".snapshots", name);
+  }
+
+  /** Gives a command that must succeed, because nothing is wrong. */
+  private void order(Request.Builder request) {
+    CompletableFuture<Reply> answer = new CompletableFuture<>();
+    cluster.ask(
+        masters.leaderAddress(), request.build(), TimeUnit.MINUTES.toNanos(1), answer::complete);
+    cluster.await("an answer", END_SECONDS, answer::isDone);
+    Check.that(
+        Replies.isOk(answer.join()),
+        "%s has failed: %s",
+        request.getBodyCase(),
+        answer.join().getMessage());
+  }
+
+  private <T> T pick(List<T> all) {
+    return all.get(random.nextInt(all.size()));
+  }
+}

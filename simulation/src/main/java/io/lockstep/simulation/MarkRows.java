@@ -1,0 +1,41 @@
+package io.lockstep.simulation;
+
+import io.lockstep.core.Outcome;
+import io.lockstep.simulation.cluster.StorageNode;
+import io.lockstep.storage.marks.MarksFormat;
+import io.lockstep.storage.marks.ObjectMarks;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+
+/** Reads the marks of an object from a simulated disk, unnoticed by its daemon. Immutable. */
+final class MarkRows {
+  /** The kind of a row of marks, see the package documentation of the store. */
+  private static final byte MARKS = 'O';
+
+  private static final int CHECKSUM_BYTES = 4;
+
+  private MarkRows() {}
+
+  /** The marks that would survive a loss of power now. */
+  static ObjectMarks durable(StorageNode node, long set, long inode) {
+    return decode(node.disk().durableRow(key(set, inode)));
+  }
+
+  static ObjectMarks current(StorageNode node, long set, long inode) {
+    return decode(node.disk().row(key(set, inode)));
+  }
+
+  private static byte[] key(long set, long inode) {
+    return ByteBuffer.allocate(17).put(MARKS).putLong(set).putLong(inode).array();
+  }
+
+  private static ObjectMarks decode(byte[] row) {
+    try {
+      return row == null
+          ? ObjectMarks.NONE
+          : MarksFormat.decode(Arrays.copyOf(row, row.length - CHECKSUM_BYTES));
+    } catch (Outcome e) {
+      throw new AssertionError(e);
+    }
+  }
+}
