@@ -2,6 +2,7 @@
 //
 // Changes files through DIR_A, and checks at once what other descriptors and mappings show, through DIR_B. The two are the same
 // directory, on one mount or on two. Prints a line for each check. Exit code: 0 = all right, 1 = not, 2 = the test itself failed.
+// If STORAGE_PID is set, one check stops that daemon for two seconds, so that requests pile up.
 #define _GNU_SOURCE
 #include <err.h>
 #include <fcntl.h>
@@ -151,6 +152,13 @@ static bool seek_after_stores(void) {
   return lseek(fd, last, SEEK_DATA) == last;
 }
 
+static void maybe_pause_storage(void) {
+  pid_t storage = atoi(getenv("STORAGE_PID") ?: "0");
+  if (storage <= 0) return;
+  if (!MUST(fork())) sleep(2), exit(kill(storage, SIGCONT));
+  MUST(kill(storage, SIGSTOP));
+}
+
 // The write-back of an earlier store begins after the write is sent, and waits behind hundreds of slow writes to another file.
 // With its priority, if root runs it on one processor, the program sends all of them before the mount takes the first.
 static bool store_before_many_writes(void) {
@@ -161,8 +169,10 @@ static bool store_before_many_writes(void) {
   MUST(syscall(SYS_io_setup, WRITES, &context));
   fill(plain, 'o', PAGE);
   fill(other, 'n', PAGE);
+  MUST(fsync(plain));
   char *mapped = map(plain, PAGE);
   mapped[0] = 'x';
+  maybe_pause_storage();
   sched_setscheduler(0, SCHED_FIFO, &(struct sched_param){1});
   for (int i = 0; i < WRITES; i++) {
     struct iocb block = {.aio_fildes = i == OVERWRITE ? direct : other, .aio_lio_opcode = IOCB_CMD_PWRITE,
