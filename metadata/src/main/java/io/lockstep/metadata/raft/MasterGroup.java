@@ -287,6 +287,11 @@ public final class MasterGroup implements RequestHandler {
   }
 
   private void transferTo(String next, Responder responder) {
+    if (!transport.appendsTo(next)) {
+      // Ratis 3.3 would fail the transfer, and then refuse all entries for as long as it leads.
+      responder.fail(ErrorCode.BUSY, next + " does not get the log of this master");
+      return;
+    }
     answer(
         () ->
             server.transferLeadershipAsync(
@@ -328,7 +333,11 @@ public final class MasterGroup implements RequestHandler {
                     calls.incrementAndGet(),
                     votes,
                     copies)),
-        () -> {},
+        () -> {
+          if (leads()) {
+            transport.restartAppenders();
+          }
+        },
         responder);
   }
 

@@ -196,6 +196,27 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
     return appender;
   }
 
+  /**
+   * Sends the log again to members whose appenders Ratis 3.3 has stopped. When a master fails to
+   * join, Ratis also stops that of a master which has joined without a vote. That one would get its
+   * vote later, but never another entry.
+   */
+  void restartAppenders() {
+    appenders.forEach(
+        (master, appender) -> {
+          if (!appender.isRunning() && appenders.remove(master, appender)) {
+            // This starts none for a master outside of the group.
+            appender.getLeaderState().restart(appender);
+          }
+        });
+  }
+
+  /** Whether this master sends its log to that one. */
+  boolean appendsTo(String master) {
+    PeerAppender appender = appenders.get(RaftPeerId.valueOf(master));
+    return appender != null && appender.isRunning();
+  }
+
   /** Null: this process has one port, which is not Ratis' business. */
   @Override
   public InetSocketAddress getInetSocketAddress() {

@@ -40,6 +40,7 @@ import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -211,6 +212,22 @@ class GrowingGroupTest {
         .during(SILENCE)
         .atMost(SILENCE.multipliedBy(5))
         .untilAsserted(() -> assertThat(stopped).doesNotContain("m2"));
+  }
+
+  @Test
+  @Tag("soak")
+  void masterWithoutAVoteStillGetsTheLogAfterAnotherOneHasFailedToJoin() throws Exception {
+    assertThat(Replies.code(join("m3").get())).isEqualTo(ErrorCode.TIMED_OUT);
+    logEntries();
+    MasterRaft second = masters.get("m2:1");
+    await().atMost(SOON).until(() -> second.appliedIndex() == first.appliedIndex());
+
+    start("m3");
+    await().atMost(SOON).until(() -> Replies.isOk(join("m3").get()));
+    masters.remove("m3:1").close();
+    await().atMost(SOON).until(first::leads);
+    // Only the vote of the second master can commit these.
+    logEntries();
   }
 
   /** Nothing else is written, so no later append tells the leader what the new master has. */
