@@ -147,7 +147,7 @@ class DoctorCuresIT extends ClusterCase {
   @Test
   void drainWithoutRoomIsCancelledAsTheJsonAdvises() throws Exception {
     String named = " --dir " + top;
-    operator.types("lockstep storage drain --force " + STORAGE);
+    assertThat(operator.tries("lockstep storage drain --force " + STORAGE).exitCode()).isOne();
     operator.finds("", "", "--cancel");
     String next =
         operator.tries("lockstep doctor --output json" + named).json().findValue("next").asText();
