@@ -1,0 +1,135 @@
+package io.lockstep.simulation;
+
+import io.lockstep.core.SizeRules;
+import io.lockstep.core.Token;
+import io.lockstep.replication.pages.CoherenceRules;
+import io.lockstep.simulation.cluster.PlantedSizeRules;
+import io.lockstep.simulation.cluster.Variants;
+import io.lockstep.simulation.explore.SizeVariant;
+import io.lockstep.storage.heal.HealRules;
+import java.util.Set;
+
+/** The bugs that lost data or served wrong bytes, and can be put back through a seam. Immutable. */
+enum PastBug {
+  TWO_SENDERS,
+  REPORTS_BUFFERED,
+  SHARES_TOKEN,
+  SKIPS_SAME_SIZE,
+  NO_FENCE,
+  UNCHECKED_FIRST,
+  WRITE_OUTLIVES_LEASE,
+  HEAL_FROM_RESTARTED_SOURCE,
+  HEAL_UNDOES_SETTLING,
+  HEAL_DROPS_DIRTY_MARK,
+  HEAL_EMPTIES_LOST_COPY,
+  HEAL_GIVES_UP_GOOD_COPY,
+  HEAL_TRUSTS_ZEROED_BLOCK,
+  COPY_GROWS_EARLY,
+  SOURCE_WITHOUT_CHECKSUMS;
+
+  /** Production, but for these bugs. */
+  static Variants planted(Set<PastBug> bugs) {
+    SizeRules sizes = sizeRules(bugs);
+    return PlantedSizeRules.variants(sizes)
+        .with(healRules(bugs))
+        .with(
+            new CoherenceRules() {
+              @Override
+              public SizeRules sizes() {
+                return sizes;
+              }
+
+              @Override
+              public boolean finishesWrite(boolean leaseValid) {
+                return leaseValid || bugs.contains(WRITE_OUTLIVES_LEASE);
+              }
+            });
+  }
+
+  private static SizeRules sizeRules(Set<PastBug> bugs) {
+    return new SizeRules() {
+      private SizeRules rules(PastBug bug) {
+        return bugs.contains(bug) ? SizeVariant.valueOf(bug.name()).rules() : PRODUCTION;
+      }
+
+      @Override
+      public boolean maySendSize(boolean anotherUnderWay) {
+        return rules(TWO_SENDERS).maySendSize(anotherUnderWay);
+      }
+
+      @Override
+      public long reportedSize(long received, long buffered) {
+        return rules(REPORTS_BUFFERED).reportedSize(received, buffered);
+      }
+
+      @Override
+      public Token settlingToken(Token seal, Token writer) {
+        return rules(SHARES_TOKEN).settlingToken(seal, writer);
+      }
+
+      @Override
+      public boolean logsSettledSize(boolean wasDirty, long size, long length) {
+        return rules(SKIPS_SAME_SIZE).logsSettledSize(wasDirty, size, length);
+      }
+
+      @Override
+      public boolean isFenced(long term, long sweptTerm) {
+        return rules(NO_FENCE).isFenced(term, sweptTerm);
+      }
+
+      @Override
+      public boolean takesFirstChange(long length, long size) {
+        return rules(UNCHECKED_FIRST).takesFirstChange(length, size);
+      }
+
+      @Override
+      public boolean settlesHealingLast() {
+        return !bugs.contains(HEAL_UNDOES_SETTLING);
+      }
+    };
+  }
+
+  private static HealRules healRules(Set<PastBug> bugs) {
+    return new HealRules() {
+      @Override
+      public boolean restoresSumsOfSource() {
+        return !bugs.contains(SOURCE_WITHOUT_CHECKSUMS);
+      }
+
+      @Override
+      public boolean withholdsResidue() {
+        return !bugs.contains(HEAL_FROM_RESTARTED_SOURCE);
+      }
+
+      @Override
+      public boolean asksAgainAfterSettling() {
+        return !bugs.contains(HEAL_UNDOES_SETTLING);
+      }
+
+      @Override
+      public boolean takesDirtyMark() {
+        return !bugs.contains(HEAL_DROPS_DIRTY_MARK);
+      }
+
+      @Override
+      public boolean repairsInPlace() {
+        return !bugs.contains(HEAL_EMPTIES_LOST_COPY);
+      }
+
+      @Override
+      public boolean waitsForBadSources() {
+        return !bugs.contains(HEAL_GIVES_UP_GOOD_COPY);
+      }
+
+      @Override
+      public boolean verifiesSource() {
+        return !bugs.contains(HEAL_TRUSTS_ZEROED_BLOCK);
+      }
+
+      @Override
+      public boolean growsWithItsBytes() {
+        return !bugs.contains(COPY_GROWS_EARLY);
+      }
+    };
+  }
+}
