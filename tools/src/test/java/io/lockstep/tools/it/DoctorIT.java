@@ -23,6 +23,7 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests that {@code lockstep doctor} names faults of real processes, and the command that helps.
@@ -179,6 +180,37 @@ class DoctorIT extends ClusterCase {
     finds(mount, "is dead", "killed", "repeat the command that started it");
     cluster.mount(role, VOLUME);
     isWell(mount);
+  }
+
+  /** Only a process that cannot mount a fusectl of its own has a reason to warn. */
+  @Test
+  @Tag("soak")
+  void doctorAndMountWarnIfAKilledMountWouldHang(@TempDir Path point) throws Exception {
+    String[] warning = {"programs can hang", "-o handover", "mount -t fusectl"};
+    assertThat(withoutFusectl("+sys_admin", "doctor")).doesNotContain(warning);
+    assertThat(withoutFusectl("-sys_admin", "doctor")).contains(warning);
+    assertThat(withoutFusectl("-sys_admin", "mount no-such-volume " + point)).contains(warning);
+  }
+
+  /** Returns the standard error of the command. */
+  private static String withoutFusectl(String capability, String command) throws Exception {
+    String script =
+        """
+        mount -t tmpfs none /sys/fs/fuse && exec setpriv --bounding-set=%s "$0" %s --dir="$1"
+        """
+            .formatted(capability, command);
+    return TestCluster.runProgram(
+            Map.of(),
+            List.of(
+                "unshare",
+                "--mount",
+                "--propagation=private",
+                "sh",
+                "-c",
+                script,
+                TestCluster.launcher().toString(),
+                cluster.top().toString()))
+        .err();
   }
 
   @Test
