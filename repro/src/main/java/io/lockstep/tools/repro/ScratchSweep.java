@@ -94,7 +94,9 @@ final class ScratchSweep {
     }
     // A thread of the load may yet make a file. By its old path, it now finds no directory.
     Path doomed = Files.move(files.top(), Path.of(files.top() + ".ended"));
-    ProcessBuilder remove = new ProcessBuilder("rm", "-rf", "--one-file-system", doomed.toString());
+    // In a session of its own, which a late Ctrl-C does not reach.
+    ProcessBuilder remove =
+        new ProcessBuilder("setsid", "-w", "rm", "-rf", "--one-file-system", doomed.toString());
     if (remove.inheritIO().start().waitFor() != 0) {
       throw new IOException("could not remove " + doomed);
     }
