@@ -7,11 +7,15 @@ import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.ReplicaDirectory;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.ScrubReplicas;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -30,12 +34,31 @@ class SettledChecksumsTest {
             return false;
           }
         };
-    assertThat(readAfterDamage(mutant, replicas, offset)).isEqualTo(ErrorCode.OK);
-    assertThat(readAfterDamage(HealRules.DEFAULT, replicas, offset))
+    assertThat(readAfterDamage(mutant, replicas, offset, it -> {})).isEqualTo(ErrorCode.OK);
+    assertThat(readAfterDamage(HealRules.DEFAULT, replicas, offset, it -> {}))
         .isIn(ErrorCode.CORRUPT, ErrorCode.IO_ERROR);
   }
 
-  private static ErrorCode readAfterDamage(HealRules rules, int replicas, long offset)
+  @Test
+  void scrubRestoresThoseOfALargeOnlyCopy() throws IOException {
+    assertThat(
+            readAfterDamage(HealRules.DEFAULT, 1, 4_300_000, SettledChecksumsTest::scrubAndRestart))
+        .isIn(ErrorCode.CORRUPT, ErrorCode.IO_ERROR);
+  }
+
+  private static void scrubAndRestart(SizeCase it) {
+    StorageNode node = it.cluster.storages().get(0);
+    Request scrub =
+        Request.newBuilder().setScrubReplicas(ScrubReplicas.newBuilder().setStart(true)).build();
+    it.cluster.ask(node.address(), scrub, reply -> {});
+    it.pass(5);
+    node.kill(false);
+    node.start();
+    it.pass(5);
+  }
+
+  private static ErrorCode readAfterDamage(
+      HealRules rules, int replicas, long offset, Consumer<SizeCase> afterSettling)
       throws IOException {
     try (SizeCase it =
         new SizeCase(1, replicas, Variants.production().with(MarkRules.DEFAULT).with(rules))) {
@@ -43,6 +66,7 @@ class SettledChecksumsTest {
       it.cutPower();
       it.restorePower();
       it.pass(10);
+      afterSettling.accept(it);
       ObjectKey key = new ObjectKey(it.cluster.masters().config().set(), it.first.inode());
       for (StorageNode node : it.cluster.storages()) {
         Path object = new ReplicaDirectory(node.disk().root(), node.id()).object(key);

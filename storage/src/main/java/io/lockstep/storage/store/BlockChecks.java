@@ -97,6 +97,12 @@ final class BlockChecks {
    * bytes count as zeros.
    */
   List<Long> wrong(ObjectBytes open, long offset, int length) throws IOException, Outcome {
+    return wrong(open, offset, length, (block, bytes) -> {});
+  }
+
+  /** The same. {@code unchecked} gets each block that has no checksum, unless it may be a hole. */
+  List<Long> wrong(ObjectBytes open, long offset, int length, Visitor unchecked)
+      throws IOException, Outcome {
     List<Long> wrong = new ArrayList<>();
     ByteBuffer chunk = buffers.take(length);
     try {
@@ -110,8 +116,11 @@ final class BlockChecks {
       int end = chunk.position();
       for (int at = 0; at < length; at += BLOCK) {
         chunk.limit(Math.max(at, Math.min(end, at + BLOCK))).position(at);
-        if (isWrong((offset + at) / BLOCK, chunk)) {
-          wrong.add((offset + at) / BLOCK);
+        long block = (offset + at) / BLOCK;
+        if (!sums.isKnown(block) && !chunk.equals(ZEROS.slice(0, chunk.remaining()))) {
+          unchecked.onBlock(block, chunk);
+        } else if (isWrong(block, chunk)) {
+          wrong.add(block);
         }
       }
       return wrong;

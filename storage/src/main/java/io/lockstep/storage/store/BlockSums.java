@@ -64,6 +64,10 @@ final class BlockSums {
     this.onGroups = onGroups;
   }
 
+  boolean isModified() {
+    return modifiedCount > 0;
+  }
+
   /** Drops groups that can be read again. */
   void trim() {
     removeGroups((number, group) -> !group.modified);

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 public final class ObjectAudit {
   private static final int BLOCK = Limits.BLOCK_BYTES;
 
-  /** More would hold up the disk agent. */
+  /** More would hold up the disk agent. A scrub does the rest. */
   private static final int LEARNED_BLOCKS_MAX = 1024;
 
   private final ObjectKey key;
@@ -55,13 +55,17 @@ public final class ObjectAudit {
    * also find that the object {@link StoredObject#isDamaged is damaged}.
    */
   public List<Long> wrongBlocks(long offset, int blocks) throws Outcome {
+    return wrongBlocks(offset, blocks, (block, bytes) -> {});
+  }
+
+  List<Long> wrongBlocks(long offset, int blocks, BlockChecks.Visitor unchecked) throws Outcome {
     backing.checkUsable();
     if (offset >= backing.size()) {
       return List.of();
     }
     int length = (int) Math.min((long) blocks * BLOCK, backing.size() - offset);
     try {
-      return checks.wrong(backing.bytes(), offset, length);
+      return checks.wrong(backing.bytes(), offset, length, unchecked);
     } catch (LostLayer e) {
       backing.noteLost(e);
       if (damaged.getAsBoolean()) {

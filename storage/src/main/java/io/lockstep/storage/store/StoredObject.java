@@ -10,6 +10,7 @@ import io.lockstep.wire.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -552,6 +553,21 @@ public final class StoredObject {
       sums.flush(batch);
       table.db().commit(batch);
     }
+  }
+
+  /**
+   * As {@link ObjectAudit#wrongBlocks(long, int)}. An object at rest also gets back the checksums
+   * that a restart has voided.
+   */
+  public List<Long> scrub(long offset, int blocks) throws IOException, Outcome {
+    if (!marks.isSettled() || isUnsynced() || hasAdmitted()) {
+      return audit().wrongBlocks(offset, blocks);
+    }
+    List<Long> wrong = audit().wrongBlocks(offset, blocks, checks::learn);
+    if (sums.isModified()) {
+      storeSums();
+    }
+    return wrong;
   }
 
   /** Removes the checksums in the batch that records the deletion of the bytes. */

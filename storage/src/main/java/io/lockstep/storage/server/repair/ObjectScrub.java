@@ -101,8 +101,7 @@ final class ObjectScrub {
             return new Found(false, List.of(), -1);
           }
           object.refresh();
-          List<Long> blocks =
-              object.isDamaged() ? List.of() : object.audit().wrongBlocks(offset, STEP_BLOCKS);
+          List<Long> blocks = object.isDamaged() ? List.of() : object.scrub(offset, STEP_BLOCKS);
           // A lost layer shows only when it is read.
           if (object.isDamaged()) {
             return new Found(true, List.of(), -1);
