@@ -30,6 +30,8 @@ final class SimFile implements SimFileSystem.Node {
     }
   }
 
+  private static final byte[] HOLE = new byte[PAGE_BYTES];
+
   private final SimDisk disk;
   private byte[] current = new byte[0];
   private byte[] durable = new byte[0];
@@ -138,6 +140,12 @@ final class SimFile implements SimFileSystem.Node {
     unsynced.clear();
     current = durable.clone();
     locked = false;
+    // A page whose only write was lost is a hole again.
+    written.clear();
+    for (int at = 0; at < durable.length; at += PAGE_BYTES) {
+      int length = Math.min(PAGE_BYTES, durable.length - at);
+      written.set(at / PAGE_BYTES, !Arrays.equals(durable, at, at + length, HOLE, 0, length));
+    }
   }
 
   /** Overwrites a range at once, durably, and whatever faults the disk has. */

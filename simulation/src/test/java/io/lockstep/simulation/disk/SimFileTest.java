@@ -33,4 +33,24 @@ class SimFileTest {
     }
     assertThat(found).containsExactlyInAnyOrder("abcd", "a", "a\0x");
   }
+
+  @Test
+  void noBitFlipsInTheHoleThatALostWriteLeaves() throws IOException {
+    Random random = new Random(1);
+    VirtualTime time = new VirtualTime();
+    SimDisk disk = new SimDisk(time, new SimHost(time, "host", random), random);
+    Set<Boolean> outcomes = new HashSet<>();
+    for (int i = 0; i < 20; i++) {
+      SimFile file = new SimFile(disk);
+      file.write(UTF_8.encode("abcd"), 0);
+      file.onPowerLost(random);
+      boolean survived = file.size() > 0;
+      file.write(ByteBuffer.allocate(1), 9);
+      file.sync();
+
+      assertThat(file.flipBit(random)).isEqualTo(survived);
+      outcomes.add(survived);
+    }
+    assertThat(outcomes).hasSize(2);
+  }
 }
