@@ -65,7 +65,7 @@
     <!-- JVM flags that only some Java versions know; set by the profiles below. -->
     <test.jvm.flags/>
     <test.heap>512m</test.heap>
-    <test.jvm>-ea -Xms${test.heap} -Xmx${test.heap} -XX:+UseSerialGC -XX:+UseTransparentHugePages --enable-native-access=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED -Dfile.encoding=UTF-8 -Dio.netty.leakDetection.level=paranoid</test.jvm>
+    <test.jvm>-ea -Xms512m -Xmx${test.heap} -XX:+UseSerialGC -XX:+UseTransparentHugePages --enable-native-access=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED -Dfile.encoding=UTF-8 -Dio.netty.leakDetection.level=paranoid</test.jvm>
     <!--
       Without the second compiler of the JVM: most tests end before it has paid off, and it would be
       two thirds of their work. A long run of `verify` takes both. With one compiler the JVM would
