@@ -7,6 +7,7 @@ import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -76,6 +77,7 @@ class FsxIT extends ClusterCase {
   @Test
   @Tag("soak")
   void mountSurvivesHundredsOfLargeDirectRequests() throws Exception {
+    Path status = Path.of("/proc/" + cluster.process(TestCluster.MOUNT).pid(), "status");
     script(
         here,
         """
@@ -83,6 +85,13 @@ class FsxIT extends ClusterCase {
           --norandommap --name=write --rw=randwrite --name=read --rw=randread --stonewall
         rm deep
         """);
+    Awaitility.await("the threads of the burst have returned their buffers")
+        .untilAsserted(() -> assertThat(residentMib(status)).isLessThan(600));
+  }
+
+  private static long residentMib(Path status) throws Exception {
+    return Long.parseLong(Files.readString(status).replaceAll("(?s).*VmRSS:\\s*(\\d+).*", "$1"))
+        >> 10;
   }
 
   /** See {@code move-bytes.c}. A failure shows its last steps. */
