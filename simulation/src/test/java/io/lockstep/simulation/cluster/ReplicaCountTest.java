@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.SetConfig;
+import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.metadata.catalogue.KeeperRules;
 import io.lockstep.metadata.catalogue.PlacementRules;
@@ -20,6 +21,7 @@ import io.lockstep.wire.message.ClusterStatus;
 import io.lockstep.wire.message.ConfigureDaemon;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.DaemonRow;
+import io.lockstep.wire.message.ListSetInodes;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RetireDaemon;
@@ -128,6 +130,39 @@ class ReplicaCountTest {
     pass(20);
     assertThat(cluster.inStep(set())).as("after the restore").hasSize(3);
     assertThat(cluster.masters().volume().getMinReplicas()).isEqualTo(2);
+  }
+
+  /** Heal makes no file for an empty object. That must not pass for a file that a disk has lost. */
+  @Test
+  void fileThatWasEmptiedAndMovedAfterTheBackupIsEmpty() {
+    start(2, 1);
+    pass(3);
+    long backup = cluster.masters().leader().log().appliedIndex();
+    applications.on(
+        mount,
+        () ->
+            mount
+                .vfs()
+                .setAttributes(
+                    Caller.getDefaultInstance(),
+                    Applications.open(mount).attributes().getInode(),
+                    new AttributeChange().size(0)));
+    pass(3);
+    StorageNode first = members().get(0);
+    ok(
+        Request.newBuilder()
+            .setRetireDaemon(RetireDaemon.newBuilder().setDaemon(Convert.message(first.id()))));
+    cluster.await("the move", 30, () -> !members().contains(first));
+    mount.fibers().start(mount.host(), "unmount", mount::unmount);
+    pass(3);
+
+    cluster.masters().restore(backup, new Restoring(0, cluster.time().nowNs()));
+    pass(20);
+
+    ListSetInodes.Builder files = ListSetInodes.newBuilder().setSet(set().set()).setEntriesMax(10);
+    assertThat(ask(Request.newBuilder().setListSetInodes(files)).getListSetInodes().getRowsList())
+        .map(row -> row.getAttributes().getSize())
+        .containsExactly(0L);
   }
 
   @Test

@@ -423,11 +423,11 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
           break;
         }
         ObjectState object = objects.remove(inode);
-        if (first && (object == null || object.getTombstone())) {
+        if (first && (object == null || object.getTombstone() || object.getEmpty())) {
           onMissing(row, adopt);
         } else if (first && object.getExists() && hasChanged(row.getAttributes(), object)) {
           RareBranch.RESTORE_FINDS_CHANGED_FILE.reach();
-          // A record without a file says nothing: the other members may have the bytes.
+          // A record whose file is lost says nothing: the other members may have the bytes.
           changed++;
           adopt.addItems(item(object));
         }
@@ -479,7 +479,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
       if (missing <= MISSING_LOGGED_MAX) {
         LOG.warn(
             "restored set {}: no member has the {} bytes of {}: it was deleted after the backup,"
-                + " and is empty now",
+                + " or truncated, and is empty now",
             config.set(),
             size,
             row.getPath().toStringUtf8());

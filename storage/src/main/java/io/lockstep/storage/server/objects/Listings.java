@@ -17,6 +17,7 @@ import io.lockstep.wire.message.ListSharedBlocksReply;
 import io.lockstep.wire.message.ObjectState;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
 import java.util.List;
@@ -109,7 +110,8 @@ public final class Listings {
       return Replica.state(key.inode(), marks, true, file.size())
           .setMtime(Convert.timestamp(modifiedNs));
     } catch (IOException e) {
-      return Replica.state(key.inode(), marks, false, 0);
+      return Replica.state(key.inode(), marks, false, 0)
+          .setEmpty(e instanceof NoSuchFileException && marks.isSettled() && !marks.present());
     }
   }
 
