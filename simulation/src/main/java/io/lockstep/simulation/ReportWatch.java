@@ -5,6 +5,7 @@ import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.kv.KvStore;
+import io.lockstep.metadata.raft.LeaderLease;
 import io.lockstep.metadata.raft.ReplicatedLog;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.wire.Convert;
@@ -149,6 +150,11 @@ final class ReportWatch {
     @Override
     public boolean hasLease() {
       return log.hasLease();
+    }
+
+    @Override
+    public LeaderLease.Proof proofOfLead(long atNs) {
+      return log.proofOfLead(atNs);
     }
 
     @Override

@@ -50,6 +50,7 @@ class LincheckTest {
           "wire.master.Sequences",
           "metadata.raft.LeaderLease",
           "metadata.raft.Votes",
+          "metadata.raft.ElectionBackoff",
           "metadata.server.context.FairPool",
           "metadata.server.sessions.OpenTable",
           "metadata.server.sessions.Sessions",
@@ -86,6 +87,7 @@ class LincheckTest {
           "core.AgentThread",
           "metadata.raft.LeaderLease",
           "metadata.raft.Votes",
+          "metadata.raft.ElectionBackoff",
           "wire.master.Leader",
           "storage.server.objects.BatchReply",
           "storage.store.DiskSpace");

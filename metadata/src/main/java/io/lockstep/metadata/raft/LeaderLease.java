@@ -16,6 +16,16 @@ import java.util.Map;
  * <p>Guarded by its own lock.
  */
 public final class LeaderLease {
+  /** Whether this master was the only leader at some earlier time. */
+  public enum Proof {
+    /** A majority was bound to it then, or has answered it since. */
+    GIVEN,
+    /** It still leads, so the next answers may prove it. */
+    AWAITED,
+    /** It did not lead then, or that lead has ended. */
+    NONE
+  }
+
   private final long lifeNs;
   private final Object lock = new Object();
 
@@ -75,6 +85,21 @@ public final class LeaderLease {
         bound += leads && isBound(name, nowNs) ? 1 : 0;
       }
       return 2 * bound > others.size() + 1;
+    }
+  }
+
+  /**
+   * Judges an earlier time. Later answers prove the lead, too, unless it was interrupted: a
+   * majority that has elected another master does not answer this one any more.
+   *
+   * @param valid what {@link #isValid} has just said of that time
+   */
+  public Proof proof(boolean valid, long atNs) {
+    synchronized (lock) {
+      if (!leads || atNs - begunNs < 0) {
+        return Proof.NONE;
+      }
+      return valid ? Proof.GIVEN : Proof.AWAITED;
     }
   }
 

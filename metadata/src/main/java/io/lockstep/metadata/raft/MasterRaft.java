@@ -34,6 +34,7 @@ import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.protocol.SnapshotManagementRequest;
 import org.apache.ratis.protocol.exceptions.LeaderNotReadyException;
 import org.apache.ratis.protocol.exceptions.NotLeaderException;
+import org.apache.ratis.server.DivisionProperties;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.storage.RaftStorage;
@@ -59,6 +60,7 @@ public final class MasterRaft implements ReplicatedLog {
   private final RaftGroupId group;
   private final RaftPeerId self;
   private final AgentThread copies;
+  private final AgentThread pace;
   private final CheckpointInstall install;
   private final ReplicatedState state;
   private final RaftServer server;
@@ -109,6 +111,7 @@ public final class MasterRaft implements ReplicatedLog {
     RaftPeer[] voters = alone ? new RaftPeer[] {RaftPeer.newBuilder().setId(self).build()} : NONE;
     Checkpoints checkpoints = new Checkpoints(directory.state());
     this.copies = new AgentThread("master-copies", clock, COPIES_WAITING_MAX, events::onFailure);
+    this.pace = new AgentThread("master-backoff", clock, 1, events::onFailure);
     this.install =
         new CheckpointInstall(
             generations, checkpoints, peers, copies, options.install(), step -> {});
@@ -206,14 +209,27 @@ public final class MasterRaft implements ReplicatedLog {
   }
 
   @Override
+  public LeaderLease.Proof proofOfLead(long atNs) {
+    return transport.lease().proof(masters.hasLease(atNs), atNs);
+  }
+
+  @Override
   public void start() throws IOException {
     copies.start();
     try {
       server.start();
       masters.onStarted();
+      pace.start();
+      adaptElections(server.getDivision(group).properties());
     } catch (RuntimeException e) {
       throw unreadable(e);
     }
+  }
+
+  private void adaptElections(DivisionProperties running) {
+    transport.backoff().onTick();
+    RaftSettings.setElectionMax(running, transport.backoff().timeoutNs());
+    pace.schedule(ElectionBackoff.TICK_NS, () -> adaptElections(running));
   }
 
   /** Says which files Ratis cannot read. A failure without an IOException as cause is a bug. */
@@ -311,6 +327,7 @@ public final class MasterRaft implements ReplicatedLog {
     install.close();
     server.close();
     copies.close();
+    pace.close();
     generations.close();
     directory.close();
   }

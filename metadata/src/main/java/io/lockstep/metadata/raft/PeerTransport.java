@@ -92,6 +92,7 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
   private final long electionNs;
   private final LeaderLease lease;
   private final Votes votes;
+  private final ElectionBackoff backoff = new ElectionBackoff();
   private final MasterAddresses addresses;
   private final DurableVote durable;
   private final Map<RaftPeerId, PeerAppender> appenders = new ConcurrentHashMap<>();
@@ -150,6 +151,10 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
   /** The last known address of another master, or an empty text. */
   String addressOf(String master) {
     return addresses.of(master);
+  }
+
+  ElectionBackoff backoff() {
+    return backoff;
   }
 
   LeaderLease lease() {
@@ -254,7 +259,9 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
   @Override
   public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
     if (!request.getPreVote()) {
+      long beganNs = clock.nowNs();
       durable.onVote(request.getCandidateTerm());
+      backoff.onDelay(clock.nowNs() - beganNs);
     }
     return RequestVoteReplyProto.parseFrom(
         ask(request.getServerRequest(), Kind.REQUEST_VOTE, request.toByteArray()).message());
@@ -311,7 +318,10 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
     }
   }
 
-  /** Sends one message and waits for the answer, at most for the minimal election time-out. */
+  /**
+   * Sends one message and waits for the answer, for the minimal election time-out and its backoff.
+   * The call stays open longer, to learn how late the answer is.
+   */
   private RaftFrame ask(String master, Kind kind, byte[] message) throws IOException {
     String address = addresses.of(master);
     if (address.isEmpty()) {
@@ -327,14 +337,16 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
             .build();
     RaftFrame frame = new RaftFrame(head, message);
     CompletableFuture<RaftFrame> answer = new CompletableFuture<>();
+    long sentNs = clock.nowNs();
     peers
         .peer(address)
         .call(
             Request.newBuilder().setRaftMessage(frame.sentHead()).build(),
             frame.sentPayload(),
-            electionNs,
+            ElectionBackoff.TIMEOUT_MAX_NS,
             (reply, payload) -> {
               if (Replies.isOk(reply)) {
+                backoff.onDelay(clock.nowNs() - sentNs);
                 answer.complete(RaftFrame.of(reply.getRaftMessage(), payload));
               } else {
                 answer.completeExceptionally(new IOException(reply.getMessage()));
@@ -342,7 +354,7 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
               payload.release();
             });
     try {
-      return answer.get(2 * electionNs, TimeUnit.NANOSECONDS);
+      return answer.get(electionNs + backoff.extraNs(), TimeUnit.NANOSECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new InterruptedIOException("interrupted while master " + master + " was asked");
@@ -416,6 +428,9 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
     RequestVoteRequestProto request = RequestVoteRequestProto.parseFrom(asked.message());
     maybeEndInitializing(ratis, request.getServerRequest());
     if (request.getPreVote()) {
+      if (backoff.awaitsLeader(clock.nowNs())) {
+        throw new IOException("this master still waits for its slow leader");
+      }
       return RaftFrame.of(Kind.REQUEST_VOTE, ratis.requestVote(request).toByteArray());
     }
     if (!votes.beginVote(clock.nowNs())) {
@@ -492,6 +507,7 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
     AppendEntriesRequestProto request = AppendEntriesRequestProto.parseFrom(asked.message());
     long begun =
         votes.beginAppend(asked.head().getMaster(), asked.head().getOrder(), clock.nowNs());
+    backoff.onAppend(request.getLeaderTerm(), clock.nowNs());
     AppendEntriesReplyProto reply = ratis.appendEntries(request);
     durable.onLeader(request.getLeaderTerm());
     pauseElectionsWithoutAVote(ratis, request.getServerRequest());

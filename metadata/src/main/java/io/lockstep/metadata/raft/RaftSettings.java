@@ -1,10 +1,12 @@
 package io.lockstep.metadata.raft;
 
 import io.lockstep.metadata.store.MasterDirectory;
+import java.lang.reflect.Field;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.RaftConfigKeys;
 import org.apache.ratis.conf.RaftProperties;
+import org.apache.ratis.server.DivisionProperties;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.util.SizeInBytes;
 import org.apache.ratis.util.TimeDuration;
@@ -18,7 +20,7 @@ final class RaftSettings {
   static final long ELECTION_NS = TimeUnit.MILLISECONDS.toNanos(1_000);
 
   /** Each master waits for a random time up to this one, so that they do not all vote at once. */
-  private static final long ELECTION_MAX_NS = TimeUnit.MILLISECONDS.toNanos(1_600);
+  static final long ELECTION_MAX_NS = TimeUnit.MILLISECONDS.toNanos(1_600);
 
   /** A leader whose process has stood still for longer steps down, even if it is alone. */
   private static final long PAUSE_MAX_NS = TimeUnit.SECONDS.toNanos(10);
@@ -90,6 +92,20 @@ final class RaftSettings {
    */
   static void forGroup(RaftProperties p) {
     RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(p, nanos(ELECTION_NS));
+  }
+
+  /**
+   * Changes the longest election timeout of a running group. Ratis 3.3 reads this field at each
+   * use, but has no method to set it.
+   */
+  static void setElectionMax(DivisionProperties running, long timeoutNs) {
+    try {
+      Field field = running.getClass().getDeclaredField("rpcTimeoutMax");
+      field.setAccessible(true);
+      field.set(running, nanos(timeoutNs));
+    } catch (ReflectiveOperationException e) {
+      throw new LinkageError("this version of Ratis keeps its election timeout elsewhere", e);
+    }
   }
 
   private static TimeDuration nanos(long count) {

@@ -78,6 +78,11 @@ public interface ReplicatedLog extends AutoCloseable {
     return true;
   }
 
+  /** Whether this master led at a time at which it had no lease. Any thread. */
+  default LeaderLease.Proof proofOfLead(long atNs) {
+    return LeaderLease.Proof.NONE;
+  }
+
   /** Starts the log. Returns before there is a leader: see {@link RaftEvents#onLeading}. */
   void start() throws IOException;
 

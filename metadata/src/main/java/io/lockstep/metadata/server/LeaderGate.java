@@ -12,21 +12,30 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 
 /**
  * Lets answers of the master and of lockd out only while this master leads for sure. A leader that
  * was suspended or cut off does not notice that another one has taken over. What it answers then is
- * replaced by NOT_LEADER, and the client asks the others, under the same id. Immutable.
+ * replaced by NOT_LEADER, and the client asks the others, under the same id. An answer may first
+ * wait for proof of the lead ({@link HeldAnswers}). Immutable.
  */
 public final class LeaderGate implements RequestHandler {
   private final RequestHandler handler;
   private final BooleanSupplier hasLease;
+  private final Consumer<Consumer<Boolean>> awaitProof;
 
   /**
    * @param hasLease whether this master leads for sure; called on any thread
    */
   public LeaderGate(RequestHandler handler, BooleanSupplier hasLease) {
+    this(handler, hasLease, then -> then.accept(false));
+  }
+
+  LeaderGate(
+      RequestHandler handler, BooleanSupplier hasLease, Consumer<Consumer<Boolean>> awaitProof) {
     this.handler = handler;
+    this.awaitProof = awaitProof;
     this.hasLease = hasLease;
   }
 
@@ -58,6 +67,14 @@ public final class LeaderGate implements RequestHandler {
     public void reply(Reply reply, Payload payload) {
       // A refusal stays as it is: it may name the leader.
       if (Replies.code(reply) == ErrorCode.NOT_LEADER || hasLease.getAsBoolean()) {
+        responder.reply(reply, payload);
+      } else {
+        awaitProof.accept(led -> onProof(led, reply, payload));
+      }
+    }
+
+    private void onProof(boolean led, Reply reply, Payload payload) {
+      if (led) {
         responder.reply(reply, payload);
       } else {
         payload.release();

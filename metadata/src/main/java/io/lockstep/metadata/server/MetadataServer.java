@@ -243,6 +243,11 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
     return raft.hasLease();
   }
 
+  /** Wraps the handler of all requests of this process, so that only a leader answers. */
+  public LeaderGate gating(RequestHandler all) {
+    return new LeaderGate(all, raft::hasLease, new HeldAnswers(agent, raft::proofOfLead)::hold);
+  }
+
   /** Starts the log. Returns before this master leads. */
   public void start() throws IOException {
     Check.that(!started.getAndSet(true), "started twice");

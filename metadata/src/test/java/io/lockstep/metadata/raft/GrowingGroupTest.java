@@ -32,6 +32,8 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
@@ -59,6 +61,7 @@ class GrowingGroupTest {
   private long snapshotEntries = RaftOptions.SNAPSHOT_ENTRIES;
   private MasterRaft first;
   private volatile boolean refusesParts;
+  private volatile Executor answers = Runnable::run;
   private volatile Supplier<CompletableFuture<Calls.Answer>> repeatInstall;
   private final AtomicInteger refusedParts = new AtomicInteger();
 
@@ -230,6 +233,25 @@ class GrowingGroupTest {
     logEntries();
   }
 
+  @Test
+  @Tag("soak")
+  void mastersThatAnswerAfterTheElectionTimeoutElectALeaderAndKeepIt() throws IOException {
+    start("m3");
+    await().atMost(SOON).until(() -> Replies.isOk(join("m3").get()));
+    logEntries();
+    await().atMost(SOON).until(() -> allExecuteEntriesAfter(first.appliedIndex() - 1));
+    long before = first.appliedIndex();
+
+    answers = CompletableFuture.delayedExecutor(1_800, TimeUnit.MILLISECONDS);
+    masters.remove("m1:1").close();
+
+    await().atMost(SOON.multipliedBy(2)).until(() -> allExecuteEntriesAfter(before));
+    first = masters.values().stream().filter(MasterRaft::leads).findAny().orElseThrow();
+    long ledNs = SystemClock.INSTANCE.nowNs();
+    logEntries();
+    assertThat(first.proofOfLead(ledNs)).isEqualTo(LeaderLease.Proof.GIVEN);
+  }
+
   /** Nothing else is written, so no later append tells the leader what the new master has. */
   @Test
   void masterJoinsThoughTheAnswerToItsOnlyAppendIsLost() throws IOException {
@@ -348,7 +370,12 @@ class GrowingGroupTest {
       }
       boolean loses =
           address.equals("m3:1") && startsTheLog(request, payload) && losesAnswer.getAndSet(false);
-      new LocalPeer(called.masters()).call(request, payload, timeoutNs, loses ? lost : onReply);
+      new LocalPeer(called.masters())
+          .call(
+              request,
+              payload,
+              timeoutNs,
+              loses ? lost : (reply, body) -> answers.execute(() -> onReply.onReply(reply, body)));
     };
   }
 

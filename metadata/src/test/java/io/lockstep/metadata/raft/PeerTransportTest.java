@@ -42,7 +42,7 @@ class PeerTransportTest {
       RaftRpcRequestProto.newBuilder()
           .setReplyId(RaftPeerId.valueOf("m2").toByteString())
           .setRaftGroupId(
-              RaftGroupIdProto.newBuilder().setId(RaftGroupId.emptyGroupId().toByteString()))
+              RaftGroupIdProto.newBuilder().setId(RaftGroupId.randomId().toByteString()))
           .build();
   private static final RequestVoteRequestProto VOTE =
       RequestVoteRequestProto.newBuilder().setServerRequest(TO_M2).setCandidateTerm(5).build();

@@ -126,8 +126,7 @@ public final class MasterNode {
               .route(lockd, LockdServer.CLIENT_KINDS)
               .build();
       LeaderGate gate =
-          new LeaderGate(
-              variants.history ? metadata.keepingHistory(router) : router, metadata::hasLease);
+          metadata.gating(variants.history ? metadata.keepingHistory(router) : router);
       network.listen(host, address, variants.handlers.wrap(host.name(), gate));
       metadata.announce(address);
       metadata.start();

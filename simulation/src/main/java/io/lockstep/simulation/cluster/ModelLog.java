@@ -6,6 +6,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.kv.MemoryKvStore;
 import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.raft.LeaderLease;
 import io.lockstep.metadata.raft.RaftEvents;
 import io.lockstep.metadata.raft.ReplicatedLog;
 import io.lockstep.simulation.world.SimHost;
@@ -128,6 +129,11 @@ final class ModelLog implements ReplicatedLog {
   @Override
   public boolean hasLease() {
     return raft.hasLease();
+  }
+
+  @Override
+  public LeaderLease.Proof proofOfLead(long atNs) {
+    return raft.proofOfLead(atNs);
   }
 
   @Override

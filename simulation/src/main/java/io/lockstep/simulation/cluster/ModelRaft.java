@@ -2,6 +2,7 @@ package io.lockstep.simulation.cluster;
 
 import io.lockstep.core.Check;
 import io.lockstep.metadata.catalogue.Restoring;
+import io.lockstep.metadata.raft.ElectionBackoff;
 import io.lockstep.metadata.raft.LeaderLease;
 import io.lockstep.metadata.raft.Votes;
 import io.lockstep.simulation.world.SimHost;
@@ -22,7 +23,7 @@ import java.util.function.Consumer;
  */
 final class ModelRaft {
   private static final long ELECTION_NS = 1_000_000_000;
-  private static final long ELECTION_MAX_NS = 1_600_000_000;
+
   private static final long TICK_NS = 250_000_000;
 
   /** How long a leader waits until the others have let go of it. */
@@ -136,6 +137,7 @@ final class ModelRaft {
   private final Listener listener;
   private final LeaderLease lease = new LeaderLease(ELECTION_NS);
   private final Votes votes = new Votes(ELECTION_NS);
+  private final ElectionBackoff backoff = new ElectionBackoff();
   private final Map<String, Copy> copies = new HashMap<>();
   private Role role = Role.FOLLOWER;
   private String leader = "";
@@ -146,6 +148,7 @@ final class ModelRaft {
   private long order;
   private long heardNs;
   private long tickNs;
+  private long backoffTickNs;
 
   ModelRaft(SimHost host, Random random, String self, Disk disk, Others others, Listener listener) {
     this.host = host;
@@ -191,6 +194,10 @@ final class ModelRaft {
     return isAlone() || lease.isValid(others.names(), host.nowNs());
   }
 
+  LeaderLease.Proof proofOfLead(long atNs) {
+    return lease.proof(lease.isValid(others.names(), atNs), atNs);
+  }
+
   private boolean isLeader() {
     return role != Role.FOLLOWER;
   }
@@ -200,12 +207,16 @@ final class ModelRaft {
   }
 
   private void waitForLeader() {
-    long waitNs = ELECTION_NS + (long) (random.nextDouble() * (ELECTION_MAX_NS - ELECTION_NS));
+    long waitNs = ELECTION_NS + (long) (random.nextDouble() * (backoff.timeoutNs() - ELECTION_NS));
     electionAtNs = host.nowNs() + waitNs;
   }
 
   private void tick() {
     long nowNs = host.nowNs();
+    if (nowNs - backoffTickNs >= ElectionBackoff.TICK_NS) {
+      backoffTickNs = nowNs;
+      backoff.onTick();
+    }
     boolean slept = nowNs - tickNs > TICK_NS;
     tickNs = nowNs;
     if (slept) {
@@ -215,7 +226,7 @@ final class ModelRaft {
     }
     if (isLeader()) {
       long heard =
-          copies.values().stream().filter(c -> nowNs - c.answeredNs < ELECTION_MAX_NS).count();
+          copies.values().stream().filter(c -> nowNs - c.answeredNs < backoff.timeoutNs()).count();
       if (isMajority(1 + (int) heard)) {
         others.names().forEach(this::sendAppend);
       } else {
@@ -267,7 +278,11 @@ final class ModelRaft {
     boolean complete = lastTerm > ownLastTerm || (lastTerm == ownLastTerm && last >= ownLast);
     if (trial) {
       boolean hears = !leader.isEmpty() && host.nowNs() - heardNs < ELECTION_NS;
-      return complete && term >= disk.term && !isLeader() && !hears;
+      return complete
+          && term >= disk.term
+          && !isLeader()
+          && !hears
+          && !backoff.awaitsLeader(host.nowNs());
     }
     if (!votes.beginVote(host.nowNs())) {
       return false;
@@ -396,6 +411,7 @@ final class ModelRaft {
   }
 
   private void onAppend(Append append, List<Entry> entries, long sentNs) {
+    backoff.onAppend(append.term(), host.nowNs());
     long begun = votes.beginAppend(append.from(), append.order(), host.nowNs());
     if (append.term() < disk.term) {
       answer(append, false, false, 0, sentNs);
@@ -434,6 +450,7 @@ final class ModelRaft {
     others.send(
         append.from(),
         leading -> {
+          leading.backoff.onDelay(leading.host.nowNs() - sentNs);
           if (bound) {
             leading.lease.onAnswer(from, sentNs);
           }

@@ -118,8 +118,7 @@ public final class MasterProcess {
             .route(lockd, LockdServer.CLIENT_KINDS)
             .route(mounts, Set.of(BodyCase.LIST_ACTIVITY))
             .build();
-    LeaderGate gate =
-        new LeaderGate(metadata.confining(metadata.keepingHistory(router)), metadata::hasLease);
+    LeaderGate gate = metadata.gating(metadata.confining(metadata.keepingHistory(router)));
     CountingHandler counted = new CountingHandler(gate, new RequestTallies(), mounts);
     Listener listener =
         Listener.start(place, settings.data(), credentials, identity, new LongReplies(counted));
