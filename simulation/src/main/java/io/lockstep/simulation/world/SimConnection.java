@@ -11,6 +11,7 @@ import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.netty.BadFrame;
+import io.lockstep.wire.netty.ClientLimits;
 import io.lockstep.wire.netty.FrameCodec;
 import io.lockstep.wire.netty.SessionConnectionTable;
 import java.util.ArrayDeque;
@@ -25,7 +26,7 @@ import java.util.zip.CRC32C;
  * keeps the connections of a session in order (P11). Confined to the thread of the simulation.
  */
 final class SimConnection implements SessionConnectionTable.Line {
-  private static final long HANDSHAKE_NS = 5_000_000_000L;
+  private static final long HANDSHAKE_NS = ClientLimits.DEFAULT.handshakeNs();
   private static final long CONNECT_NS = 1_000_000_000L;
 
   /** One direction: frames arrive in the order in which they were sent. */

@@ -61,6 +61,13 @@ public final class Leader {
     }
   }
 
+  /** Whether a master was still passed over at that time, or later. */
+  boolean wasSilentSince(long sinceNs) {
+    synchronized (lock) {
+      return !silent.isEmpty() && silentUntilNs - sinceNs > 0;
+    }
+  }
+
   /**
    * {@code tried} did not answer, or is not the leader. Does nothing if another call has already
    * changed the master to ask.

@@ -22,8 +22,6 @@ import io.lockstep.wire.message.Request.BodyCase;
  * <p>Guarded by its own lock.
  */
 final class MasterCall {
-  /** How long a try for a lease stays open after the next try has begun. */
-  private static final long OVERLAP_NS = MasterRoute.TRY_ACQUIRE_NS;
 
   private final MasterRoute way;
   private final Sequences sequences;
@@ -94,18 +92,32 @@ final class MasterCall {
       tries++;
       number = tries;
       sent = sequence == 0 ? request : numbered();
+      // From here on, the answer to an earlier try may finish the call, and release the payload.
+      payload.retain();
     }
     String address = way.leader().current();
     boolean acquire = request.getBodyCase() == BodyCase.ACQUIRE_LEASE;
     long patienceNs =
         acquire ? MasterRoute.TRY_ACQUIRE_NS : isTriedOnce() ? remainingNs : MasterRoute.TRY_NS;
-    long openNs = Math.min(remainingNs, acquire ? patienceNs + OVERLAP_NS : patienceNs);
+    long openNs = Math.min(remainingNs, acquire ? patienceNs + MasterRoute.OVERLAP_NS : patienceNs);
     if (acquire && patienceNs < remainingNs) {
       watch(number, address, way.nowNs() + patienceNs);
     }
-    payload.retain();
-    way.peer(address)
-        .call(sent, payload, openNs, (reply, body) -> onTry(number, address, reply, body));
+
+    Peer.ReplyHandler onTry = (reply, body) -> onTry(number, address, reply, body);
+    if (acquire || openNs == remainingNs) {
+      way.peer(address).call(sent, payload, openNs, onTry);
+    } else {
+      way.send(address, sent, payload, openNs, onTry, this::onLate);
+    }
+  }
+
+  private void onLate(Reply reply, Payload body) {
+    if (MasterRoute.isWorthRepeating(Replies.code(reply))) {
+      body.release();
+    } else {
+      finish(reply, body);
+    }
   }
 
   /**

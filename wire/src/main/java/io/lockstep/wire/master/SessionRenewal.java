@@ -3,6 +3,7 @@ package io.lockstep.wire.master;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.RetryPause;
 import io.lockstep.core.Times;
+import io.lockstep.wire.Payload;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.RenewSession;
 import io.lockstep.wire.message.RenewSessionReply;
@@ -92,16 +93,28 @@ final class SessionRenewal {
     Request request = Request.newBuilder().setSession(session).setRenewSession(renewal).build();
     String address = way.leader().current();
     long sentNs = way.nowNs();
-    // The connection may be dead: a try must not outlive the next ones by much.
+    // The connection may be dead: the next master must be asked well within the life.
     long timeoutNs = Math.min(2 * times.renewalNs(), times.leaseLifeNs() / 3);
-    way.peer(address)
-        .call(
-            request,
-            timeoutNs,
-            (reply, payload) -> {
-              payload.release();
-              enter(() -> onReply(address, sentNs, body, reply));
-            });
+    way.send(
+        address,
+        request,
+        Payload.EMPTY,
+        timeoutNs,
+        (reply, payload) -> {
+          payload.release();
+          enter(() -> onReply(address, sentNs, body, reply));
+        },
+        (reply, payload) -> {
+          payload.release();
+          enter(() -> onLate(sentNs, reply));
+        });
+  }
+
+  /** Only extends the session: the open inodes may be on their way to another leader by now. */
+  private void onLate(long sentNs, Reply reply) {
+    if (!stopped && Replies.isOk(reply)) {
+      maybeExtend(sentNs, reply.getRenewSession());
+    }
   }
 
   private void onReply(String address, long sentNs, RenewSession told, Reply reply) {
@@ -128,17 +141,21 @@ final class SessionRenewal {
     if (told.equals(toTell.peek())) {
       toTell.poll();
     }
-    if (!renewedOnce || sentNs - renewedNs > 0) {
-      renewedOnce = true;
-      renewedNs = sentNs;
-      listener.onRenewed(sentNs, reply);
-    }
+    maybeExtend(sentNs, reply);
     boolean toldAll = told.getOpenInodesComplete();
     if (reply.getWantsOpenInodes() && toTell.isEmpty() && !toldAll) {
       splitOpenInodes();
     }
     if (!toTell.isEmpty() && !stopped) {
       send();
+    }
+  }
+
+  private void maybeExtend(long sentNs, RenewSessionReply reply) {
+    if (!renewedOnce || sentNs - renewedNs > 0) {
+      renewedOnce = true;
+      renewedNs = sentNs;
+      listener.onRenewed(sentNs, reply);
     }
   }
 
