@@ -24,8 +24,14 @@ import java.util.concurrent.locks.LockSupport;
  */
 final class ScratchDirectory implements AutoCloseable {
   static final String VOLUME = "scratch";
-  static final long READY_NS = TimeUnit.SECONDS.toNanos(60);
-  static final long ASK_NS = TimeUnit.SECONDS.toNanos(10);
+
+  /**
+   * For the steps that set the scene. No verdict depends on their speed, so a busy machine has
+   * time.
+   */
+  static final long READY_NS = TimeUnit.MINUTES.toNanos(3);
+
+  static final long ASK_NS = Slowness.HANG_NS;
 
   private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(50);
 

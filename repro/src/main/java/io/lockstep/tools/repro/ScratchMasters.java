@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /**
@@ -142,12 +143,14 @@ final class ScratchMasters implements AutoCloseable {
     boolean holds() throws Outcome, IOException;
   }
 
-  /** Waits until the fact holds. Fails after a minute. */
+  /** Waits until the fact holds. Fails if that takes minutes. */
   static void await(String what, Fact fact) throws Outcome, IOException, UserError {
     long deadlineNs = System.nanoTime() + ScratchDirectory.READY_NS;
     while (!fact.holds()) {
       if (System.nanoTime() - deadlineNs >= 0) {
-        throw UserError.failed("after a minute it is still not so that %s", what);
+        throw UserError.failed(
+            "after %d s it is still not so that %s",
+            TimeUnit.NANOSECONDS.toSeconds(ScratchDirectory.READY_NS), what);
       }
       LockSupport.parkNanos(POLL_NS);
     }

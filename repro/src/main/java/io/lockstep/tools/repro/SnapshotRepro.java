@@ -95,6 +95,7 @@ public final class SnapshotRepro {
     try (ScratchMasters masters = new ScratchMasters(launcher)) {
       progress.accept("starting three masters in " + masters.top());
       masters.start();
+      progress.accept("creating " + ScratchNames.COUNT + " names");
       ScratchNames names = new ScratchNames(masters.connection().master());
       names.create();
       ReadDirectoryReply before = names.list(masters.connection().master());
@@ -104,6 +105,7 @@ public final class SnapshotRepro {
       progress.accept(ScratchMasters.AWAY + " is away, and all names change");
       names.rename();
       ReadDirectoryReply after = names.list(masters.connection().master());
+      progress.accept("the log grows until its beginning is deleted");
       purge(masters, names);
       progress.accept(
           ScratchMasters.AWAY + " returns, and is read while it installs the new state");

@@ -50,8 +50,13 @@ public final class Masters {
       }
     }
     String first = first(roles);
+    boolean isNew = MasterDirectory.clusterOf(directory.data(first)) == 0;
     for (Map.Entry<String, Integer> each : ports.entrySet()) {
       String role = each.getKey();
+      if (isNew && !role.equals(first)) {
+        // A master gives up joining sooner than the first one starts on a busy machine.
+        cluster.awaitReady(first, READY_NS);
+      }
       progress.accept("starting " + role);
       cluster.startMaster(role, each.getValue(), role.equals(first) ? "" : othersOf(role));
     }
