@@ -17,7 +17,9 @@ import java.util.concurrent.TimeUnit;
  * <p>Any thread may call this class.
  */
 public final class KernelQueues {
-  private static final long LONG_WAIT_NS = TimeUnit.SECONDS.toNanos(20);
+  /** Also a write that has waited for its members until its lease ended. */
+  private static final long LONG_WAIT_NS = TimeUnit.SECONDS.toNanos(5);
+
   private static final long GAP_MAX_NS = TimeUnit.MILLISECONDS.toNanos(500);
   private static final long QUEUE_MAX_NS = TimeUnit.SECONDS.toNanos(30);
 

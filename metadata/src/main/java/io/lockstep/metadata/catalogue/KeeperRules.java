@@ -52,6 +52,11 @@ public class KeeperRules {
     return readersLeft >= minReplicas || (readersLeft >= 1 && !heard);
   }
 
+  /** P8: whether a daemon that has been silent for so long may be only overloaded. */
+  protected boolean mayBeSlow(long silenceNs, KeeperTimes times) {
+    return silenceNs <= times.patienceNs();
+  }
+
   /**
    * P8: whether the master calls a member itself before it believes a mount.
    *

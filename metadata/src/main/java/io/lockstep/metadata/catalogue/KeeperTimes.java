@@ -17,4 +17,9 @@ public record KeeperTimes(
 
   public static final KeeperTimes DEFAULT =
       new KeeperTimes(3 * SECOND_NS, 5 * SECOND_NS, 2 * SECOND_NS, 60 * SECOND_NS, SECOND_NS);
+
+  /** A member that its set needs for writes counts as slow until it was silent for so long (P8). */
+  long patienceNs() {
+    return 4 * heardNs;
+  }
 }

@@ -61,6 +61,11 @@ final class MemberWatch {
     return heard && nowNs - heardNs <= times.heardNs();
   }
 
+  /** How long its daemon has been silent to a master that leads since {@code startNs}. */
+  long silenceNs(long startNs, long nowNs) {
+    return nowNs - (heard ? heardNs : startNs);
+  }
+
   /** Whether its daemon is alive in the incarnation that the log names. */
   boolean isHeardAs(Member member, long nowNs) {
     return isHeard(nowNs) && incarnation == member.incarnation();

@@ -347,13 +347,14 @@ public final class ReplicaSetController {
   private void decideReport(FailureReport report, Member member, long nowNs) {
     int left = config.readers().size() - (member.mode() == MemberMode.RW ? 1 : 0);
     boolean heard = watch(member).isHeardAs(member, nowNs);
+    boolean slow = report.code() == ErrorCode.TIMED_OUT && isWorthWaitingFor(member, nowNs);
     // A new leader does not know yet who is silent: the daemons may still speak to the former one.
     boolean begins = nowNs - startNs <= times.heardNs();
     // If no other member in step is heard, as just after a start, the ones left may all be dead.
     boolean lonely = noOtherReaderIsHeard(member, nowNs);
     boolean condemned =
         member.mode() == MemberMode.WO
-            || rules.mayCondemn(left, config.minReplicas(), heard || begins || lonely);
+            || rules.mayCondemn(left, config.minReplicas(), heard || begins || lonely || slow);
     if (condemned) {
       propose(
           replace(member.with(MemberMode.ERR, member.incarnation())),
@@ -368,7 +369,7 @@ public final class ReplicaSetController {
               ? "member " + member.id() + " is the last in step"
               : "member "
                   + member.id()
-                  + why(heard, begins)
+                  + why(heard, begins, lonely)
                   + ", and without it "
                   + left
                   + " are in step, "
@@ -377,13 +378,20 @@ public final class ReplicaSetController {
     }
   }
 
-  private static String why(boolean heard, boolean begins) {
+  /** Whether writes would fail without this member in step, and it may be only slow (P8). */
+  private boolean isWorthWaitingFor(Member member, long nowNs) {
+    return config.readers().size() == config.minReplicas()
+        && rules.mayBeSlow(watch(member).silenceNs(startNs, nowNs), times);
+  }
+
+  private static String why(boolean heard, boolean begins, boolean lonely) {
     if (heard) {
       return " is heard";
     }
-    return begins
-        ? " may be alive, as this master has just begun"
-        : " and all others in step are silent";
+    if (begins) {
+      return " may be alive, as this master has just begun";
+    }
+    return lonely ? " and all others in step are silent" : " may be only slow";
   }
 
   private boolean noOtherReaderIsHeard(Member member, long nowNs) {
@@ -492,7 +500,7 @@ public final class ReplicaSetController {
           !adopted
               && watch.adoptFailures() >= ADOPT_FAILURES_MAX
               && othersHeard >= config.minReplicas();
-      if (othersHeard > 0 && (gone || mute)) {
+      if (othersHeard > 0 && (gone || mute) && !isWorthWaitingFor(member, nowNs)) {
         RareBranch.HEAL_DROPS_SILENT_SOURCE.reach();
         propose(
             replace(member.with(MemberMode.ERR, member.incarnation())),

@@ -50,6 +50,8 @@ final class InodeContent implements FileContent, Allocation.Content {
   /** Longer than {@code KernelPages} tries. */
   private static final long DROP_NS = TimeUnit.SECONDS.toNanos(2);
 
+  private static final long RENEWAL_POLL_NS = TimeUnit.MILLISECONDS.toNanos(50);
+
   private final MountSession session;
   private final FileWrites file;
   private final FileReads reads;
@@ -169,6 +171,7 @@ final class InodeContent implements FileContent, Allocation.Content {
         offset < 0 ? null : file.pages().writes().begin(offset, source.remaining());
     try {
       if (!mapped) {
+        awaitRenewal(offset, source.remaining());
         charge(offset, source.remaining());
       }
       return writeAll(offset, source, sync, begun);
@@ -177,6 +180,35 @@ final class InodeContent implements FileContent, Allocation.Content {
         file.pages().writes().end(underWay);
       }
     }
+  }
+
+  /** Waits while the leases are about to end. If they do end, the write asks for a new one. */
+  private void awaitRenewal(long offset, int length) {
+    if (!isLeaseEnding()) {
+      return;
+    }
+    CompletableFuture<Void> decided = new CompletableFuture<>();
+    addWaitingWrite(decided, offset, length);
+    try {
+      completeAtRenewal(decided);
+      session.waits().await(decided, session.operationLeftNs());
+    } finally {
+      decided.complete(null);
+      file.pages().countUse();
+      file.pages().waiters().remove(decided);
+    }
+  }
+
+  private void completeAtRenewal(CompletableFuture<Void> decided) {
+    if (isLeaseEnding() && !decided.isDone()) {
+      session.schedule(RENEWAL_POLL_NS, () -> completeAtRenewal(decided));
+    } else {
+      decided.complete(null);
+    }
+  }
+
+  private boolean isLeaseEnding() {
+    return hooks.coherence().holdsWriteBack(session.leaseLeftNs(), session.times());
   }
 
   /**

@@ -37,7 +37,7 @@ public final class Members {
 
   private final PeerDirectory peers;
   private final ConfigCache configs;
-  private final long timeoutNs;
+  private final Times times;
 
   /** Outstanding reads by address. */
   private final Map<String, ReadLoad> reads = new ConcurrentHashMap<>();
@@ -45,7 +45,7 @@ public final class Members {
   public Members(PeerDirectory peers, ConfigCache configs, Times times) {
     this.peers = peers;
     this.configs = configs;
-    this.timeoutNs = times.memberCallNs();
+    this.times = times;
   }
 
   public ConfigCache configs() {
@@ -64,10 +64,13 @@ public final class Members {
       Request request,
       Payload payload,
       BiConsumer<Reply, Payload> onReply) {
-    call(view, member, request, payload, () -> true, onReply);
+    call(peer(view, member), request, payload, times.memberCallNs(), () -> true, onReply);
   }
 
-  /** The same, but repeated only if {@code mayRepeat} says so, on a thread of the transport. */
+  /**
+   * The same for a transaction, which waits for a late answer as long as an operation may last. The
+   * call is repeated only if {@code mayRepeat} says so, on a thread of the transport.
+   */
   void call(
       SetView view,
       int member,
@@ -75,7 +78,16 @@ public final class Members {
       Payload payload,
       BooleanSupplier mayRepeat,
       BiConsumer<Reply, Payload> onReply) {
-    Peer peer = peer(view, member);
+    call(peer(view, member), request, payload, times.operationNs(), mayRepeat, onReply);
+  }
+
+  private static void call(
+      @Nullable Peer peer,
+      Request request,
+      Payload payload,
+      long timeoutNs,
+      BooleanSupplier mayRepeat,
+      BiConsumer<Reply, Payload> onReply) {
     if (peer == null) {
       onReply.accept(
           Replies.failure(ErrorCode.DISCONNECTED, "the member has no address"), Payload.EMPTY);

@@ -131,7 +131,7 @@ public final class ReadRunner {
     payload.release();
     switch (code) {
       case OBJECT_DELETED, BAD_REQUEST, INVALID_ARGUMENT -> end(code, reply, Payload.EMPTY);
-      case NOT_READABLE, STALE_EPOCH, SET_CLOSED, BUSY, NO_REPLICA, CLOSING -> {
+      case NOT_READABLE, STALE_EPOCH, SET_CLOSED, BUSY, NO_REPLICA, CLOSING, TIMED_OUT -> {
         refused = true;
         start();
       }
@@ -143,8 +143,8 @@ public final class ReadRunner {
   }
 
   /**
-   * All members were asked. Tries again: after refusals until the deadline, after failures a few
-   * times.
+   * All members were asked. Tries again: after refusals and timeouts until the deadline, after
+   * failures a few times.
    */
   private void nextRound() {
     rounds++;

@@ -1,5 +1,6 @@
 package io.lockstep.replication.members;
 
+import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.RetryPause;
 import io.lockstep.core.SetConfig;
@@ -57,6 +58,11 @@ public final class TransactionRunner {
   private final long deadlineNs;
   private final ArrayDeque<List<TransactionEffect>> effects = new ArrayDeque<>();
   private boolean running;
+
+  /** Runs when the members of {@link #timedRound} are late. */
+  private Agent.Timer overdue = () -> {};
+
+  private int timedRound;
   private final RetryPause pauses = new RetryPause(PAUSE_MIN_NS, PAUSE_MAX_NS);
 
   TransactionRunner(
@@ -116,6 +122,7 @@ public final class TransactionRunner {
     } else if (effect instanceof TransactionEffect.Pause pause) {
       pause(pause.pause());
     } else if (effect instanceof TransactionEffect.Done done) {
+      overdue.cancel();
       onDone.accept(done);
     }
   }
@@ -126,6 +133,10 @@ public final class TransactionRunner {
       run(transaction.onLeaseLost());
       return;
     }
+    if (send.round() != timedRound) {
+      timedRound = send.round();
+      armOverdue();
+    }
     bundler.call(
         configs.view(set),
         send.member(),
@@ -135,11 +146,36 @@ public final class TransactionRunner {
         reply -> onReply(send, reply));
   }
 
+  private void armOverdue() {
+    int round = timedRound;
+    long delayNs = session.times().memberCallNs();
+    long leftNs = deadlineNs - session.nowNs();
+    overdue.cancel();
+    overdue = session.schedule(Math.min(delayNs, leftNs), () -> onOverdue(round));
+  }
+
+  private void onOverdue(int round) {
+    if (round != timedRound || transaction.isDone()) {
+      return;
+    }
+    if (message.hasLostItsLease()) {
+      run(transaction.onLeaseLost());
+    } else if (deadlineNs - session.nowNs() <= 0) {
+      run(transaction.onDeadline());
+    } else {
+      armOverdue();
+      run(transaction.onOverdue());
+    }
+  }
+
   private void onReply(TransactionEffect.Send send, Reply reply) {
     SetConfig newer = null;
     if (reply.hasConfig() && reply.getConfig().getSet() == set) {
       SetView view = configs.learn(reply.getConfig());
       newer = view == null ? null : view.config();
+    }
+    if (transaction.isDone()) {
+      return;
     }
     if (message.hasLostItsLease()) {
       RareBranch.LEASE_LOST_BEFORE_ANSWER.reach();

@@ -30,6 +30,11 @@ public class CoherenceRules {
     return leaseValid;
   }
 
+  /** Whether a new write waits, because its lease may end before the members have it (P13). */
+  public boolean holdsWriteBack(long leaseLeftNs, Times times) {
+    return leaseLeftNs > 0 && leaseLeftNs < times.holderLifeNs() / 3;
+  }
+
   public QuotaRules quota() {
     return QuotaRules.PRODUCTION;
   }

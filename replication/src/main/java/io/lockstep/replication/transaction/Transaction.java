@@ -21,6 +21,10 @@ import java.util.TreeMap;
  * again at that epoch. So when the transaction is done, the pending marks exist (P8). A member that
  * refuses is not blamed; it is asked again until the deadline. If all members fail, none is blamed.
  *
+ * <p>A member that is only late is reported, too. If it stays in the set, the transaction goes on
+ * waiting for its answer. It is not asked again at this epoch: it might execute the first copy
+ * last.
+ *
  * <p>Confined to the replication agent.
  */
 public final class Transaction {
@@ -45,6 +49,8 @@ public final class Transaction {
     OK,
     /** Not executed now. The member is asked again. */
     REFUSED,
+    /** Counts as FAILED, but the answer may still come. */
+    LATE,
     /** The member is to blame, unless all members failed. */
     FAILED,
     /** Not executed, and trying again does not help. */
@@ -60,6 +66,10 @@ public final class Transaction {
   private boolean sent;
   private final Map<Integer, Answer> answers = new TreeMap<>();
   private final Map<Integer, ErrorCode> codes = new TreeMap<>();
+
+  /** The round in which each member was last asked. */
+  private final Map<Integer, Integer> rounds = new TreeMap<>();
+
   private int reported;
   private List<TransactionEffect> effects = new ArrayList<>();
 
@@ -100,7 +110,8 @@ public final class Transaction {
    * @param newer the configuration that came with STALE_EPOCH, or null
    */
   public List<TransactionEffect> onReply(int ofRound, int member, ErrorCode code, SetConfig newer) {
-    if (phase != Phase.SENDING || ofRound != round || answers.get(member) != Answer.NONE) {
+    boolean awaited = answers.get(member) == Answer.NONE || answers.get(member) == Answer.LATE;
+    if (phase == Phase.DONE || !awaited || ofRound != rounds.get(member)) {
       return take();
     }
     if (isFenced(code)) {
@@ -124,6 +135,19 @@ public final class Transaction {
     return take();
   }
 
+  /** The members that have not answered yet are late. */
+  public List<TransactionEffect> onOverdue() {
+    if (phase == Phase.SENDING) {
+      for (Member member : config.writers()) {
+        if (answers.replace(member.id(), Answer.NONE, Answer.LATE)) {
+          codes.put(member.id(), ErrorCode.TIMED_OUT);
+        }
+      }
+      decide();
+    }
+    return take();
+  }
+
   /** The master sent a configuration, as a push or as an answer. */
   public List<TransactionEffect> onConfig(SetConfig newer) {
     if (phase != Phase.DONE && phase != Phase.NEW && newer.epoch() > config.epoch()) {
@@ -141,9 +165,15 @@ public final class Transaction {
     if (phase != Phase.REPORTING || member != reported) {
       return take();
     }
+    boolean changed = newer != null && newer.epoch() > config.epoch();
+    boolean stays = code == ErrorCode.NOT_ENOUGH_REPLICAS || (code.isOk() && !changed);
+    if (stays && answers.get(member) == Answer.LATE) {
+      waitLonger();
+      return take();
+    }
     switch (code) {
       case OK -> {
-        if (newer != null && newer.epoch() > config.epoch()) {
+        if (changed) {
           adopt(newer);
         } else {
           // The master has not changed the configuration: the member may have come back meanwhile.
@@ -232,13 +262,23 @@ public final class Transaction {
   private void send(Member member) {
     sent = true;
     answers.put(member.id(), Answer.NONE);
+    rounds.put(member.id(), round);
     effects.add(new TransactionEffect.Send(round, member.id(), config.epoch(), config.absent()));
   }
 
-  /** All members have answered. */
+  private void waitLonger() {
+    phase = Phase.SENDING;
+    answers.replaceAll((member, answer) -> answer == Answer.LATE ? Answer.NONE : answer);
+  }
+
+  private boolean hasFailed(Member member) {
+    return answers.get(member.id()) == Answer.FAILED || answers.get(member.id()) == Answer.LATE;
+  }
+
+  /** All members have answered, or are late. */
   private void decide() {
     List<Member> writers = config.writers();
-    long failed = writers.stream().filter(m -> answers.get(m.id()) == Answer.FAILED).count();
+    long failed = writers.stream().filter(this::hasFailed).count();
     if (flaw == Flaw.BLAMES_REFUSALS && answers.containsValue(Answer.REFUSED)) {
       report(writers.stream().filter(m -> answers.get(m.id()) == Answer.REFUSED).toList().get(0));
     } else if (answers.containsValue(Answer.REFUSED)) {
@@ -261,7 +301,7 @@ public final class Transaction {
 
   private Member firstFailed(List<Member> writers) {
     return writers.stream()
-        .filter(m -> answers.get(m.id()) == Answer.FAILED)
+        .filter(this::hasFailed)
         .findFirst()
         .orElseThrow(() -> Check.unreachable("nobody failed"));
   }
@@ -284,7 +324,9 @@ public final class Transaction {
    * execute the change late, so it is not sent again at this epoch.
    */
   private void allFailed() {
-    if (codes.values().stream().allMatch(code -> code == ErrorCode.DISCONNECTED)) {
+    if (answers.containsValue(Answer.LATE)) {
+      waitLonger();
+    } else if (codes.values().stream().allMatch(code -> code == ErrorCode.DISCONNECTED)) {
       answers.replaceAll((member, answer) -> Answer.REFUSED);
       pauseAndFetch();
     } else if (codes.containsValue(ErrorCode.NO_SPACE)) {

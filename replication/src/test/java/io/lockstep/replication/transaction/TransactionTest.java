@@ -203,6 +203,31 @@ class TransactionTest {
   }
 
   @Test
+  void lateMemberThatStaysIsAwaitedAndNotAskedAgain() {
+    Transaction transaction = begun(WITHOUT_3);
+    assertThat(transaction.onOverdue()).as("all are late").isEmpty();
+    transaction.onReply(1, 1, ErrorCode.OK, null);
+    for (ErrorCode answer : List.of(ErrorCode.NOT_ENOUGH_REPLICAS, ErrorCode.OK)) {
+      assertThat(transaction.onOverdue())
+          .containsExactly(new TransactionEffect.Report(6, 2, 101, ErrorCode.TIMED_OUT));
+      assertThat(transaction.onReportAnswered(2, answer, WITHOUT_3)).isEmpty();
+    }
+    assertThat(transaction.onReply(1, 2, ErrorCode.OK, null))
+        .containsExactly(done(ErrorCode.OK, WITHOUT_3));
+  }
+
+  @Test
+  void lateAnswerCountsWithoutTheMasterButOnlyAtItsEpoch() {
+    Transaction transaction = begun(ALL);
+    transaction.onConfig(WITHOUT_3);
+    transaction.onReply(2, 1, ErrorCode.OK, null);
+    transaction.onOverdue();
+    assertThat(transaction.onReply(1, 2, ErrorCode.OK, null)).isEmpty();
+    assertThat(transaction.onReply(2, 2, ErrorCode.OK, null))
+        .containsExactly(done(ErrorCode.OK, WITHOUT_3));
+  }
+
+  @Test
   void reportIsRepeatedWhileTheMasterIsAway() {
     Transaction transaction = begun(ALL);
     transaction.onReply(1, 1, ErrorCode.OK, null);

@@ -1,0 +1,195 @@
+package io.lockstep.simulation.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Times;
+import io.lockstep.fs.vfs.Files;
+import io.lockstep.fs.vfs.OpenMode;
+import io.lockstep.metadata.catalogue.KeeperRules;
+import io.lockstep.metadata.catalogue.KeeperTimes;
+import io.lockstep.replication.pages.CoherenceRules;
+import io.lockstep.simulation.world.SimHost;
+import io.lockstep.simulation.world.SimNetwork.Stall;
+import io.lockstep.wire.message.Caller;
+import java.util.List;
+import java.util.Random;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Slow processes make calls slow, but no call fails (P8, P13). */
+class OverloadTest {
+  private static final long SECOND_NS = 1_000_000_000L;
+
+  private Cluster cluster;
+  private Applications applications;
+  private boolean working;
+
+  @AfterEach
+  void close() {
+    cluster.close();
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2, 3})
+  void writesWaitForMembersThatTheSetNeeds(int paused) {
+    start(1, 1, Variants.production());
+    pauseDaemons(paused);
+    assertThat(work(15)).containsOnly(ErrorCode.OK);
+  }
+
+  @Test
+  void failingASlowMemberThatTheSetNeedsIsCaught() {
+    start(
+        1,
+        1,
+        Variants.production()
+            .with(
+                new KeeperRules() {
+                  @Override
+                  protected boolean mayBeSlow(long silenceNs, KeeperTimes times) {
+                    return false;
+                  }
+                }));
+    pauseDaemons(2);
+    assertThat(work(15)).contains(ErrorCode.NOT_ENOUGH_REPLICAS);
+  }
+
+  @Test
+  void writesFailIfThoseMembersStaySilent() {
+    start(1, 1, Variants.production());
+    cluster.storages().subList(0, 2).forEach(node -> node.host().pause(100 * SECOND_NS));
+    assertThat(work(1)).containsOnly(ErrorCode.NOT_ENOUGH_REPLICAS);
+  }
+
+  @Test
+  void membersMayAlwaysAnswerLate() {
+    start(1, 1, Variants.production());
+    delayAnswers("storage", 5 * SECOND_NS);
+    assertThat(work(15)).containsOnly(ErrorCode.OK);
+  }
+
+  @Test
+  void masterMayAlwaysAnswerLate() {
+    start(1, 1, Variants.production());
+    delayAnswers("master", 3 * SECOND_NS);
+    assertThat(work(25)).containsOnly(ErrorCode.OK);
+  }
+
+  @Test
+  void leasesEndWithNothingUnsentWhileTheMasterIsAway() {
+    start(1, 1, Variants.production());
+    assertThat(workWithoutMaster()).containsOnly(ErrorCode.OK);
+  }
+
+  @Test
+  void writingUntilTheLeasesEndIsCaught() {
+    start(
+        1,
+        1,
+        Variants.production()
+            .with(
+                new CoherenceRules() {
+                  @Override
+                  public boolean holdsWriteBack(long leaseLeftNs, Times times) {
+                    return false;
+                  }
+                }));
+    assertThat(workWithoutMaster()).contains(ErrorCode.IO_ERROR);
+  }
+
+  static LongStream seeds() {
+    return LongStream.rangeClosed(1, Long.getLong("overload.seeds", 2));
+  }
+
+  @ParameterizedTest
+  @MethodSource("seeds")
+  void allProcessesPauseAtRandom(long seed) {
+    start(seed, seed % 2 == 0 ? 3 : 1, Variants.production());
+    Random random = new Random(seed);
+    cluster.masters().nodes().forEach(node -> starve(node.host(), random, 3));
+    cluster.storages().forEach(node -> starve(node.host(), random, 5));
+    cluster.mounts().forEach(node -> starve(node.host(), random, 2));
+    assertThat(work(60)).containsOnly(ErrorCode.OK);
+    assertThat(cluster.network().count("timeouts")).isPositive();
+  }
+
+  private void start(long seed, int masters, Variants variants) {
+    cluster = new Cluster(seed, masters, 3, 2, variants);
+    cluster.start();
+    applications = new Applications(cluster);
+    pass(4);
+  }
+
+  private void pauseDaemons(int count) {
+    cluster.storages().subList(0, count).forEach(node -> node.host().pause(10 * SECOND_NS));
+  }
+
+  private void delayAnswers(String role, long delayNs) {
+    cluster
+        .network()
+        .stalls(
+            (from, to, kind) -> to.name().startsWith(role) ? new Stall(0, delayNs) : Stall.NONE);
+  }
+
+  private void starve(SimHost host, Random random, int pauseSecondsMax) {
+    long pauseNs = random.nextLong(pauseSecondsMax * SECOND_NS);
+    host.pause(pauseNs);
+    cluster
+        .people()
+        .after(
+            pauseNs + random.nextLong(2 * SECOND_NS),
+            "starve",
+            () -> starve(host, random, pauseSecondsMax));
+  }
+
+  private List<ErrorCode> workWithoutMaster() {
+    delayAnswers("storage", SECOND_NS / 2);
+    SimHost master = cluster.masters().leader().host();
+    cluster.people().after(2 * SECOND_NS, "pause", () -> master.pause(15 * SECOND_NS));
+    return work(20);
+  }
+
+  /** Runs a program on each mount, and returns how they have ended. */
+  private List<ErrorCode> work(int seconds) {
+    working = true;
+    cluster.mounts().forEach(mount -> applications.on(mount, () -> writeAndRead(mount)));
+    pass(seconds);
+    working = false;
+    applications.await(cluster.mounts().size());
+    return applications.codes();
+  }
+
+  private void writeAndRead(MountNode mount) throws Outcome {
+    Files files = mount.vfs().files();
+    ByteString name = ByteString.copyFromUtf8(mount.host().name());
+    long handle =
+        files
+            .create(
+                Caller.getDefaultInstance(),
+                mount.vfs().options().root(),
+                name,
+                0644,
+                OpenMode.READ_WRITE)
+            .handle();
+    for (int i = 0; working; i++) {
+      Applications.write(mount, handle, "round " + i);
+      if (i % 4 == 0) {
+        files.fsync(handle, true);
+      }
+      assertThat(Applications.read(mount, handle)).isEqualTo("round " + i);
+      mount.fibers().sleep(SECOND_NS / 10);
+    }
+    files.fsync(handle, true);
+  }
+
+  private void pass(int seconds) {
+    cluster.time().runUntil(cluster.time().nowNs() + seconds * SECOND_NS);
+  }
+}
