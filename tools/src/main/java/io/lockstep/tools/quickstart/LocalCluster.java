@@ -213,16 +213,17 @@ public final class LocalCluster {
 
   /** Waits until the process is ready. */
   public ReadyFile awaitReady(String role, long timeoutNs) throws IOException, UserError {
-    long deadlineNs = System.nanoTime() + timeoutNs;
+    StartDeadline deadline = new StartDeadline(timeoutNs, System.nanoTime());
     while (true) {
       Optional<ReadyFile> ready = ready(role);
       if (ready.isPresent()) {
         return ready.get();
       }
-      if (live(role).isEmpty()) {
+      Optional<ProcessIdentity> live = live(role);
+      if (live.isEmpty()) {
         throw UserError.failed("%s did not start: %s", role, lastWords(role));
       }
-      if (System.nanoTime() - deadlineNs >= 0) {
+      if (deadline.isOver(Path.of("/proc/" + live.get().pid()), System.nanoTime())) {
         throw UserError.failed(
             "%s is not ready after %d s; its log is %s",
             role, TimeUnit.NANOSECONDS.toSeconds(timeoutNs), directory.logFile(role));
