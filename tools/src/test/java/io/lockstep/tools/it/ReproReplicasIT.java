@@ -1,5 +1,6 @@
 package io.lockstep.tools.it;
 
+import java.time.Duration;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -16,11 +17,14 @@ import org.junit.jupiter.api.Test;
  * mutants.
  */
 class ReproReplicasIT {
+private static final int ROUNDS = Integer.getInteger("crash.rounds", 2);
+private static final Duration TIMEOUT = Duration.ofMinutes(5).plusSeconds(15L * ROUNDS);
+
   private static JsonNode repro(int exitCode, String... words) throws Exception {
     List<String> all = new ArrayList<>(List.of("repro"));
     all.addAll(List.of(words));
     all.add("--output=json");
-    Said said = TestCluster.run(Map.of(), all);
+    Said said = TestCluster.run(Map.of(), all, TIMEOUT);
     System.out.println(said.out());
     assertThat(said.exitCode()).as(said.out() + said.err()).isEqualTo(exitCode);
     return said.json();
@@ -35,11 +39,10 @@ class ReproReplicasIT {
 
   @Test
   void volumesComeBackAfterEveryCrash() throws Exception {
-    int rounds = Integer.getInteger("crash.rounds", 2);
     // With fewer rounds than moments of a crash, the command says INCONCLUSIVE.
-    JsonNode report = repro(rounds < 5 ? 1 : 0, "crash-loop", "--rounds=" + rounds);
+    JsonNode report = repro(ROUNDS < 5 ? 1 : 0, "crash-loop", "--rounds=" + ROUNDS);
     assertThat(report.path("problem").asText()).isEmpty();
-    assertThat(report.path("rounds")).hasSize(rounds);
+    assertThat(report.path("rounds")).hasSize(ROUNDS);
     assertThat(report.path("wrong")).isEmpty();
   }
 

@@ -1,5 +1,6 @@
 package io.lockstep.tools.it;
 
+import java.time.Duration;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -44,7 +45,8 @@ final class TestCluster implements AutoCloseable {
 
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final long READY_NS = TimeUnit.SECONDS.toNanos(60);
-  private static final int LOG_LINES = 60;
+  private static final Duration COMMAND_TIME = Duration.ofMinutes(5);
+private static final int LOG_LINES = 60;
 
   /** The size of a small disk. A daemon keeps 64 MiB of it free. */
   private static final String SMALL_DISK = "160M";
@@ -405,10 +407,14 @@ final class TestCluster implements AutoCloseable {
 
   /** Runs the launcher with these words and waits for its end. */
   static Said run(Map<String, String> environment, List<String> words) throws Exception {
+return run(environment, words, COMMAND_TIME);
+}
+
+static Said run(Map<String, String> environment, List<String> words, Duration timeout) throws Exception {
     List<String> command = new ArrayList<>();
     command.add(launcher().toString());
     command.addAll(words);
-    return runProgram(environment, command);
+    return runProgram(environment, command, timeout);
   }
 
   /** Starts a command and does not wait for its end. */
@@ -426,7 +432,11 @@ final class TestCluster implements AutoCloseable {
 
   /** Runs any program that may start the launcher. */
   static Said runProgram(Map<String, String> environment, List<String> command) throws Exception {
-    Path out = Files.createTempFile("said", ".out");
+    return runProgram(environment, command, COMMAND_TIME);
+}
+
+private static Said runProgram(Map<String, String> environment, List<String> command, Duration timeout) throws Exception {
+Path out = Files.createTempFile("said", ".out");
     Path err = Files.createTempFile("said", ".err");
     try {
       ProcessBuilder builder =
@@ -437,7 +447,7 @@ final class TestCluster implements AutoCloseable {
       builder.environment().putAll(environment());
       builder.environment().putAll(environment);
       Process process = builder.start();
-      if (!process.waitFor(5, TimeUnit.MINUTES)) {
+      if (!process.waitFor(timeout.toSeconds(), TimeUnit.SECONDS)) {
         process.destroyForcibly();
         throw new AssertionError(command + " does not end");
       }

@@ -1,0 +1,79 @@
+# shellcheck shell=bash
+# Chooses and runs the parts of `verify --soak`, which config/soak-parts lists. Sourced by verify, whose functions it calls.
+: "${top:?}"
+
+soak_options=(-DexcludedGroups=none
+  # Simulated disks are in the heap, and a hunt runs one cluster on each core.
+  -Dtest.heap="$(nproc)g"
+  # Both compilers of the JVM, as in production.
+  -Dtest.compiler=-XX:+TieredCompilation
+  # Seeds that the gate has fixed, so that a commit has one verdict.
+  -Dchance="$(date +%s)")
+
+part_names=() chosen_parts=()
+declare -A part_minutes=() part_words=()
+
+read_parts() {
+  local name minutes words
+  while read -r name minutes words; do
+    part_names+=("$name")
+    part_minutes[$name]=$minutes
+    part_words[$name]=$words
+  done < <(grep -vE '^(#|$)' "$top/config/soak-parts" | sed -zE 's/\n +/ /g')
+}
+
+# words_of PART REGEX: prints the words of that part that match, one on each line.
+words_of() { tr ' ' '\n' <<<"${part_words[$1]}" | grep -E -- "$2" || true; }
+
+# A class that was renamed would still run, in one of the last parts, but without its counts.
+check_parts() {
+  local name class
+  for name in "${part_names[@]}"; do
+    while read -r class; do
+      [[ -n $(find "$top"/*/src/test/java -name "$class.java" -print -quit) ]] || die "config/soak-parts: $name names $class, which is no test class"
+    done < <(words_of "$name" '(Test|IT)$')
+  done
+}
+
+# choose_parts [PART | -DNAME=VALUE]...: sets chosen_parts; all, if none is named.
+choose_parts() {
+  local word name
+  for word; do
+    if [[ $word == -D*=* ]]; then
+      soak_options+=("$word")
+    elif [[ -n $word && -n ${part_words[$word]:-} ]]; then
+      chosen_parts+=("$word")
+    else
+      say "the soak has no part \"$word\"; its parts are:"
+      for name in "${part_names[@]}"; do printf '  %-16s about %2d min\n' "$name" "${part_minutes[$name]}" >&2; done
+      exit 2
+    fi
+  done
+  ((${#chosen_parts[@]})) || chosen_parts=("${part_names[@]}")
+}
+
+# classes_of PART Test|IT: prints for Maven the classes of that part, without those of earlier parts.
+classes_of() {
+  local earlier
+  {
+    # With exclusions alone, Maven would run all other classes.
+    echo none
+    words_of "$1" "$2\$"
+    for earlier in "${part_names[@]}"; do
+      [[ $earlier != "$1" ]] || break
+      words_of "$earlier" "$2\$" | sed 's/^/!/'
+    done
+  } | paste -sd,
+}
+
+run_part() {
+  local words counts log=soak-$1.log
+  read -r -a words <<<"${part_words[$1]}"
+  if [[ ${words[0]} == run ]]; then "${words[@]:1}"; return; fi
+  mapfile -t counts < <(words_of "$1" ^-D)
+  # Of two values for one name, Maven takes the later.
+  run_maven "$log" "${go_on:?}" -Pit,built verify -Dtest="$(classes_of "$1" Test)" -Dit.test="$(classes_of "$1" IT)" \
+    -Dsurefire.failIfNoSpecifiedTests=false -Dfailsafe.failIfNoSpecifiedTests=false "${counts[@]}" "${soak_options[@]}" || return
+  grep -q 'Tests run: [1-9]' "$top/target/$log" || { say "no test ran in the part $1"; return 1; }
+  ! grep -q '\[ERROR\] Tests run: ' "$top/target/$log"
+}
