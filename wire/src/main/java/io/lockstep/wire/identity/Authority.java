@@ -9,12 +9,9 @@ import java.math.BigInteger;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
 import java.security.KeyPair;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.security.PrivateKey;
 import java.security.PublicKey;
 import java.security.SecureRandom;
-import java.security.cert.CertificateEncodingException;
 import java.security.cert.X509Certificate;
 import java.security.spec.PKCS8EncodedKeySpec;
 import java.time.Duration;
@@ -95,7 +92,7 @@ public final class Authority {
   /** A secret: it contains the key. */
   public AuthorityRecord record() {
     return AuthorityRecord.newBuilder()
-        .setCertificate(ByteString.copyFrom(encoded(certificate)))
+        .setCertificate(ByteString.copyFrom(Fingerprint.encoded(certificate)))
         .setKey(ByteString.copyFrom(key.getEncoded()))
         .build();
   }
@@ -106,7 +103,7 @@ public final class Authority {
 
   /** By which a machine that joins recognizes the cluster: SHA-256 of the certificate. */
   public static byte[] fingerprint(X509Certificate authority) {
-    return sha256(encoded(authority));
+    return Fingerprint.of(authority);
   }
 
   /**
@@ -166,7 +163,7 @@ public final class Authority {
 
   /** SHA-256 of the public key in a request, by which a repeated request is recognized. */
   public static byte[] keyHash(byte[] request) throws Outcome {
-    return sha256(publicKey(request).getEncoded());
+    return Fingerprint.sha256(publicKey(request).getEncoded());
   }
 
   private static PublicKey publicKey(byte[] request) throws Outcome {
@@ -205,21 +202,5 @@ public final class Authority {
   private static BigInteger serial(int generation) {
     return new BigInteger(Holder.SERIAL_BITS, new SecureRandom())
         .add(BigInteger.valueOf(generation + 1L).shiftLeft(Holder.SERIAL_BITS));
-  }
-
-  private static byte[] encoded(X509Certificate certificate) {
-    try {
-      return certificate.getEncoded();
-    } catch (CertificateEncodingException e) {
-      throw new IllegalStateException("a certificate cannot be encoded", e);
-    }
-  }
-
-  private static byte[] sha256(byte[] bytes) {
-    try {
-      return MessageDigest.getInstance("SHA-256").digest(bytes);
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("this JVM has no SHA-256", e);
-    }
   }
 }

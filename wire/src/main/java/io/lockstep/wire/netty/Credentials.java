@@ -1,7 +1,7 @@
 package io.lockstep.wire.netty;
 
-import io.lockstep.wire.identity.Authority;
 import io.lockstep.wire.identity.CertifiedKey;
+import io.lockstep.wire.identity.Fingerprint;
 import io.lockstep.wire.identity.Holder;
 
 /** How a process proves to others that it belongs to a cluster. Immutable. */
@@ -69,7 +69,7 @@ public sealed interface Credentials {
     /** TLS has proved more than this, but so there is only one kind of handshake. */
     @Override
     public byte[] proofKey() {
-      return Authority.fingerprint(key.authority());
+      return Fingerprint.of(key.authority());
     }
   }
 

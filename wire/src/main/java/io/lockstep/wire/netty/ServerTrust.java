@@ -1,7 +1,7 @@
 package io.lockstep.wire.netty;
 
 import io.lockstep.core.Outcome;
-import io.lockstep.wire.identity.Authority;
+import io.lockstep.wire.identity.Fingerprint;
 import io.lockstep.wire.identity.Holder;
 import io.lockstep.wire.identity.Permissions;
 import io.lockstep.wire.identity.Role;
@@ -34,7 +34,7 @@ final class ServerTrust extends X509ExtendedTrustManager {
 
   private void check(X509Certificate[] chain) throws CertificateException {
     X509Certificate root = chain[chain.length - 1];
-    if (!MessageDigest.isEqual(Authority.fingerprint(root), authority)) {
+    if (!MessageDigest.isEqual(Fingerprint.of(root), authority)) {
       throw new CertificateException("the certificate of the server is from another authority");
     }
     try {

@@ -37,6 +37,12 @@ final class Tls {
   /** Closing does not wait longer for a peer that takes no bytes. */
   private static final long CLOSE_MS = 500;
 
+  /**
+   * Netty hands the key over in a store that stays in memory, and has an empty password. The
+   * default type would stretch that password with thousands of hashes for each context.
+   */
+  private static final String KEY_STORE = "JKS";
+
   private Tls() {}
 
   /** Null if these credentials are for plain connections. */
@@ -49,6 +55,7 @@ final class Tls {
       return SslContextBuilder.forServer(key.key(), key.certificate(), key.authority())
           .sslProvider(transport.tls())
           .protocols(VERSION)
+          .keyStoreType(KEY_STORE)
           .clientAuth(ClientAuth.OPTIONAL)
           .trustManager(ServerTrust.ANYBODY)
           .build();
@@ -75,7 +82,7 @@ final class Tls {
             .trustManager(new ServerTrust(credentials.proofKey(), role));
     if (credentials instanceof Credentials.Certificate certificate) {
       CertifiedKey key = certificate.key();
-      builder.keyManager(key.key(), key.certificate(), key.authority());
+      builder.keyStoreType(KEY_STORE).keyManager(key.key(), key.certificate(), key.authority());
     }
     try {
       return builder.build();

@@ -1,0 +1,35 @@
+package io.lockstep.wire.identity;
+
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.security.cert.CertificateEncodingException;
+import java.security.cert.X509Certificate;
+
+/**
+ * Computes the SHA-256 of a certificate, which every process with TLS needs. It is apart from
+ * {@link Authority}, because loading that class makes the JVM check the signatures of Bouncy
+ * Castle's jars, which is slow. Internal. Immutable.
+ */
+public final class Fingerprint {
+  private Fingerprint() {}
+
+  public static byte[] of(X509Certificate certificate) {
+    return sha256(encoded(certificate));
+  }
+
+  static byte[] encoded(X509Certificate certificate) {
+    try {
+      return certificate.getEncoded();
+    } catch (CertificateEncodingException e) {
+      throw new IllegalStateException("a certificate cannot be encoded", e);
+    }
+  }
+
+  static byte[] sha256(byte[] bytes) {
+    try {
+      return MessageDigest.getInstance("SHA-256").digest(bytes);
+    } catch (NoSuchAlgorithmException e) {
+      throw new IllegalStateException("this JVM has no SHA-256", e);
+    }
+  }
+}
