@@ -20,7 +20,7 @@ if [[ ! -e $dist/lockstep-$java_major.jsa ]]; then
   trap '"$top/lockstep" quickstart stop --dir "$run/q" >&2 || true; rm -rf --one-file-system "$run"' EXIT
   "$top/lockstep" quickstart --dir "$run/q" --mount "$run/m" >&2
   cp "$top/README.md" "$run/m/a" && mkdir "$run/m/d" && mv "$run/m/a" "$run/m/d/" && cmp "$top/README.md" "$run/m/d/a" && ls -lR "$run/m" >&2
-  "$top/lockstep" cluster status --dir "$run/q" >&2
+  "$top/lockstep" cluster status --output json --dir "$run/q" >&2
   "$top/lockstep" quickstart stop --dir "$run/q" >&2
   trap - EXIT
   make_archive "$dist"

@@ -1,8 +1,6 @@
 package io.lockstep.tools.records;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -53,8 +51,6 @@ public record ReadyFile(
    */
   public record Mounted(String admin, long cluster, String volume) {}
 
-  private static final ObjectMapper JSON = new ObjectMapper();
-
   /** The keeper of a mount that outlives its process, if it lives. */
   public Optional<ProcessIdentity> liveKeeper() {
     return Optional.ofNullable(keeper).filter(ProcessIdentity::isAlive);
@@ -73,7 +69,7 @@ public record ReadyFile(
     Path parent = file.toAbsolutePath().getParent();
     Files.createDirectories(parent);
     Path fresh = Files.createTempFile(parent, "ready", ".new");
-    Files.writeString(fresh, JSON.writeValueAsString(this) + "\n");
+    Files.writeString(fresh, ReadyJson.text(this) + "\n");
     Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE);
   }
 
@@ -85,8 +81,8 @@ public record ReadyFile(
   /** The content of the file, if there is one. */
   static Optional<ReadyFile> read(Path file) throws IOException {
     try {
-      return Optional.of(JSON.readValue(Files.readString(file), ReadyFile.class));
-    } catch (NoSuchFileException | JsonProcessingException e) {
+      return ReadyJson.parse(Files.readString(file));
+    } catch (NoSuchFileException e) {
       return Optional.empty();
     }
   }
