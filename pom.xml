@@ -60,17 +60,56 @@
       ignored Netty futures, Javadoc shape, and split/inlining/immutability advice.
     -->
     <lint.errorprone>-Xplugin:ErrorProne -XepExcludedPaths:.*/target/generated-.*/.* -Xep:FutureReturnValueIgnored:OFF -Xep:MissingSummary:OFF -Xep:StringSplitter:OFF -Xep:InlineMeSuggester:OFF -Xep:MixedMutabilityReturnType:OFF -Xep:ImmutableEnumChecker:OFF</lint.errorprone>
+    <!--
+      Checks that took a third of the time of all checks, and find no bug here. Three groups: for libraries that
+      Lockstep does not use, for annotations that it does not use, and slow advice on style.
+    -->
+    <lint.errorprone.idle>
+      -Xep:ASTHelpersSuggestions:OFF -Xep:AndroidInjectionBeforeSuper:OFF -Xep:AutoValueSubclassLeaked:OFF
+      -Xep:ChainedAssertionLosesContext:OFF -Xep:CheckNotNullMultipleTimes:OFF -Xep:DirectInvocationOnMock:OFF
+      -Xep:DoNotClaimAnnotations:OFF -Xep:DoNotMock:OFF -Xep:DoNotMockAutoValue:OFF
+      -Xep:ExpensiveLenientFormatString:OFF -Xep:FloatingPointAssertionWithinEpsilon:OFF
+      -Xep:FloggerArgumentToString:OFF -Xep:FloggerFormatString:OFF -Xep:FloggerLogString:OFF -Xep:FloggerLogVarargs:OFF
+      -Xep:FloggerPerWithoutRateLimit:OFF -Xep:FloggerSplitLogStatement:OFF -Xep:FloggerStringConcatenation:OFF
+      -Xep:FutureTransformAsync:OFF -Xep:FuturesGetCheckedIllegalExceptionType:OFF
+      -Xep:FuzzyEqualsShouldNotBeUsedInEqualsMethod:OFF -Xep:GuiceNestedCombine:OFF -Xep:IsLoggableTagLength:OFF
+      -Xep:JUnit3FloatingPointComparisonWithoutDelta:OFF -Xep:JUnit3TestNotRun:OFF -Xep:JUnit4ClassUsedInJUnit3:OFF
+      -Xep:JUnit4SetUpNotRun:OFF -Xep:JUnit4TestsNotRunWithinEnclosed:OFF -Xep:JUnitAssertSameCheck:OFF
+      -Xep:JUnitIncompatibleType:OFF -Xep:JodaDateTimeConstants:OFF -Xep:JodaDurationWithMillis:OFF
+      -Xep:JodaInstantWithMillis:OFF -Xep:JodaNewPeriod:OFF -Xep:JodaPlusMinusLong:OFF -Xep:JodaTimeConverterManager:OFF
+      -Xep:JodaToSelf:OFF -Xep:JodaWithDurationAddedLong:OFF -Xep:LenientFormatStringValidation:OFF
+      -Xep:LiteEnumValueOf:OFF -Xep:LiteProtoToString:OFF -Xep:MemoizeConstantVisitorStateLookups:OFF
+      -Xep:MisformattedTestData:OFF -Xep:MislabeledAndroidString:OFF -Xep:MisplacedScopeAnnotations:OFF
+      -Xep:MissingRefasterAnnotation:OFF -Xep:MissingTestCall:OFF -Xep:MockIllegalThrows:OFF
+      -Xep:MockNotUsedInProduction:OFF -Xep:MockitoUsage:OFF -Xep:MultimapKeys:OFF -Xep:OutlineNone:OFF
+      -Xep:PreconditionsCheckNotNullRepeated:OFF -Xep:PreconditionsInvalidPlaceholder:OFF
+      -Xep:PreferInstanceofOverGetKind:OFF -Xep:PrivateSecurityContractProtoAccess:OFF
+      -Xep:ProtoTruthMixedDescriptors:OFF -Xep:QualifierOrScopeOnInjectMethod:OFF
+      -Xep:RectIntersectReturnValueIgnored:OFF -Xep:RobolectricShadowDirectlyOn:OFF -Xep:RuleNotRun:OFF
+      -Xep:RxReturnValueIgnored:OFF -Xep:ShouldHaveEvenArgs:OFF -Xep:ThrowIfUncheckedKnownChecked:OFF
+      -Xep:ThrowIfUncheckedKnownUnchecked:OFF -Xep:TreeToString:OFF -Xep:TruthAssertExpected:OFF
+      -Xep:TruthConstantAsserts:OFF -Xep:TruthGetOrDefault:OFF -Xep:TruthIncompatibleType:OFF -Xep:TypeEquals:OFF
+      -Xep:UnnecessaryAssignment:OFF -Xep:UnnecessaryCheckNotNull:OFF -Xep:UnnecessaryCopy:OFF
+      -Xep:UnnecessaryMethodInvocationMatcher:OFF -Xep:UnnecessaryQualifier:OFF -Xep:WakelockReleasedDangerously:OFF
+      -Xep:WithSignatureDiscouraged:OFF
+
+      -Xep:CompileTimeConstant:OFF -Xep:ForOverride:OFF -Xep:Immutable:OFF -Xep:IncompatibleArgumentType:OFF
+      -Xep:InlineMeInliner:OFF -Xep:InlineMeValidator:OFF -Xep:MustBeClosedChecker:OFF -Xep:RestrictedApi:OFF
+
+      -Xep:AlmostJavadoc:OFF -Xep:BooleanLiteral:OFF -Xep:InlineFormatString:OFF -Xep:InlineTrivialConstant:OFF
+      -Xep:NonApiType:OFF -Xep:NotJavadoc:OFF -Xep:SameNameButDifferent:OFF -Xep:StringConcatToTextBlock:OFF
+    </lint.errorprone.idle>
     <lint.javac>-Xlint:all</lint.javac>
 
     <!-- JVM flags that only some Java versions know; set by the profiles below. -->
     <test.jvm.flags/>
     <test.heap>512m</test.heap>
-    <test.jvm>-ea -Xms512m -Xmx${test.heap} -XX:+UseSerialGC -XX:+UseTransparentHugePages --enable-native-access=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED -Dfile.encoding=UTF-8 -Dio.netty.leakDetection.level=paranoid</test.jvm>
+    <test.jvm>-ea -Xms512m -Xmx${test.heap} -XX:+UseSerialGC -XX:+UseTransparentHugePages --enable-native-access=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED -Dfile.encoding=UTF-8 -Dio.netty.leakDetection.level=paranoid -Dio.netty.leakDetection.targetRecords=0</test.jvm>
     <!--
       Without the second compiler of the JVM: most tests end before it has paid off, and it would be
       two thirds of their work. A long run of `verify` takes both. With one compiler the JVM would
       keep only 48 MiB for compiled code, which all tests of a module share. Byte code is verified
-      only in the processes of clusters.
+      when the class archive is made, and in the soak.
     -->
     <test.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote</test.compiler>
     <!-- Tests with this tag are for long runs only. -DexcludedGroups=none runs them, too. -->
@@ -287,9 +326,11 @@
             <compilerArgs>
               <arg>${lint.javac}</arg>
               <arg>-Werror</arg>
+              <!-- Otherwise the JVM generates code for each concatenation when it first runs, which slows every start. -->
+              <arg>-XDstringConcat=inline</arg>
               <arg>-XDcompilePolicy=simple</arg>
               <arg>--should-stop=ifError=FLOW</arg>
-              <arg>${lint.errorprone}</arg>
+              <arg>${lint.errorprone} ${lint.errorprone.idle}</arg>
             </compilerArgs>
             <annotationProcessorPaths>
               <path>
