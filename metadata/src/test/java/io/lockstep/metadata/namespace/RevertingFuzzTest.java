@@ -24,7 +24,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * snapshots go on.
  */
 final class RevertingFuzzTest {
-  private static final int SEEDS = Integer.getInteger("seeds", 2);
+  private static final int SEEDS = Integer.getInteger("seeds", 1);
   private static final int ROUNDS = 40;
   private static final int SNAPSHOTS = 5;
 

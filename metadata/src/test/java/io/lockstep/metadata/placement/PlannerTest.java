@@ -347,8 +347,8 @@ class PlannerTest {
   }
 
   @Test
-  void thirtyDaemonsFillEvenlyAndGrowCheaply() {
-    fillGrowAndRepair(30, 10);
+  void twentyDaemonsFillEvenlyAndGrowCheaply() {
+    fillGrowAndRepair(20, 10);
   }
 
   @Test

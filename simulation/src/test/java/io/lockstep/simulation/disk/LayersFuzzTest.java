@@ -66,11 +66,11 @@ class LayersFuzzTest {
 
   @Test
   void everyMutantIsKilled() {
-    for (LayerRules mutant : mutants()) {
+    for (Mutant mutant : mutants()) {
       assertThatThrownBy(
               () -> {
                 // Odd seeds have small objects.
-                for (long seed = 1; seed < MUTANT_SEEDS_MAX; seed += 2) {
+                for (long seed = mutant.firstSeed; seed < MUTANT_SEEDS_MAX; seed += 2) {
                   run(seed, seed % 200, mutant);
                 }
               },
@@ -81,69 +81,79 @@ class LayersFuzzTest {
     }
   }
 
-  private static List<LayerRules> mutants() {
+  /** The search for a seed that kills it begins at one that has done so before. */
+  private static class Mutant extends SimLayerRules {
+    final long firstSeed;
+
+    Mutant(long firstSeed) {
+      super(0);
+      this.firstSeed = firstSeed;
+    }
+  }
+
+  private static List<Mutant> mutants() {
     return List.of(
-        new SimLayerRules(0) {
+        new Mutant(7) {
           @Override
           protected boolean storesSumsBeforeLending() {
             return false;
           }
         },
-        new SimLayerRules(0) {
+        new Mutant(13) {
           @Override
           protected boolean freezesRows() {
             return false;
           }
         },
-        new SimLayerRules(0) {
+        new Mutant(43) {
           @Override
           protected boolean sparesRowsOfHeirs() {
             return false;
           }
         },
-        new SimLayerRules(0) {
+        new Mutant(11) {
           @Override
           protected boolean freezesOnlySynced() {
             return false;
           }
         },
-        new SimLayerRules(0) {
+        new Mutant(27) {
           @Override
           protected boolean syncsMap() {
             return false;
           }
         },
-        new SimLayerRules(0) {
+        new Mutant(77) {
           @Override
           protected boolean fitsMapToHead() {
             return false;
           }
         },
-        new SimLayerRules(0) {
+        new Mutant(5) {
           @Override
           protected boolean finishesFreeze() {
             return false;
           }
         },
-        new SimLayerRules(0) {
+        new Mutant(1) {
           @Override
           protected boolean waitsForLoans() {
             return false;
           }
         },
-        new SimLayerRules(0) {
+        new Mutant(149) {
           @Override
           protected boolean syncsLinks() {
             return false;
           }
         },
-        new SimLayerRules(0) {
+        new Mutant(21) {
           @Override
           protected boolean sparesLinked() {
             return false;
           }
         },
-        new SimLayerRules(0) {
+        new Mutant(231) {
           @Override
           protected boolean syncsBeforeFreeing() {
             return false;

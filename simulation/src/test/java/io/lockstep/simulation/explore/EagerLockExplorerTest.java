@@ -37,6 +37,16 @@ class EagerLockExplorerTest {
 
   @Test
   void noOrderOfEventsBreaksIt() {
+    Exploration exploration =
+        explore(EagerLockVariant.LOCKSTEP, new EagerLockBounds(3, 0, 0, 2, 1, 1, 1));
+    assertThat(exploration.found()).isEmpty();
+    assertThat(exploration.isGood()).isTrue();
+    assertThat(exploration.states()).as("states").isGreaterThan(10_000);
+  }
+
+  @Test
+  @Tag("soak")
+  void noOrderOfEventsBreaksItWithFourWriters() {
     holdsInEveryOrder(EagerLockVariant.LOCKSTEP);
   }
 
@@ -141,7 +151,7 @@ class EagerLockExplorerTest {
             return false;
           }
         };
-    assertThat(kinds(mutant, EagerLockBounds.MIXED))
+    assertThat(kinds(mutant, new EagerLockBounds(1, 1, 1, 0, 1, 1, 0)))
         .contains("stale lock", "runs on after its lease has ended");
   }
 

@@ -63,6 +63,15 @@ class BackupIT extends ClusterCase {
   void treeOutlivesItsClusterInS3() throws Exception {
     try (S3Server server = new S3Server(Files.createDirectory(work.resolve("s3")))) {
       outlive(server.target(), server.keys());
+      script(work, "mkdir into; setfacl -d -m u:999:rwx into");
+      on(
+          cluster,
+          server.keys()
+              + " lockstep backup restore varied --path deep/er --into into --from "
+              + server.target());
+      assertThat(script(work, "getfacl -Rn into/deep"))
+          .contains("group:8765")
+          .doesNotContain("user:999");
     }
   }
 
@@ -106,11 +115,7 @@ class BackupIT extends ClusterCase {
                   + " | cut -d'\"' -f4");
       assertThat(Instant.parse(time)).isBetween(begun.minusSeconds(1200), begun);
     }
-    script(work, "mkdir into; setfacl -d -m u:999:rwx into");
-    on(cluster, backup + "restore varied --path deep/er --into into --from " + target);
-    assertThat(script(work, "getfacl -Rn into/deep"))
-        .contains("group:8765")
-        .doesNotContain("user:999");
+
     on(cluster, backup + "restore varied --from " + target);
     Path restored = cluster.mount("mount-restored", "varied");
     assertThat(script(work, "rsync -naHAXci --delete expected/ " + Shell.quote(restored)))

@@ -17,6 +17,7 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests that a mount which does not answer is taken away only if it is dead. */
@@ -33,6 +34,7 @@ class DeadMountIT extends ClusterCase {
 
   /** A user with another home directory has no record of the mount, as is the case for root. */
   @Test
+  @Tag("soak")
   void slowMountSurvivesTheMountOfAnotherUser() throws Exception {
     Path point = cluster.mount("mount-slow", VOLUME);
     MountTable.Row before = MountTable.read().on(point).orElseThrow();
@@ -92,8 +94,9 @@ class DeadMountIT extends ClusterCase {
 
   @Test
   void mountThatWasKilledWhileItDroppedPagesIsReplacedByTheNext() throws Exception {
-    Path here = cluster.mount("mount-a", VOLUME);
+    Path here = cluster.beginMount("mount-a", VOLUME);
     Path there = cluster.mount("mount-b", VOLUME);
+    cluster.ready("mount-a");
     Files.writeString(there.resolve("file"), "text");
     // Otherwise the reader may wait for the writer's lease, and then no page of it is dropped.
     cluster.eventually("the write has ended everywhere", 60, cluster::hasNoMark);

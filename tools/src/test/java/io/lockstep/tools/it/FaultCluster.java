@@ -94,7 +94,10 @@ final class FaultCluster implements AutoCloseable {
     cluster.createVolume(VOLUME, STORAGES);
     for (int i = 0; i < mountCount; i++) {
       String cache = i < MOUNTS ? "cache=coherent" : "cache=loose";
-      mounts.add(cluster.mount(mountRole(i), VOLUME, cache));
+      mounts.add(cluster.beginMount(mountRole(i), VOLUME, cache));
+    }
+    for (int i = 0; i < mountCount; i++) {
+      cluster.ready(mountRole(i));
     }
   }
 
@@ -144,13 +147,7 @@ final class FaultCluster implements AutoCloseable {
 
   /** All masters and all storage daemons. */
   void startDaemons() throws Exception {
-    cluster.startMasters(MASTERS);
-    for (int i = 1; i <= STORAGES; i++) {
-      cluster.startStorage(i);
-    }
-    for (int i = 1; i <= STORAGES; i++) {
-      cluster.ready(storage(i));
-    }
+    cluster.startDaemons(MASTERS, STORAGES);
   }
 
   /** Sends SIGKILL to a daemon. */

@@ -85,9 +85,11 @@ class LeaseHolderIT extends ClusterCase {
 
   @BeforeAll
   static void start() throws Exception {
-    here = cluster.mount(HOLDER, VOLUME, IDLE);
-    there = cluster.mount(RIVAL, VOLUME, IDLE);
+    here = cluster.beginMount(HOLDER, VOLUME, IDLE);
+    there = cluster.beginMount(RIVAL, VOLUME, IDLE);
     third = cluster.mount(THIRD, VOLUME, IDLE);
+    cluster.ready(HOLDER);
+    cluster.ready(RIVAL);
   }
 
   @AfterAll

@@ -186,6 +186,21 @@ class QuickstartIT {
     }
   }
 
+  @Test
+  @Tag("soak")
+  void onlyASuspendedMasterIsBlamed() throws Exception {
+    assertThat(quickstart().exitCode()).isZero();
+    ProcessIdentity master = running().get("master");
+    signal("-STOP", master);
+    try {
+      assertThat(quickstart("status").out())
+          .contains("kill -CONT " + master.pid())
+          .doesNotContain("tail ");
+    } finally {
+      signal("-CONT", master);
+    }
+  }
+
   private void stopUnmountsWhatIsInUse() throws Exception {
     Process user = new ProcessBuilder("sleep", "1000").directory(second.toFile()).start();
     try {
@@ -297,10 +312,6 @@ class QuickstartIT {
       throws Exception {
     List<String> suspended = List.of("master", "mount");
     signal("-STOP", processes.get("master"));
-    assertThat(quickstart("status").out())
-        .as("only the master is blamed")
-        .contains("kill -CONT " + processes.get("master").pid())
-        .doesNotContain("tail ");
     signal("-STOP", processes.get("mount"));
     try {
       Said status = quickstart("status");

@@ -71,6 +71,8 @@ final class RatisIntruder {
                   "--clear-groups",
                   Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                   "-Xmx128m",
+                  "-XX:+UseSerialGC",
+                  "-XX:TieredStopAtLevel=1",
                   "-cp",
                   classes + ":" + classes + "/classes:" + classes + "/*",
                   RatisIntruder.class.getName(),

@@ -1,10 +1,10 @@
 package io.lockstep.tools.it;
 
-import java.time.Duration;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.lockstep.tools.it.TestCluster.Said;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -17,8 +17,8 @@ import org.junit.jupiter.api.Test;
  * mutants.
  */
 class ReproReplicasIT {
-private static final int ROUNDS = Integer.getInteger("crash.rounds", 2);
-private static final Duration TIMEOUT = Duration.ofMinutes(5).plusSeconds(15L * ROUNDS);
+  private static final int ROUNDS = Integer.getInteger("crash.rounds", 2);
+  private static final Duration TIMEOUT = Duration.ofMinutes(5).plusSeconds(15L * ROUNDS);
 
   private static JsonNode repro(int exitCode, String... words) throws Exception {
     List<String> all = new ArrayList<>(List.of("repro"));

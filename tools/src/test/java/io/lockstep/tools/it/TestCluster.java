@@ -1,6 +1,5 @@
 package io.lockstep.tools.it;
 
-import java.time.Duration;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -23,6 +22,7 @@ import java.io.StringWriter;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -46,7 +46,7 @@ final class TestCluster implements AutoCloseable {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final long READY_NS = TimeUnit.SECONDS.toNanos(60);
   private static final Duration COMMAND_TIME = Duration.ofMinutes(5);
-private static final int LOG_LINES = 60;
+  private static final int LOG_LINES = 60;
 
   /** The size of a small disk. A daemon keeps 64 MiB of it free. */
   private static final String SMALL_DISK = "160M";
@@ -203,6 +203,8 @@ private static final int LOG_LINES = 60;
         "-Xmx384m",
         "-XX:+UseSerialGC",
         "-XX:TieredStopAtLevel=1",
+        "-XX:+UnlockDiagnosticVMOptions",
+        "-XX:-BytecodeVerificationRemote",
         "-Dslf4j.provider=io.lockstep.tools.process.LogToStderr",
         "-Dslf4j.internal.verbosity=WARN",
         "-Dio.netty.machineId=02:00:00:00:00:01",
@@ -285,7 +287,18 @@ private static final int LOG_LINES = 60;
 
   /** Starts those of several masters that do not run, and waits for them. */
   void startMasters(int count) throws Exception {
-    new Masters(cluster).start(count, step -> {});
+    startDaemons(count, 0);
+  }
+
+  /** Starts the masters that do not run and the first storage daemons, and waits for all. */
+  void startDaemons(int masters, int storages) throws Exception {
+    new Masters(cluster).start(masters, step -> {});
+    for (int i = 1; i <= storages; i++) {
+      startStorage(i);
+    }
+    for (int i = 1; i <= storages; i++) {
+      ready(storage(i));
+    }
     for (String role : directory.masters()) {
       ready(role);
     }
@@ -341,6 +354,13 @@ private static final int LOG_LINES = 60;
    * replaced.
    */
   Path mount(String role, String volume, String... options) throws Exception {
+    Path mountPoint = beginMount(role, volume, options);
+    ready(role);
+    return mountPoint;
+  }
+
+  /** The same without waiting, so that several mounts can start side by side. */
+  Path beginMount(String role, String volume, String... options) throws Exception {
     Path mountPoint = top.resolve(role + "-point");
     if (!mountPoints.contains(mountPoint)) {
       Files.createDirectories(mountPoint);
@@ -352,7 +372,6 @@ private static final int LOG_LINES = 60;
       words.add(option);
     }
     cluster.startMount(role, directory.masterAddress(), volume, mountPoint, words);
-    ready(role);
     return mountPoint;
   }
 
@@ -407,10 +426,11 @@ private static final int LOG_LINES = 60;
 
   /** Runs the launcher with these words and waits for its end. */
   static Said run(Map<String, String> environment, List<String> words) throws Exception {
-return run(environment, words, COMMAND_TIME);
-}
+    return run(environment, words, COMMAND_TIME);
+  }
 
-static Said run(Map<String, String> environment, List<String> words, Duration timeout) throws Exception {
+  static Said run(Map<String, String> environment, List<String> words, Duration timeout)
+      throws Exception {
     List<String> command = new ArrayList<>();
     command.add(launcher().toString());
     command.addAll(words);
@@ -433,10 +453,11 @@ static Said run(Map<String, String> environment, List<String> words, Duration ti
   /** Runs any program that may start the launcher. */
   static Said runProgram(Map<String, String> environment, List<String> command) throws Exception {
     return runProgram(environment, command, COMMAND_TIME);
-}
+  }
 
-private static Said runProgram(Map<String, String> environment, List<String> command, Duration timeout) throws Exception {
-Path out = Files.createTempFile("said", ".out");
+  private static Said runProgram(
+      Map<String, String> environment, List<String> command, Duration timeout) throws Exception {
+    Path out = Files.createTempFile("said", ".out");
     Path err = Files.createTempFile("said", ".err");
     try {
       ProcessBuilder builder =

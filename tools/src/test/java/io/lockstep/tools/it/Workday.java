@@ -30,23 +30,23 @@ final class Workday implements AutoCloseable {
   private final Process process;
   private final Path out;
 
-  Workday(Path mountPoint, Path repository) throws IOException {
+  Workday(Path mountPoint, Path repository, String... options) throws IOException {
     Path script = TestCluster.launcher().resolveSibling("tools").resolve("scripts/workday");
     out = Files.createTempFile("workday", ".out");
     ProcessBuilder builder =
         new ProcessBuilder(
-                List.of(
-                    script.toString(),
-                    mountPoint.toString(),
-                    "--seconds",
-                    Integer.toString(SECONDS_MAX),
-                    "--repository",
-                    repository.toString(),
-                    "--until",
-                    enough().toString()))
+                script.toString(),
+                mountPoint.toString(),
+                "--seconds",
+                Integer.toString(SECONDS_MAX),
+                "--repository",
+                repository.toString(),
+                "--until",
+                enough().toString())
             .redirectErrorStream(true)
             .redirectInput(Path.of("/dev/null").toFile())
             .redirectOutput(out.toFile());
+    builder.command().addAll(List.of(options));
     // The script keeps its files, so that the final check can compare all of them.
     builder.environment().put("LOCKSTEP_WORKDAY_KEEP", "1");
     process = builder.start();

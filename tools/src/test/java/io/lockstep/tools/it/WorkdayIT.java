@@ -22,7 +22,7 @@ class WorkdayIT extends ClusterCase {
   /** How many rounds of work are done in each state of the cluster. */
   private static final int ROUNDS = Integer.getInteger("workday.rounds", 1);
 
-  /** Whether git clones this whole project, and not only the sources of one module. */
+  /** Whether rounds have their full size, and git clones this whole project. */
   private static final boolean WHOLE = Boolean.getBoolean("workday.whole");
 
   private Path mountPoint;
@@ -38,7 +38,7 @@ class WorkdayIT extends ClusterCase {
     int killed = cluster.memberOn(2).path("member").asInt();
     int frozen = cluster.memberOn(3).path("member").asInt();
     long healedBefore = healedBytes(frozen);
-    try (Workday day = new Workday(mountPoint, repository())) {
+    try (Workday day = startWork()) {
       awaitRounds(day, ROUNDS);
       cluster.kill(TestCluster.storage(2));
       cluster.eventually("the killed member is ERR", 30, () -> isMode(killed, "ERR"));
@@ -59,8 +59,10 @@ class WorkdayIT extends ClusterCase {
         "bytes healed on the frozen member", 10, () -> healedBytes(frozen) > healedBefore);
   }
 
-  private static Path repository() throws Exception {
-    return WHOLE ? TestCluster.launcher().getParent() : Workday.smallRepository(cluster);
+  private Workday startWork() throws Exception {
+    return WHOLE
+        ? new Workday(mountPoint, TestCluster.launcher().getParent())
+        : new Workday(mountPoint, Workday.smallRepository(cluster), "--small");
   }
 
   private void freezeForAWhile(Workday day, int member) throws Exception {
