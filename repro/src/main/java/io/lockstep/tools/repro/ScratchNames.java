@@ -27,6 +27,9 @@ import java.util.concurrent.CompletableFuture;
 final class ScratchNames {
   static final int COUNT = 1000;
 
+  /** More requests at once would keep a slow master from the renewals of this session. */
+  private static final int UNDER_WAY_MAX = 50;
+
   private static final ByteString TARGET = ByteString.copyFromUtf8("x".repeat(4000));
 
   private final MasterClient master;
@@ -90,6 +93,9 @@ final class ScratchNames {
   private void askAll(List<Request> requests) throws Outcome {
     List<CompletableFuture<Reply>> replies = new ArrayList<>();
     for (Request request : requests) {
+      if (replies.size() >= UNDER_WAY_MAX) {
+        Replies.orThrow(replies.get(replies.size() - UNDER_WAY_MAX).join());
+      }
       replies.add(Calls.async(master, request, ScratchDirectory.READY_NS));
     }
     for (CompletableFuture<Reply> reply : replies) {

@@ -52,10 +52,17 @@ final class ScratchSweep {
     try {
       if (!task.isDone()) {
         run();
+        removeAfterExit();
       }
-    } catch (UserError e) {
+    } catch (UserError | IOException e) {
       LoggerFactory.getLogger(ScratchSweep.class).warn("{}", e.getMessage());
     }
+  }
+
+  /** An interrupted reproduction runs until this process ends, and may make its directory again. */
+  private void removeAfterExit() throws IOException {
+    String script = "read -r _; rm -rf --one-file-system \"$0\"";
+    new ProcessBuilder("setsid", "sh", "-c", script, files.top().toString()).start();
   }
 
   void run() throws UserError {

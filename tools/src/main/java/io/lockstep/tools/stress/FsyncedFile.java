@@ -30,7 +30,10 @@ final class FsyncedFile {
   private final int writer;
   private final ByteBuffer buffer = ByteBuffer.allocateDirect(2 * BLOCK).alignedSlice(BLOCK);
   private final AtomicLong synced = new AtomicLong();
-  private final ReentrantLock lock = new ReentrantLock();
+
+  /** Fair: on a busy machine, the writer would have it again before a check wakes up. */
+  private final ReentrantLock lock = new ReentrantLock(/* fair= */ true);
+
   private final Semaphore turn = new Semaphore(1, /* fair= */ true);
 
   @GuardedBy("lock")
