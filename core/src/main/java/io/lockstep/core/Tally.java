@@ -50,8 +50,21 @@ public final class Tally {
   /** The totals of each kind that has occurred, by its name in lower case. */
   public static Map<String, Totals> totals(Map<? extends Enum<?>, Tally> tallies) {
     Map<String, Totals> all = new TreeMap<>();
-    tallies.forEach((kind, tally) -> all.put(kind.name().toLowerCase(Locale.ROOT), tally.totals()));
-    all.values().removeIf(totals -> totals.count() == 0);
+    tallies.forEach(
+        (kind, tally) -> {
+          if (!tally.isEmpty()) {
+            all.put(kind.name().toLowerCase(Locale.ROOT), tally.totals());
+          }
+        });
     return all;
+  }
+
+  private boolean isEmpty() {
+    for (LongAdder bucket : buckets) {
+      if (bucket.sum() > 0) {
+        return false;
+      }
+    }
+    return true;
   }
 }
