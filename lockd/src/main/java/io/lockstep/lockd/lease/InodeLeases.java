@@ -321,10 +321,7 @@ final class InodeLeases {
 
   /** Takes over a lease that an earlier lockd granted (P5). False if that is not possible. */
   boolean onReclaim(long session, ReclaimedLease item, long nowNs) {
-    if (isHeldBy(session, item.lease())) {
-      RareBranch.LEASE_RECLAIMED_TWICE.reach();
-      return true;
-    }
+
     Waiter lease = new Waiter(item.asRequest(session), nowNs);
     boolean free = state == State.FREE || state == State.SHARED;
     if (!free || holders.containsKey(session) || isBlocked(lease)) {

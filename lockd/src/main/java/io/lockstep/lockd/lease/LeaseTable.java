@@ -4,6 +4,7 @@ import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.RetryPause;
 import io.lockstep.core.Token;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.wire.message.LeaseMode;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -205,6 +206,7 @@ public final class LeaseTable {
       List<Long> refused,
       long nowNs) {
     if (leases.isHeldBy(session, item.lease())) {
+      RareBranch.LEASE_RECLAIMED_TWICE.reach();
       return;
     }
     if (book.rules.isEnded(item.lease(), book.lastEnded(session, item.inode()))) {

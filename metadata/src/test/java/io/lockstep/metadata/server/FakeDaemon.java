@@ -2,6 +2,7 @@ package io.lockstep.metadata.server;
 
 import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.MemberMode;
 import io.lockstep.core.Token;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
@@ -256,6 +257,9 @@ final class FakeDaemon implements Peer {
           yield Replies.failure(ErrorCode.STALE_TOKEN, "fenced");
         }
         object.setNewestToken(Convert.message(token));
+        configs.get(request.getSealObject().getSet()).getMembersList().stream()
+            .filter(member -> member.getMode() == MemberMode.ERR.number())
+            .forEach(member -> object.addPendingBuilder().setMember(member.getId()).setVersion(1));
         yield Reply.newBuilder().setObjectState(object).build();
       }
       case STAT_OBJECT ->

@@ -446,11 +446,12 @@ class ReplicaLifeTest {
   }
 
   @Test
-  void settlingThatAMemberRefusedAtItsLastStepsIsTriedAgain() throws Exception {
+  void settlingThatAMemberRefusedAtItsFirstOrLastStepIsTriedAgain() throws Exception {
     start();
     long inode = create("a", false).getInode();
     daemon(3).setAway(true);
-    for (Request.BodyCase step : List.of(Request.BodyCase.PRE_OP, Request.BodyCase.CLEAR_DIRTY)) {
+    for (Request.BodyCase step :
+        List.of(Request.BodyCase.SEAL_OBJECT, Request.BodyCase.CLEAR_DIRTY)) {
       FakeDaemon left = daemon(2);
       left.clearPending(set, inode);
       left.dirty(set, inode, OLD, 3, 4096);

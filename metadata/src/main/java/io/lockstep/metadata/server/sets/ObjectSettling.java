@@ -15,9 +15,7 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ClearDirty;
 import io.lockstep.wire.message.LogOperation;
-import io.lockstep.wire.message.ObjectContext;
 import io.lockstep.wire.message.ObjectState;
-import io.lockstep.wire.message.PreOp;
 import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -42,7 +40,7 @@ import org.slf4j.LoggerFactory;
  *   -> if all RW copies are half repaired: keep one of them as it is
  *   -> the other RW members copy from the newest, then the WO members
  *   -> sync the newest -> size to the master
- *   -> pending marks for the absent members -> clear the dirty marks
+ *   -> clear the dirty marks
  * </pre>
  *
  * <p>Every step may be repeated. A try that ends early leaves the marks, so the next try continues.
@@ -368,7 +366,7 @@ final class ObjectSettling {
           new Result(ErrorCode.ofNumber(code), source, name(source) + " cannot sync its copy"));
       return;
     }
-    refresh(states.get(source.id()), true, this::standForAbsent);
+    refresh(states.get(source.id()), true, this::clear);
   }
 
   /**
@@ -427,52 +425,6 @@ final class ObjectSettling {
         });
   }
 
-  /** Ensures pending marks for all absent members before the dirty marks are cleared (P2). */
-  private void standForAbsent() {
-    List<Integer> absent = absent();
-    boolean stand =
-        states.values().stream()
-            .allMatch(
-                state ->
-                    absent.stream()
-                        .allMatch(
-                            id ->
-                                state.getPendingList().stream()
-                                    .anyMatch(mark -> mark.getMember() == id)));
-    if (stand) {
-      clear(Map.of());
-      return;
-    }
-    long cycle = 1 + states.values().stream().mapToLong(ObjectState::getDirtyCycle).max().orElse(0);
-    Request mark =
-        Request.newBuilder()
-            .setPreOp(
-                PreOp.newBuilder()
-                    .setContext(
-                        ObjectContext.newBuilder()
-                            .setSet(config.set())
-                            .setInode(inode)
-                            .setEpoch(config.epoch())
-                            .setToken(Convert.message(token))
-                            .setCycle(cycle)
-                            .addAllAbsent(absent)))
-            .build();
-    ports.askAll(
-        members,
-        member -> mark,
-        ports.times().memberCallNs(),
-        replies -> {
-          if (replies.values().stream().allMatch(Replies::isOk)) {
-            RareBranch.SETTLING_MARKS_ABSENT_MEMBERS.reach();
-            Map<Integer, ClearDirty.Item> marks = new TreeMap<>();
-            members.forEach(member -> marks.put(member.id(), item(token, cycle)));
-            clear(marks);
-          } else {
-            endedByFailure(replies);
-          }
-        });
-  }
-
   private List<Integer> absent() {
     return config.members().stream()
         .map(Member::id)
@@ -482,22 +434,18 @@ final class ObjectSettling {
   }
 
   private ClearDirty.Item item(ObjectState state) {
-    return item(Convert.token(state.getDirtyToken()), state.getDirtyCycle());
-  }
-
-  private ClearDirty.Item item(Token of, long cycle) {
     return ClearDirty.Item.newBuilder()
         .setInode(inode)
-        .setToken(Convert.message(of))
-        .setCycle(cycle)
+        .setToken(state.getDirtyToken())
+        .setCycle(state.getDirtyCycle())
         .build();
   }
 
   /**
-   * Clears the given marks. Without them, clears each member's own mark, and the newest mark on
-   * every member: a heal that learned of it elsewhere must not set it again.
+   * Clears each member's own mark, and the newest mark on every member: a heal that learned of it
+   * elsewhere must not set it again. The seal has left the pending marks about absent members (P2).
    */
-  private void clear(Map<Integer, ClearDirty.Item> marks) {
+  private void clear() {
     ObjectState newest =
         states.values().stream()
             .filter(ObjectState::getDirty)
@@ -514,14 +462,11 @@ final class ObjectSettling {
                   .setEpoch(config.epoch())
                   .addAllAbsent(absent());
           ObjectState own = states.get(member.id());
-          if (marks.containsKey(member.id())) {
-            clear.addItems(marks.get(member.id()));
-          } else {
-            clear.addItems(item(newest));
-            if (own.getDirty() && !item(own).equals(item(newest))) {
-              RareBranch.SETTLING_CLEARS_OLDER_MARK.reach();
-              clear.addItems(item(own));
-            }
+
+          clear.addItems(item(newest));
+          if (own.getDirty() && !item(own).equals(item(newest))) {
+            RareBranch.SETTLING_CLEARS_OLDER_MARK.reach();
+            clear.addItems(item(own));
           }
           return Request.newBuilder().setClearDirty(clear).build();
         },
