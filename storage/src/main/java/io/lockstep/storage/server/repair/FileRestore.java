@@ -4,26 +4,29 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.ObjectTask;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.SparseFile;
-import io.lockstep.wire.Calls;
-import io.lockstep.wire.Payload;
+import io.lockstep.storage.store.StoredObject;
+import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.PullObject;
+import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Restores a file that is missing or cut. Its own blocks stay if they match their checksums (I14),
@@ -31,14 +34,20 @@ import java.util.function.Consumer;
  * it is whole, so a crash leaves one of the two. A client that writes meanwhile is refused, and
  * this member is then healed like any other that misses a write.
  *
- * <p>Confined to the control agent, but for the copying.
+ * <p>It goes in steps of one payload, and no thread waits for another member. Confined to the
+ * control agent, which lends it to an I/O thread for each write.
  */
 final class FileRestore {
   private static final int BLOCK = Limits.BLOCK_BYTES;
   private static final int STEP_BYTES = Limits.PAYLOAD_BYTES_MAX;
 
+  private interface DiskWork {
+    void run() throws IOException, Outcome;
+  }
+
   private final DaemonContext context;
   private final Replica replica;
+  private final Replica.View view;
   private final ObjectKey key;
   private final Consumer<Boolean> then;
   private final Path fresh;
@@ -49,12 +58,16 @@ final class FileRestore {
   /** Up to here, a source has reported a hole. */
   private long holeEnd;
 
+  private ObjectMarks marks = ObjectMarks.NONE;
+  private @Nullable SparseFile target;
+
   /**
    * @param then learns whether the file is whole again
    */
   FileRestore(DaemonContext context, Replica replica, ObjectKey key, Consumer<Boolean> then) {
     this.context = context;
     this.replica = replica;
+    this.view = replica.view();
     this.key = key;
     this.then = then;
     Path file = context.directories().object(key);
@@ -62,131 +75,111 @@ final class FileRestore {
   }
 
   void start() {
-    Replica.View view = replica.view();
     sources.addAll(view.others());
-    ObjectTask.run(
-        context,
-        key,
-        object -> object.marks(),
-        (marks, code) -> {
-          boolean accepted =
-              marks != null && context.onIo(() -> onCopied(view, marks, copy(view, marks.size())));
-          if (!accepted) {
-            then.accept(false);
-          }
+    onObject(
+        StoredObject::marks,
+        found -> {
+          marks = found;
+          onIo(this::create, () -> step(0));
         });
   }
 
-  /** Runs on an I/O thread. */
-  private boolean copy(Replica.View view, long size) {
-    try {
-      Files.createDirectories(fresh.getParent());
-      Files.deleteIfExists(fresh);
-      try (SparseFile target = new SparseFile(fresh, size)) {
-        for (long at = 0; at < size; at += STEP_BYTES) {
-          copyStep(view, target, at, Math.min(size, at + STEP_BYTES));
-        }
-        target.sync();
-      }
-      return true;
-    } catch (IOException e) {
-      context.toControl(
-          () -> replica.scrub.onProblem("object " + key + ": " + IoReason.withFile(e)));
-    } catch (Outcome e) {
-      context.toControl(() -> replica.scrub.onProblem("object " + key + ": " + e.getMessage()));
-    }
-    return false;
+  private void create() throws IOException {
+    Files.createDirectories(fresh.getParent());
+    Files.deleteIfExists(fresh);
+    target = new SparseFile(fresh, marks.size());
   }
 
-  private void copyStep(Replica.View view, SparseFile target, long offset, long end)
-      throws IOException, Outcome {
-    NavigableMap<Long, byte[]> own = soundBlocks(offset, end);
+  private void step(long offset) {
+    if (offset >= marks.size()) {
+      onIo(target::sync, this::take);
+      return;
+    }
+    long end = Math.min(marks.size(), offset + STEP_BYTES);
+    onObject(object -> object.audit().soundBlocks(offset, end), own -> fill(own, offset, end));
+  }
+
+  /** Fetches what the pieces lack from {@code offset} on, and then writes all of them. */
+  private void fill(NavigableMap<Long, byte[]> pieces, long offset, long end) {
     long at = offset;
-    while (at < end) {
-      byte[] bytes = own.get(at);
-      long to =
-          bytes != null
-              ? Math.min(end, at + BLOCK)
-              : Objects.requireNonNullElse(own.higherKey(at), end);
-      if (bytes == null && to > holeEnd) {
-        bytes = pull(view, at, (int) (to - at));
-      }
-      if (bytes != null) {
-        long written =
-            target.write(ByteBuffer.wrap(bytes, 0, (int) Math.min(bytes.length, to - at)), at);
-        if (written > 0 && !context.space().tryTake(written, context.nowNs())) {
-          throw new Outcome(ErrorCode.NO_SPACE, "the disk of this member is full");
-        }
-      }
-      at = to;
+    while (pieces.containsKey(at)) {
+      at += BLOCK;
     }
+    if (at >= end || end <= holeEnd) {
+      onIo(() -> write(pieces, end), () -> step(end));
+      return;
+    }
+    Range gap = new Range(at, Objects.requireNonNullElse(pieces.higherKey(at), end));
+    pull(
+        gap,
+        sources.size(),
+        "no other member is in step",
+        bytes -> {
+          pieces.put(gap.offset(), bytes);
+          fill(pieces, gap.end(), end);
+        });
   }
 
-  private NavigableMap<Long, byte[]> soundBlocks(long offset, long end) throws Outcome {
-    CompletableFuture<NavigableMap<Long, byte[]>> found = new CompletableFuture<>();
-    ObjectTask.run(
-        context,
-        key,
-        object -> object.audit().soundBlocks(offset, end),
-        (blocks, code) -> found.complete(blocks));
-    NavigableMap<Long, byte[]> blocks =
-        found
-            .completeOnTimeout(null, context.options().callTimeoutNs(), TimeUnit.NANOSECONDS)
-            .join();
-    if (blocks == null) {
-      throw new Outcome(ErrorCode.BUSY, "the disk is too busy to restore it");
+  /**
+   * @param cause why the last source has not delivered
+   */
+  private void pull(Range gap, int tries, String cause, Consumer<byte[]> onBytes) {
+    if (tries == 0) {
+      fail(cause);
+      return;
     }
-    return blocks;
-  }
-
-  private byte[] pull(Replica.View view, long offset, int length) throws Outcome {
-    Outcome failure = new Outcome(ErrorCode.CORRUPT, "no other member is in step");
-    for (int tries = sources.size(); tries > 0; tries--) {
-      try {
-        return pull(view.address(sources.getFirst()), offset, length);
-      } catch (Outcome e) {
-        failure = e;
-        sources.add(sources.remove());
-      }
-    }
-    throw failure;
-  }
-
-  private byte[] pull(String address, long offset, int length) throws Outcome {
-    PullObject pull =
+    String address = view.address(sources.getFirst());
+    int length = (int) (gap.end() - gap.offset());
+    PullObject.Builder pull =
         PullObject.newBuilder()
             .setSet(key.set())
             .setInode(key.inode())
-            .setOffset(offset)
+            .setOffset(gap.offset())
             .setLength(length)
-            .setTellsHole(true)
-            .build();
-    Calls.Answer answer =
-        Calls.await(
-            context.peers().peer(address),
+            .setTellsHole(true);
+    ask(
+        address,
+        pull,
+        (reply, bytes) -> {
+          if (Replies.isOk(reply) && bytes.length == length) {
+            holeEnd = reply.getObjectState().getHoleEnd();
+            onBytes.accept(bytes);
+            return;
+          }
+          String cut =
+              "the copy at " + address + " has " + (gap.offset() + bytes.length) + " bytes";
+          sources.add(sources.remove());
+          pull(gap, tries - 1, Replies.isOk(reply) ? cut : reply.getMessage(), onBytes);
+        });
+  }
+
+  private void ask(String address, PullObject.Builder pull, BiConsumer<Reply, byte[]> onAnswer) {
+    context
+        .peers()
+        .peer(address)
+        .call(
             Request.newBuilder().setPullObject(pull).build(),
-            Payload.EMPTY,
-            context.options().callTimeoutNs());
-    byte[] bytes = answer.payload().toByteArray();
-    answer.payload().release();
-    if (bytes.length < length) {
-      throw new Outcome(
-          ErrorCode.CORRUPT,
-          "the copy at " + address + " has " + (offset + bytes.length) + " bytes");
+            context.options().callTimeoutNs(),
+            (reply, payload) -> {
+              byte[] bytes = payload.toByteArray();
+              payload.release();
+              context.toControl(() -> onAnswer.accept(reply, bytes));
+            });
+  }
+
+  private void write(NavigableMap<Long, byte[]> pieces, long end) throws IOException, Outcome {
+    for (Map.Entry<Long, byte[]> piece : pieces.entrySet()) {
+      int length = (int) Math.min(piece.getValue().length, end - piece.getKey());
+      long written = target.write(ByteBuffer.wrap(piece.getValue(), 0, length), piece.getKey());
+      if (written > 0 && !context.space().tryTake(written, context.nowNs())) {
+        throw new Outcome(ErrorCode.NO_SPACE, "the disk of this member is full");
+      }
     }
-    holeEnd = answer.reply().getObjectState().getHoleEnd();
-    return bytes;
   }
 
   /** Takes the copy, unless the object or the configuration has changed meanwhile. */
-  private void onCopied(Replica.View view, ObjectMarks marks, boolean whole) {
-    if (!whole) {
-      discard();
-      return;
-    }
-    ObjectTask.run(
-        context,
-        key,
+  private void take() {
+    onObject(
         object -> {
           boolean same =
               object.isDamaged()
@@ -197,13 +190,56 @@ final class FileRestore {
           }
           return same;
         },
-        (done, code) -> {
-          if (done != null && done) {
-            then.accept(true);
-          } else if (!context.onIo(this::discard)) {
-            then.accept(false);
+        this::end);
+  }
+
+  private <T> void onObject(ObjectTask.Step<T> step, Consumer<T> next) {
+    ObjectTask.run(
+        context,
+        key,
+        step,
+        (result, code) -> {
+          if (result == null) {
+            fail("the disk answers " + code);
+          } else {
+            next.accept(result);
           }
         });
+  }
+
+  private void onIo(DiskWork work, Runnable next) {
+    Runnable task =
+        () -> {
+          try {
+            work.run();
+            context.toControl(next);
+          } catch (IOException e) {
+            context.toControl(() -> fail(IoReason.withFile(e)));
+          } catch (Outcome e) {
+            context.toControl(() -> fail(e.getMessage()));
+          }
+        };
+    if (!context.onIo(task)) {
+      end(false);
+    }
+  }
+
+  private void fail(String cause) {
+    note(cause);
+    end(false);
+  }
+
+  private void note(String problem) {
+    replica.scrub.onProblem("object " + key + ": " + problem);
+  }
+
+  private void end(boolean taken) {
+    if (target != null) {
+      target.close();
+    }
+    if (taken || !context.onIo(this::discard)) {
+      then.accept(taken);
+    }
   }
 
   /** Deletes a copy that was not taken, and reports the failure. Runs on an I/O thread. */
@@ -211,8 +247,7 @@ final class FileRestore {
     try {
       Files.deleteIfExists(fresh);
     } catch (IOException e) {
-      context.toControl(
-          () -> replica.scrub.onProblem("object " + key + ": " + IoReason.withFile(e)));
+      context.toControl(() -> note(IoReason.withFile(e)));
     }
     context.toControl(() -> then.accept(false));
   }
