@@ -415,28 +415,31 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
           .filter(object -> object.getInode() <= last)
           .forEach(object -> objects.put(object.getInode(), object));
       AdoptObjects.Builder adopt = AdoptObjects.newBuilder().setSet(config.set());
-      // Clean copies are equal, and dirty ones will be settled: the first member speaks for all.
-      boolean first = pass().first();
+
       for (ListSetInodesReply.Row row : rows) {
         long inode = row.getAttributes().getInode();
         if (inode > last) {
           break;
         }
         ObjectState object = objects.remove(inode);
-        if (first && (object == null || object.getTombstone() || object.getEmpty())) {
-          onMissing(row, adopt);
-        } else if (first && object.getExists() && hasChanged(row.getAttributes(), object)) {
+        if (object == null || object.getTombstone()) {
+          if (pass().first()) {
+            onMissing(row, adopt);
+          }
+        } else if (hasChanged(row.getAttributes(), object)) {
           RareBranch.RESTORE_FINDS_CHANGED_FILE.reach();
-          // A record whose file is lost says nothing: the other members may have the bytes.
           changed++;
-          adopt.addItems(item(object));
+          adopt.addItems(
+              item(object)
+                  .setMtime(
+                      object.hasMtime() ? object.getMtime() : row.getAttributes().getMtime()));
         }
       }
       for (ObjectState object : objects.values()) {
         boolean dead =
             Boolean.TRUE.equals(
                 ports.catalogue(catalogue -> catalogue.isDead(config.set(), object.getInode())));
-        if (!dead && (object.getExists() || object.getTombstone())) {
+        if (!dead && (object.getExists() || size(object) > 0 || object.getTombstone())) {
           RareBranch.RESTORE_FINDS_NAMELESS_FILE.reach();
           nameless += object.getTombstone() ? 0 : 1;
           adopt.addItems(item(object));
@@ -460,11 +463,22 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
           : reply.getListSetInodes();
     }
 
-    /** Times that were set by an application before the backup stay. */
+    /**
+     * Any settled record knows the size. Apart from that, the first member speaks for all, because
+     * dirty copies will be settled. Times that were set by an application before the backup stay.
+     */
     private boolean hasChanged(Attributes known, ObjectState object) {
+      boolean resized = known.getSize() != size(object);
+      if (!pass().first() || !object.getExists()) {
+        return resized && object.hasSettledSize();
+      }
       long modifiedNs = Convert.nanos(object.getMtime());
-      return known.getSize() != object.getSize()
+      return resized
           || (modifiedNs > record.getRestoredNs() && modifiedNs > Convert.nanos(known.getMtime()));
+    }
+
+    private static long size(ObjectState object) {
+      return object.hasSettledSize() ? object.getSettledSize() : object.getSize();
     }
 
     /** Makes the file empty. With its old size, it would read as so many zeros. */
@@ -486,14 +500,13 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
       }
     }
 
-    private static AdoptObjects.Item item(ObjectState object) {
+    private static AdoptObjects.Item.Builder item(ObjectState object) {
       return AdoptObjects.Item.newBuilder()
           .setInode(object.getInode())
-          .setSize(object.getSize())
+          .setSize(size(object))
           .setMtime(object.getMtime())
           .setToken(object.getNewestToken())
-          .setTombstone(object.getTombstone())
-          .build();
+          .setTombstone(object.getTombstone());
     }
   }
 }

@@ -17,7 +17,6 @@ import io.lockstep.wire.message.ListSharedBlocksReply;
 import io.lockstep.wire.message.ObjectState;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
 import java.util.List;
@@ -100,6 +99,11 @@ public final class Listings {
   }
 
   private ObjectState.Builder state(ObjectKey key, ObjectMarks marks) {
+    ObjectState.Builder state = stateOnDisk(key, marks);
+    return marks.isSettled() ? state.setSettledSize(marks.present() ? marks.size() : 0) : state;
+  }
+
+  private ObjectState.Builder stateOnDisk(ObjectKey key, ObjectMarks marks) {
     if (marks.isMissing()) {
       return Replica.state(key.inode(), marks, false, 0);
     }
@@ -110,8 +114,7 @@ public final class Listings {
       return Replica.state(key.inode(), marks, true, file.size())
           .setMtime(Convert.timestamp(modifiedNs));
     } catch (IOException e) {
-      return Replica.state(key.inode(), marks, false, 0)
-          .setEmpty(e instanceof NoSuchFileException && marks.isSettled() && !marks.present());
+      return Replica.state(key.inode(), marks, false, 0);
     }
   }
 
