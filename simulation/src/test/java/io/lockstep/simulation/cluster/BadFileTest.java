@@ -33,6 +33,36 @@ class BadFileTest {
     }
   }
 
+  /** The master cannot take the member out of step: too few would remain (P8). */
+  @Test
+  void failedSyncOnOneOfTwoMembersIsRepairedFromTheOther() {
+    assertThat(worksAfterFailedSyncs(HealRules.DEFAULT, 1)).isTrue();
+  }
+
+  @Test
+  void keepingALostCopyWithoutAReopeningIsCaught() {
+    HealRules mutant =
+        new HealRules() {
+          @Override
+          public boolean doubtsLostCopy() {
+            return false;
+          }
+        };
+    assertThat(worksAfterFailedSyncs(HealRules.DEFAULT, 2)).isFalse();
+    assertThat(worksAfterFailedSyncs(mutant, 2)).isTrue();
+  }
+
+  private static boolean worksAfterFailedSyncs(HealRules rules, int failing) {
+    try (SizeCase it = new SizeCase(1, 2, Variants.production().with(rules))) {
+      it.first.run(file -> file.append("old").fsync());
+      it.cluster.storages().subList(0, failing).forEach(node -> node.disk().failSyncs(1));
+      it.first.start(file -> file.append("new").fsync());
+      assertThat(it.first.await()).isNotEqualTo(ErrorCode.OK);
+      it.second.start(file -> file.append("!").fsync());
+      return it.second.await().isOk() && it.second.content().matches("old(new)?!");
+    }
+  }
+
   /** The first member is away. The second is back, and cannot read the dirty image of the third. */
   private static ImageCase sourceCannotRead(Variants variants) {
     ImageCase image = new ImageCase(variants, BLOCK);

@@ -85,6 +85,11 @@ public class HealRules {
     return true;
   }
 
+  /** I14: whether settling keeps a lost copy only after a reopening. */
+  public boolean doubtsLostCopy() {
+    return true;
+  }
+
   /** I5: whether a lost copy is written again before a repair relies on what it reads. */
   public boolean rewritesLostCopy() {
     return true;

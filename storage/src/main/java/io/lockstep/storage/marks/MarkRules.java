@@ -64,9 +64,7 @@ public class MarkRules {
     if (!renew && pendingStand && present == marks.present()) {
       return new Admit(next, widensIntent(marks, next));
     }
-    if (marks.newest().isOlderThan(context.token())) {
-      next = next.withNewest(context.token());
-    }
+
     if (renew) {
       next = next.withDirty(new DirtyMark(context.token(), context.cycle(), context.layer()));
     }
@@ -117,8 +115,7 @@ public class MarkRules {
 
   /** A heal is about to copy bytes that have this mark at their source (I13). */
   public final ObjectMarks onCopyOfDirty(ObjectMarks marks, DirtyMark mark) {
-    ObjectMarks next = marks.withDirty(DirtyMark.newer(marks.dirty(), mark));
-    return marks.newest().isOlderThan(mark.token()) ? next.withNewest(mark.token()) : next;
+    return marks.withDirty(DirtyMark.newer(marks.dirty(), mark));
   }
 
   private static ObjectMarks maybeClearRegions(ObjectMarks marks) {
@@ -154,17 +151,17 @@ public class MarkRules {
     return new Admit(renewPending(marks.withNewest(token), absent, epoch), true);
   }
 
-  /** The file is deleted: bytes and marks are removed, a tombstone stays (P15). */
+  /**
+   * The file is deleted: bytes and marks are removed, a tombstone stays (P15). A newer token is no
+   * fence against that: a sweep may seal an object after its file is gone.
+   */
   public final Decision onDelete(ObjectMarks marks, Token token) {
     if (marks.tombstone()) {
       return new Admit(marks, false);
     }
-    if (isFenced(marks, token)) {
-      return new Refuse(ErrorCode.STALE_TOKEN);
-    }
     return new Admit(
         new ObjectMarks(
-            token,
+            token.isOlderThan(marks.newest()) ? marks.newest() : token,
             null,
             Collections.emptySortedMap(),
             marks.versions(),

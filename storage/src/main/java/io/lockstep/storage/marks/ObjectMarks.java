@@ -93,9 +93,10 @@ public record ObjectMarks(
         token, dirty, pending, versions, tombstone, copy, present, size, regions);
   }
 
+  /** The mark's token counts as known, also if a heal has brought it. */
   ObjectMarks withDirty(@Nullable DirtyMark mark) {
-    return new ObjectMarks(
-        newest, mark, pending, versions, tombstone, copy, present, size, regions);
+    Token known = mark != null && newest.isOlderThan(mark.token()) ? mark.token() : newest;
+    return new ObjectMarks(known, mark, pending, versions, tombstone, copy, present, size, regions);
   }
 
   ObjectMarks withPending(SortedMap<Integer, Pending> marks, long lastVersion) {

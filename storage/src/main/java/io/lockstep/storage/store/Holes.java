@@ -31,6 +31,8 @@ public final class Holes {
 
     int ioctl(int fd, long request, byte[] argument);
 
+    int posix_fadvise(int fd, long offset, long length, int advice);
+
     int close(int fd);
   }
 

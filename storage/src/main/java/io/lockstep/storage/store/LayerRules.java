@@ -1,6 +1,7 @@
 package io.lockstep.storage.store;
 
 import io.lockstep.core.Range;
+import io.lockstep.storage.marks.Regions;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -55,6 +56,11 @@ public class LayerRules {
   /** Returns ranges of a file that no map names to the disk. Nobody reads them again. */
   protected void free(Path file, List<Range> ranges) throws IOException {
     Holes.punchData(file, ranges);
+  }
+
+  /** After this, a read of these regions shows nothing that a failed sync has left in memory. */
+  protected void dropCleanPages(Path file, Regions regions) throws IOException {
+    PageCache.dropClean(file, regions);
   }
 
   /** Whether a sync of an object waits until its map is durable. */

@@ -6,6 +6,7 @@ import io.lockstep.core.IoReason;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.marks.Regions;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.AccessDeniedException;
@@ -133,6 +134,7 @@ public final class ObjectTable {
       ObjectMarks marks = forgotten.contains(key) ? ObjectMarks.DEAD : db.marks(key);
       object = new StoredObject(this, key, marks);
       removeLeftovers(object);
+      maybeDropPages(object);
       objects.put(key, object);
       evict();
     }
@@ -146,6 +148,24 @@ public final class ObjectTable {
       // A file is created only after its record is durable, so this one is foreign.
       whenForeign.putAside(loaded.key());
       loaded.refresh();
+    }
+  }
+
+  /**
+   * I7: an earlier run may have ended between a failed sync and the mark of it. The kernel would
+   * show bytes that are on no disk, and a repair would find them equal.
+   */
+  private void maybeDropPages(StoredObject loaded) {
+    ObjectMarks marks = loaded.marks();
+    if (marks.isSettled() || marks.copy().isUntrusted() || !loaded.exists()) {
+      return;
+    }
+    try {
+      Regions doubtful = marks.regions().intent().narrowedTo(Regions.of(0, loaded.sizeBytes()));
+      layers.rules().dropCleanPages(path(loaded.key()), doubtful);
+    } catch (IOException e) {
+      // Heal can put an unusable file aside only if its object is loaded.
+      onFailed(e);
     }
   }
 

@@ -44,6 +44,9 @@ public final class RepairState {
   private boolean copiedDirty;
   private long changedEpoch;
 
+  /** That epoch when the object last stopped. */
+  private long failedEpoch;
+
   /** The newest dirty mark that was cleared in this run, or null. */
   private @Nullable DirtyMark cleared;
 
@@ -161,6 +164,7 @@ public final class RepairState {
   }
 
   void onStopped() {
+    failedEpoch = changedEpoch;
     rewritten = 0;
   }
 
@@ -184,9 +188,9 @@ public final class RepairState {
     changedEpoch = epoch;
   }
 
-  /** Whether a client has changed the object in this run, at this epoch or later. */
-  public boolean isChangedSince(long epoch) {
-    return changedEpoch != 0 && changedEpoch >= epoch;
+  /** Whether a failure in this run may have lost a client's change of this epoch or a later one. */
+  public boolean hasFailedSince(long epoch) {
+    return failedEpoch != 0 && failedEpoch >= epoch;
   }
 
   /** The ranges that clients changed since this epoch was adopted. */

@@ -383,7 +383,7 @@ public final class StoredObject {
         }
       }
     } catch (IOException e) {
-      throw backing.stop(e);
+      throw backing.onChangeFailed(e, /* open= */ null);
     }
     if (from < end - end % BLOCK) {
       backing.punch(from, end - end % BLOCK);

@@ -146,9 +146,28 @@ class MarkRulesTest {
   }
 
   @Test
+  void objectThatWasSealedAfterItsFileDiedIsStillDeleted() {
+    ObjectMarks sealed = ((Admit) rules.onSeal(ObjectMarks.NONE, NEXT, List.of(), 1)).marks();
+    ObjectMarks dead = ((Admit) rules.onDelete(sealed, LEASE)).marks();
+    assertThat(dead.tombstone()).isTrue();
+    assertThat(dead.newest()).isEqualTo(NEXT);
+  }
+
+  /** One source has the newer writer's mark, and the bytes come from another. */
+  @Test
+  void markThatAHealHasBroughtFencesOlderWriters() {
+    DirtyMark mark = new DirtyMark(NEXT, 1, 0);
+    ObjectMarks healed =
+        ((Admit) rules.onRepairBegin(ObjectMarks.NONE, LEASE, mark, List.of(), 2)).marks();
+    ObjectMarks written = after(healed, write(NEXT, 1, 2));
+    assertThat(rules.onWrite(written, write(LEASE, 1, 2), true))
+        .isEqualTo(new Refuse(ErrorCode.STALE_TOKEN));
+  }
+
+  @Test
   void deletedObjectTakesNothingMore() {
     ObjectMarks marks = after(ObjectMarks.NONE, write(LEASE, 1, 2, 3));
-    assertThat(rules.onDelete(marks, OLD)).isEqualTo(new Refuse(ErrorCode.STALE_TOKEN));
+
     ObjectMarks dead = ((Admit) rules.onDelete(marks, NEXT)).marks();
     assertThat(dead.tombstone()).isTrue();
     assertThat(dead.isMarked()).isFalse();

@@ -177,8 +177,6 @@ class StorageProtocolTest extends StorageCase {
   void deadObjectLeavesATombstoneUntilItIsForgotten() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 3).start()) {
       cluster.writeAll(1, LEASE, 1, 0, filled(1, 10_000));
-      assertThat(cluster.call(1, delete(cluster, 1, new Token(1, 1))).code())
-          .isEqualTo(ErrorCode.STALE_TOKEN);
       for (int member = 1; member <= 3; member++) {
         ok(cluster.call(member, delete(cluster, 1, NEXT)));
         ok(cluster.call(member, delete(cluster, 1, NEXT)));

@@ -230,11 +230,7 @@ public abstract class ItemOperation extends DiskOperation {
           agent.resume(this);
           return false;
         }
-        Decision decision = agent.markRules().onDelete(object.marks(), token);
-        if (decision instanceof Decision.Refuse refuse) {
-          throw new Outcome(refuse.code(), "token " + token + " is old: " + object.marks());
-        }
-        Decision.Admit admit = (Decision.Admit) decision;
+        Decision.Admit admit = (Decision.Admit) agent.markRules().onDelete(object.marks(), token);
         if (admit.persist()) {
           object.clearSums(batch);
           agent.putMarks(replica, object, admit.marks(), batch, true);

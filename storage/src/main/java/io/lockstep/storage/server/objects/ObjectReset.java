@@ -71,18 +71,10 @@ public final class ObjectReset extends DiskOperation {
     return true;
   }
 
-  /**
-   * The same for a seal on a member in step. Settling may keep this copy, so a reopening must have
-   * told the mounts that their unsynced writes may be lost (P3).
-   */
+  /** The same for a seal on a member in step. The set may have too few members to do without it. */
   static boolean holdsSeal(
       DiskAgent agent, Replica replica, StoredObject object, DiskOperation seal) {
-    Replica.View view = replica.view();
-    boolean due =
-        view.isReader()
-            && isDue(replica, object)
-            && !object.repair().isChangedSince(view.config().reopenedEpoch())
-            && !object.isUnusable();
+    boolean due = replica.view().isReader() && isDue(replica, object) && !object.isUnusable();
     if (due) {
       RareBranch.SEAL_RESETS_FAILED_COPY.reach();
       agent.resume(new ObjectReset(replica, object, seal, /* empties= */ false));

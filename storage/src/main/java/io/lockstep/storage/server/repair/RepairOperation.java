@@ -379,6 +379,14 @@ abstract class RepairOperation extends DiskOperation {
           agent.resume(this);
           return false;
         }
+        // Only a reopening tells the mounts that their unsynced writes may be lost (P3).
+        if (object().marks().copy().isUntrusted()
+            && object().repair().hasFailedSince(owner.replica().view().config().reopenedEpoch())
+            && agent.healRules().doubtsLostCopy()) {
+          throw new Outcome(
+              ErrorCode.IO_ERROR,
+              "the last copy has failed a write or sync: check the disk, and restart its daemon");
+        }
         if (rewritesFirst(agent)) {
           return false;
         }
@@ -468,15 +476,7 @@ abstract class RepairOperation extends DiskOperation {
           agent.resume(this);
           return false;
         }
-        Token newest = object().marks().newest();
-        Decision decision =
-            agent
-                .markRules()
-                .onDelete(object().marks(), token.isOlderThan(newest) ? newest : token);
-        if (decision instanceof Decision.Refuse refuse) {
-          throw new Outcome(refuse.code(), "not deleted");
-        }
-        Decision.Admit admit = (Decision.Admit) decision;
+        Decision.Admit admit = (Decision.Admit) agent.markRules().onDelete(object().marks(), token);
         if (admit.persist()) {
           object().clearSums(batch);
           agent.putMarks(owner.replica(), object(), admit.marks(), batch, true);
