@@ -11,7 +11,9 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
@@ -25,6 +27,7 @@ final class BurstWork implements Application.Work {
 
   private static final int CHANGES_MAX = 14;
   private static final int READS_MAX = 2;
+  private static final int RUSH_MAX = 16;
 
   /** A read recalls the lease. So it waits until the writer's own timers have run. */
   private static final long QUIET_NS = 3_000_000_000L;
@@ -55,6 +58,16 @@ final class BurstWork implements Application.Work {
     void onAimedFault() {
       nextFault.complete(null);
       nextFault = new CompletableFuture<>();
+    }
+
+    void rush(Random random, long spreadNs, long lastsNs) {
+      long endNs = cluster.time().nowNs() + lastsNs;
+      for (int left = 1 + random.nextInt(RUSH_MAX); left > 0; left--) {
+        MountNode mount = cluster.mounts().get(random.nextInt(cluster.mounts().size()));
+        if (mount.isMounted()) {
+          starter.start(mount, app -> new BurstWork(app, this).rush(spreadNs, endNs));
+        }
+      }
     }
 
     @Override
@@ -94,7 +107,7 @@ final class BurstWork implements Application.Work {
 
   @Override
   public void step() {
-    change(newFile());
+    change(newFile(), app.progress::isDone);
     readQuietFiles();
   }
 
@@ -123,8 +136,19 @@ final class BurstWork implements Application.Work {
     return new Burst(app, file, board);
   }
 
-  private void change(FileModel file) {
-    if (app.progress.isDone()) {
+  /** Prefers the files that were changed last, with which a recovery may be busy. */
+  private void rush(long spreadNs, long endNs) {
+    app.sleep(app.chance.nextLong(spreadNs));
+    Optional<Quiet> last =
+        board.quiet.stream()
+            .filter(each -> each.file().changes() < CHANGES_MAX)
+            .reduce((older, newer) -> newer);
+    last.ifPresent(board.quiet::remove);
+    change(last.map(Quiet::file).orElseGet(this::newFile), () -> app.time.nowNs() >= endNs);
+  }
+
+  private void change(FileModel file, BooleanSupplier isOver) {
+    if (isOver.getAsBoolean()) {
       return;
     }
     Burst burst = burst(file);
@@ -138,7 +162,7 @@ final class BurstWork implements Application.Work {
           file.changes() < CHANGES_MAX && app.chance.nextInt(4) < (burst.endsInFault() ? 3 : 1);
       Optional<MountNode> other = board.otherMount(app);
       if (goesOn && other.isPresent()) {
-        board.starter.start(other.get(), next -> new BurstWork(next, board).change(file));
+        board.starter.start(other.get(), next -> new BurstWork(next, board).change(file, isOver));
       } else {
         board.quiet.add(new Quiet(file, app.time.nowNs(), 0));
       }

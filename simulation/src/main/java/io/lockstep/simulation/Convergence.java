@@ -197,7 +197,7 @@ final class Convergence {
             hashed.getHashObject().getSize()
                 + " bytes, CRCs "
                 + java.util.HexFormat.of()
-                    .formatHex(hashed.getHashObject().getCrcs().toByteArray()));
+                    .formatHex(hashed.getHashObject().getMixedCrcs().toByteArray()));
       }
       if (node == members.get(0)) {
         first.putAll(found);

@@ -83,6 +83,11 @@ final class DiskChurn {
     maybeFindDisk();
   }
 
+  /** Leaves the number of replicas to somebody else. */
+  void end() {
+    numbers.end();
+  }
+
   private void maybeFindDisk() {
     if (doomed.isDiskMissing()
         && cluster.masters().configs().stream().anyMatch(this::needsDoomed)) {

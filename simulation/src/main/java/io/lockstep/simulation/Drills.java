@@ -9,6 +9,7 @@ import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MasterNodes;
 import io.lockstep.simulation.cluster.StorageNode;
+import io.lockstep.simulation.disk.Damage;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.CloneSnapshot;
@@ -21,6 +22,7 @@ import io.lockstep.wire.message.RevertSnapshot;
 import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.VolumeSnapshotsRecord;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -31,14 +33,14 @@ import java.util.concurrent.TimeUnit;
  * with a cluster at rest. Confined to the thread of the simulation.
  */
 final class Drills {
-  private static final int FLIPS_MAX = 12;
+  private static final int DAMAGES_MAX = 12;
   private static final long END_SECONDS = 240;
 
   /** In the order in which they run. */
   enum Drill {
     /** The feature level rises, unless it has risen under load. */
     UPGRADE,
-    /** Bits flip on one disk. No program sees them, and a scrub repairs all. */
+    /** One disk damages files. No program or new replica gets that, and a scrub repairs all. */
     ROT,
     /** Each clone equals its snapshot, also those that were made under load. */
     CLONE,
@@ -55,6 +57,9 @@ final class Drills {
 
     /** Unmounts, and fails unless the replicas are equal. */
     void rest();
+
+    /** Gives the volume so many replicas, and waits until all are in step. */
+    void replicate(int count);
   }
 
   private final Cluster cluster;
@@ -94,21 +99,46 @@ final class Drills {
    */
   private void rot() {
     TreeImage before = readVolume();
-    StorageNode node = pick(cluster.members(masters.config()));
-    for (int left = 1 + random.nextInt(FLIPS_MAX); left > 0; left--) {
-      if (node.disk().flipBit()) {
-        cluster.time().note(node.host().name(), "a bit flips");
-      }
-    }
-    if (random.nextInt(3) == 0) {
+    StorageNode node = damageDisk();
+    int replicas = masters.volume().getReplicas();
+    if (random.nextInt(4) == 0) {
       requireClone(before, "rotten");
+    } else if (hasSpareDaemon() && snapshots().getClonesCount() == 0) {
+      stage.replicate(replicas + 1);
     }
     if (random.nextBoolean()) {
-      readVolume().requireSameAs(before, "with flipped bits");
+      readVolume().requireSameAs(before, "with damaged files");
     }
     new Convergence(cluster).scrub(node);
     stage.rest();
+    stage.replicate(replicas);
     readVolume().requireSameAs(before, "after a scrub");
+  }
+
+  /** Its daemon restarts, so that it has no lost file open. */
+  private StorageNode damageDisk() {
+    StorageNode node = pick(cluster.members(masters.config()));
+    node.kill(false);
+    for (int left = 1 + random.nextInt(DAMAGES_MAX); left > 0; left--) {
+      Damage kind = pick(List.of(Damage.values()));
+      if (node.disk().damage(kind)) {
+        cluster.time().note(node.host().name(), "its disk has a " + kind);
+      }
+    }
+    node.start();
+    stage.replicate(masters.volume().getReplicas());
+    return node;
+  }
+
+  private boolean hasSpareDaemon() {
+    long usable =
+        cluster.storages().stream()
+            .filter(
+                node ->
+                    node.host().isUp()
+                        && !masters.catalogue(all -> all.daemon(node.id())).hasRetirement())
+            .count();
+    return masters.volume().getReplicas() < usable;
   }
 
   private void cloneSnapshot() {
@@ -180,6 +210,9 @@ final class Drills {
   private void restore() {
     TreeImage before = readVolume();
     List<Long> sets = masters.volume().getSetsList();
+    int replicas = masters.volume().getReplicas();
+    Optional<StorageNode> damaged =
+        replicas > 1 && random.nextBoolean() ? Optional.of(damageDisk()) : Optional.empty();
     masters.restore(operator.backup(), new Restoring(0, cluster.time().nowNs()));
     cluster.await("the restored master", END_SECONDS, masters::isLeading);
     stage.shake();
@@ -187,6 +220,8 @@ final class Drills {
         "all sets to be found",
         END_SECONDS,
         () -> masters.volume().getSetsList().containsAll(sets));
+    stage.replicate(replicas);
+    damaged.ifPresent(new Convergence(cluster)::scrub);
     stage.rest();
     readVolume().requireFilesOf(before, "after a restore");
   }

@@ -52,10 +52,13 @@ public enum Fault {
   /** Single kills and failed syncs do not spare the last member in step. */
   LAST_MEMBER,
   /** A few outages overlap while the applications work, and more of them hit the recovery. */
-  STORM;
+  STORM,
+  /** Some ways between hosts are much slower than others. */
+  SLOW_LINKS;
 
   /** The default faults of a simulation. */
   public static Set<Fault> usual() {
-    return EnumSet.complementOf(EnumSet.of(BIT_FLIP, AIMED, TRAPS, MACHINE, LAST_MEMBER, STORM));
+    return EnumSet.complementOf(
+        EnumSet.of(BIT_FLIP, AIMED, TRAPS, MACHINE, LAST_MEMBER, STORM, SLOW_LINKS));
   }
 }

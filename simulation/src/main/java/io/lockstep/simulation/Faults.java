@@ -40,6 +40,7 @@ final class Faults implements AimedFaults.Outages {
   private final AimedFaults aimed;
   private final Traps traps;
   private final Storm storm;
+  private final SimNetwork.Stalls links;
 
   /** Between two sudden faults. Aimed faults need a cluster that works most of the time. */
   private final int gapSecondsMax;
@@ -61,9 +62,16 @@ final class Faults implements AimedFaults.Outages {
     this.aimed = new AimedFaults(cluster, random, this, workload::onAimedFault);
     this.traps = new Traps(time, random, this, this::kill);
     this.storm = new Storm(cluster, random, this, workload);
+    this.links = kinds.contains(Fault.SLOW_LINKS) ? new SlowLinks(random) : SimNetwork.Stalls.NONE;
     this.gapSecondsMax = kinds.contains(Fault.AIMED) ? 8 << random.nextInt(6) : 4;
     Set<Fault> steady =
-        EnumSet.of(Fault.LOSS, Fault.DUPLICATION, Fault.BREAKAGE, Fault.DELAY, Fault.CLOCKS);
+        EnumSet.of(
+            Fault.LOSS,
+            Fault.DUPLICATION,
+            Fault.BREAKAGE,
+            Fault.DELAY,
+            Fault.CLOCKS,
+            Fault.SLOW_LINKS);
     kinds.stream().filter(kind -> !steady.contains(kind)).forEach(sudden::add);
     sudden.removeAll(EnumSet.of(Fault.AIMED, Fault.TRAPS, Fault.LAST_MEMBER, Fault.STORM));
   }
@@ -126,6 +134,9 @@ final class Faults implements AimedFaults.Outages {
     }
     if (storm.isRaging() && stall.equals(Stall.NONE)) {
       stall = storm.onSend(from, to, kind);
+    }
+    if (stall.equals(Stall.NONE)) {
+      stall = links.onSend(from, to, kind);
     }
     long stallNs = Math.max(stall.requestsNs(), stall.answersNs());
     stalledUntilNs = Math.max(stalledUntilNs, time.nowNs() + stallNs);

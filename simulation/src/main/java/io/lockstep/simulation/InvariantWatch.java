@@ -4,7 +4,6 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
-import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.raft.ReplicatedLog;
 import io.lockstep.replication.leases.EagerLockHooks;
 import io.lockstep.simulation.check.LockHistory;
@@ -15,14 +14,16 @@ import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.simulation.cluster.Variants.WatchedMount;
 import io.lockstep.simulation.world.VirtualTime;
 import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.wire.Payload;
+import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.ReadBundle;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.WriteBundle;
-import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.ObjectContext;
 import io.lockstep.wire.message.Reply;
@@ -33,8 +34,10 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Checks invariants at every answer of a storage daemon, before the answer is sent:
@@ -47,15 +50,11 @@ import java.util.TreeSet;
  *       power at this instant.
  *   <li>P2: so is a pending mark for each member that the write names as absent, or that the log
  *       calls out of step at the epoch of the write.
- *   <li>I15: a member finds another length than a change assumes only if all members have
- *       restarted, and the object is not settled yet. Programs get EIO for that, which would excuse
- *       a wrong size.
- *   <li>I15: after each report of a size and each clear, a file without marks has the length of its
- *       objects.
  * </ul>
  *
  * <p>{@link LeaseWatch} checks I1 at the mounts, after every event of a lease. {@link ReportWatch}
- * checks P8 at every proposal of the master.
+ * checks P8 at every proposal of the master. {@link SizeWatch} checks I15, and {@link CopyWatch}
+ * the bytes on the disks.
  *
  * <p>I9 is checked after every event: each reader of a state of the master has released it. {@link
  * Convergence} checks that nothing is left of mounts and sessions.
@@ -70,13 +69,15 @@ final class InvariantWatch {
   private static final int VIOLATIONS_MAX = 20;
 
   private final LockHistory locks;
-  private final Namespace namespace = new Namespace();
+
   private final LeaseWatch leases = new LeaseWatch(this::violated);
   private final Map<List<Long>, SetConfig> configs = new HashMap<>();
   private final Map<String, Violation> violations = new LinkedHashMap<>();
   private Cluster cluster;
   private VirtualTime time;
   private ReportWatch reports;
+  private SizeWatch sizes;
+  private CopyWatch copies;
   private int reads;
   private int writes;
 
@@ -88,6 +89,8 @@ final class InvariantWatch {
     cluster = built;
     time = built.time();
     reports = new ReportWatch(built, this::violated);
+    sizes = new SizeWatch(built, this::violated);
+    copies = new CopyWatch(built, this::violated);
     time.watch(this::afterEvent);
   }
 
@@ -124,8 +127,24 @@ final class InvariantWatch {
     return leases.watching(mount);
   }
 
+  /** Wraps the peers of a process, to check its requests. */
+  PeerDirectory watching(String role, PeerDirectory peers) {
+    if (!role.equals("mount")) {
+      return peers;
+    }
+    return address ->
+        (request, payload, timeoutNs, onReply) -> {
+          // A write at the start of a file may have waited for a bundle since its mount's check.
+          if (!request.hasWriteObject() || request.getWriteObject().getOffset() > 0) {
+            Optional.ofNullable(change(request)).ifPresent(leases::onChangeSent);
+          }
+          peers.peer(address).call(request, payload, timeoutNs, onReply);
+        };
+  }
+
   /** Wraps the handler of a storage daemon or of the master, to check its answers. */
   RequestHandler watching(String host, RequestHandler handler) {
+    copies.onRestart(host);
     return new RequestHandler() {
       @Override
       public void onRequest(Request request, Payload payload, Responder responder) {
@@ -135,6 +154,7 @@ final class InvariantWatch {
         } else if (request.hasReadObjects()) {
           ReadBundle.unpack(request, payload, responder, this);
         } else {
+          onArrived(host, request);
           handler.onRequest(request, payload, new Watching(host, request, responder));
         }
       }
@@ -160,13 +180,21 @@ final class InvariantWatch {
 
     @Override
     public void reply(Reply reply, Payload payload) {
+      ObjectContext change = change(request);
+      if (change != null) {
+        copies.onChangeAnswered(copy(host, change.getSet(), change.getInode()));
+      }
+      maybeOffer(host, request);
       if (Replies.isOk(reply)) {
         onDone(host, request);
+        if (peer().role() == Role.MASTER) {
+          request.getClearDirty().getItemsList().forEach(sizes::onSettled);
+        }
         if (request.hasDaemonHeartbeat() && !reply.getDaemonHeartbeat().getRegister()) {
           reports.onHeard(request.getDaemonHeartbeat(), arrivedNs);
         }
       } else if (Replies.code(reply) == ErrorCode.WRONG_SIZE) {
-        onWrongSize(host, request, reply);
+        sizes.onRefused(host, change, reply.getMessage());
       }
       responder.reply(reply, payload);
     }
@@ -175,6 +203,17 @@ final class InvariantWatch {
     public PeerIdentity peer() {
       return responder.peer();
     }
+  }
+
+  private void onArrived(String host, Request request) {
+    ObjectContext change = change(request);
+    if (change != null) {
+      sizes.onChange(change);
+      copies.onChangeArrived(copy(host, change.getSet(), change.getInode()));
+    } else if (request.hasCreateSnapshot()) {
+      copies.stop();
+    }
+    maybeOffer(host, request);
   }
 
   private void onDone(String host, Request request) {
@@ -188,10 +227,10 @@ final class InvariantWatch {
       }
       case TRUNCATE_OBJECT -> onWritten(host, request.getTruncateObject().getContext());
       case REFRESH_INODES ->
-          request.getRefreshInodes().getUpdatesList().forEach(each -> checkSize(each.getInode()));
-      case SET_ATTRIBUTES -> checkSize(request.getSetAttributes().getInode());
+          request.getRefreshInodes().getUpdatesList().forEach(each -> sizes.check(each.getInode()));
+      case SET_ATTRIBUTES -> sizes.check(request.getSetAttributes().getInode());
       case CLEAR_DIRTY ->
-          request.getClearDirty().getItemsList().forEach(each -> checkSize(each.getInode()));
+          request.getClearDirty().getItemsList().forEach(each -> sizes.check(each.getInode()));
       case SEAL_OBJECT ->
           locks.accepted(
               host,
@@ -237,47 +276,28 @@ final class InvariantWatch {
     }
   }
 
-  /** I15, before a later change or report can mend the size. */
-  private void checkSize(long inode) {
-    Attributes file = cluster.masters().read(state -> namespace.attributes(state, inode));
-    SetConfig set = file == null ? null : cluster.masters().config(file.getSet());
-    if (set == null || !set.open() || file.getNlink() == 0) {
-      return;
-    }
-    List<ObjectMarks> copies =
-        cluster.members(set).stream()
-            .filter(node -> set.memberOn(node.id()).mode() == MemberMode.RW)
-            .map(node -> MarkRows.current(node, set.set(), inode))
-            .toList();
-    List<Long> lengths = copies.stream().map(ObjectMarks::size).distinct().toList();
-    if (copies.stream().allMatch(ObjectMarks::isSettled)
-        && !lengths.equals(List.of(file.getSize()))) {
-      violated(
-          object(inode),
-          "I15 no dirty mark, but the size is "
-              + file.getSize()
-              + " and the lengths are "
-              + lengths);
-    }
+  /** Null unless the request changes the bytes of an object. */
+  private static @Nullable ObjectContext change(Request request) {
+    return switch (request.getBodyCase()) {
+      case WRITE_OBJECT -> request.getWriteObject().getContext();
+      case TRUNCATE_OBJECT -> request.getTruncateObject().getContext();
+      case ALLOCATE_OBJECT -> request.getAllocateObject().getContext();
+      default -> null;
+    };
   }
 
-  /** I15. */
-  private void onWrongSize(String host, Request request, Reply reply) {
-    ObjectContext context =
-        switch (request.getBodyCase()) {
-          case WRITE_OBJECT -> request.getWriteObject().getContext();
-          case TRUNCATE_OBJECT -> request.getTruncateObject().getContext();
-          case ALLOCATE_OBJECT -> request.getAllocateObject().getContext();
-          default -> throw new AssertionError(request.getBodyCase() + " assumes no length");
-        };
-    SetConfig config = cluster.masters().config(context.getSet());
+  private DiskCopy copy(String host, long set, long inode) {
+    return new DiskCopy(node(host), new ObjectKey(set, inode));
+  }
 
-    boolean isDirty =
-        cluster.members(config).stream()
-            .map(node -> MarkRows.durable(node, context.getSet(), context.getInode()))
-            .anyMatch(marks -> marks.dirty() != null);
-    if (config.reopenedEpoch() == 0 || !isDirty) {
-      violated(object(context.getInode()), "I15 on " + host + ", " + reply.getMessage());
+  /** A read may see the copy as it is when the request arrives, or when it is answered. */
+  private void maybeOffer(String host, Request request) {
+    if (request.hasStatObject()) {
+      copies.onOffered(
+          copy(host, request.getStatObject().getSet(), request.getStatObject().getInode()));
+    } else if (request.hasPullObject()) {
+      copies.onOffered(
+          copy(host, request.getPullObject().getSet(), request.getPullObject().getInode()));
     }
   }
 

@@ -1,10 +1,13 @@
 package io.lockstep.simulation;
 
+import io.lockstep.core.Token;
 import io.lockstep.replication.eagerlock.EagerLock;
 import io.lockstep.replication.eagerlock.Mode;
 import io.lockstep.replication.eagerlock.State;
 import io.lockstep.replication.leases.EagerLockHooks;
 import io.lockstep.simulation.cluster.Variants.WatchedMount;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.message.ObjectContext;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -19,6 +22,7 @@ final class LeaseWatch {
 
   private final BiConsumer<String, String> violated;
   private final Map<Long, Map<Holder, EagerLock>> locks = new HashMap<>();
+  private final Map<Token, WatchedMount> writers = new HashMap<>();
 
   /**
    * @param violated gets the name of the file and what is wrong
@@ -34,12 +38,28 @@ final class LeaseWatch {
       public void afterEvent(long inode, EagerLock lock) {
         lock.checkInvariant();
         Map<Holder, EagerLock> all = locks.computeIfAbsent(inode, id -> new LinkedHashMap<>());
-        all.put(holder, lock);
+        // A lock that the mount has replaced may still get a late event.
+        if (lock.held() != null) {
+          all.put(holder, lock);
+        }
+        if (lock.held() == Mode.EXCLUSIVE) {
+          writers.put(lock.token(), mount);
+        }
         if (relies(holder, lock)) {
           all.forEach((other, held) -> compare(inode, holder, lock, other, held));
         }
       }
     };
+  }
+
+  /** P13: a new lockd would not know the lease, and so not seal the file against this change. */
+  void onChangeSent(ObjectContext change) {
+    WatchedMount sender = writers.get(Convert.token(change.getToken()));
+    if (sender != null && !sender.isLeaseValid()) {
+      violated.accept(
+          "inode " + change.getInode(),
+          "P13 " + sender.host().name() + " sends a change though its leases have run out");
+    }
   }
 
   private static boolean relies(Holder holder, EagerLock lock) {

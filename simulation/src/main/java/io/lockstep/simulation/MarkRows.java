@@ -4,8 +4,10 @@ import io.lockstep.core.Outcome;
 import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.storage.marks.MarksFormat;
 import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.store.ObjectKey;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.Optional;
 
 /** Reads the marks of an object from a simulated disk, unnoticed by its daemon. Immutable. */
 final class MarkRows {
@@ -13,6 +15,7 @@ final class MarkRows {
   private static final byte MARKS = 'O';
 
   private static final int CHECKSUM_BYTES = 4;
+  private static final int KEY_BYTES = 17;
 
   private MarkRows() {}
 
@@ -25,8 +28,16 @@ final class MarkRows {
     return decode(node.disk().row(key(set, inode)));
   }
 
+  /** The object whose marks are in this row, if it is one of marks. */
+  static Optional<ObjectKey> objectOf(byte[] row) {
+    ByteBuffer key = ByteBuffer.wrap(row);
+    return row.length == KEY_BYTES && key.get() == MARKS
+        ? Optional.of(new ObjectKey(key.getLong(), key.getLong()))
+        : Optional.empty();
+  }
+
   private static byte[] key(long set, long inode) {
-    return ByteBuffer.allocate(17).put(MARKS).putLong(set).putLong(inode).array();
+    return ByteBuffer.allocate(KEY_BYTES).put(MARKS).putLong(set).putLong(inode).array();
   }
 
   private static ObjectMarks decode(byte[] row) {

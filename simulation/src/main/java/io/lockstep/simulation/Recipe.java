@@ -4,6 +4,7 @@ import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.catalogue.PlacementRules;
 import io.lockstep.simulation.Drills.Drill;
 import io.lockstep.simulation.Operator.Chore;
+import io.lockstep.simulation.cluster.Timing;
 import io.lockstep.simulation.cluster.Variants;
 import java.util.Collections;
 import java.util.EnumSet;
@@ -40,6 +41,7 @@ record Recipe(
   /** What else goes on. */
   enum Feature {
     NAMES_BEHIND,
+    TIMEOUTS,
     SNAPSHOTS,
     SETS,
     MOVES,
@@ -113,6 +115,9 @@ record Recipe(
     if (work == Work.TREES || (work == Work.BURSTS && random.nextBoolean())) {
       features.add(Feature.NAMES_BEHIND);
     }
+    if (random.nextInt(4) == 0) {
+      features.add(Feature.TIMEOUTS);
+    }
     return features;
   }
 
@@ -121,12 +126,15 @@ record Recipe(
       // A storm needs a cluster that is healthy when it begins.
       EnumSet<Fault> faults = some(random, Fault.usual(), 20);
       faults.add(Fault.STORM);
+      if (random.nextInt(3) > 0) {
+        faults.add(Fault.SLOW_LINKS);
+      }
       return faults;
     }
 
     EnumSet<Fault> faults = some(random, Fault.usual(), pick(random, List.of(3, 6, 12)));
     faults.addAll(some(random, EnumSet.of(Fault.AIMED, Fault.TRAPS), 2));
-    faults.addAll(some(random, EnumSet.of(Fault.MACHINE, Fault.LAST_MEMBER), 4));
+    faults.addAll(some(random, EnumSet.of(Fault.MACHINE, Fault.LAST_MEMBER, Fault.SLOW_LINKS), 4));
     return faults;
   }
 
@@ -139,6 +147,7 @@ record Recipe(
     }
     if (features.contains(Feature.ROT)) {
       replicas = Math.max(2, replicas);
+      spare = Math.max(spare, random.nextInt(2));
     }
     if (features.contains(Feature.MOVES)) {
       // One disk will be lost.
@@ -177,7 +186,7 @@ record Recipe(
         case DRAINS -> chores.add(Chore.DRAIN);
         case CLEARED_LEASES -> chores.add(Chore.CLEAR_LEASES);
         case ROT -> drills.add(Drill.ROT);
-        case NAMES_BEHIND, SNAPSHOTS, SETS, MOVES, REPLICA_COUNTS -> {}
+        case NAMES_BEHIND, TIMEOUTS, SNAPSHOTS, SETS, MOVES, REPLICA_COUNTS -> {}
       }
     }
     boolean stormy = faults.contains(Fault.STORM);
@@ -211,6 +220,7 @@ record Recipe(
     for (Feature feature : features) {
       switch (feature) {
         case NAMES_BEHIND -> variants.withNamesBehind();
+        case TIMEOUTS -> variants.with(Timing.any(new SplittableRandom(seed).split()));
         case SNAPSHOTS -> simulation.withSnapshots();
         case SETS -> variants.withTinySets();
         case MOVES -> variants.withMoves(PlacementRules.PRODUCTION);

@@ -1,5 +1,6 @@
 package io.lockstep.simulation;
 
+import io.lockstep.core.Agent;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.world.VirtualTime;
 import io.lockstep.wire.Replies;
@@ -18,6 +19,7 @@ final class ReplicaChurn {
   private final Random random;
   private final int usual;
   private boolean stopped;
+  private Agent.Timer next = () -> {};
 
   ReplicaChurn(Cluster cluster, Random random, int usual) {
     this.cluster = cluster;
@@ -27,11 +29,16 @@ final class ReplicaChurn {
 
   void start() {
     VirtualTime time = cluster.time();
-    time.at(time.nowNs() + random.nextLong(8 * SECOND_NS), "replicas", this::change);
+    next = time.at(time.nowNs() + random.nextLong(8 * SECOND_NS), "replicas", this::change);
   }
 
   void stop() {
     stopped = true;
+  }
+
+  /** Leaves the number to somebody else. */
+  void end() {
+    next.cancel();
   }
 
   /** Goes on after the stop, because a request may be refused, or overtaken by an older one. */

@@ -9,6 +9,7 @@ import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.simulation.cluster.Variants;
 import java.util.ArrayList;
 import java.util.EnumSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
@@ -23,6 +24,10 @@ import org.jspecify.annotations.Nullable;
 public final class Simulation {
   private static final long SECOND_NS = 1_000_000_000L;
   private static final long SAFETY_NS = 600 * SECOND_NS;
+
+  /** Under some faults hardly any work ends, and a hunt is better off with its next seed. */
+  private static final long ROUND_NS = 60 * SECOND_NS;
+
   private static final long REST_SECONDS = 240;
 
   private static final int STORY_MAX = 60;
@@ -82,6 +87,7 @@ public final class Simulation {
   private final DelegationWatch delegations = new DelegationWatch();
   private final MoveWatch moves;
   private Agenda agenda = Agenda.NONE;
+  private boolean isHunted;
   private boolean snapshots;
   private boolean trees;
   private boolean images;
@@ -128,7 +134,11 @@ public final class Simulation {
     this.kinds = Faults.swarm(new Random(random.nextLong()), possible);
     this.kinds.addAll(surely);
     this.watch = new InvariantWatch(history.locks());
-    variants.withHandlers(watch::watching).withLog(watch::watching).withLeases(watch::watching);
+    variants
+        .withHandlers(watch::watching)
+        .withLog(watch::watching)
+        .withLeases(watch::watching)
+        .withPeers(watch::watching);
     long clusterSeed = random.nextLong();
     Shape shape = given == null ? usualShape() : given;
     this.replicas = shape.replicas();
@@ -210,6 +220,7 @@ public final class Simulation {
 
   Simulation with(Agenda planned) {
     agenda = planned;
+    isHunted = true;
     return this;
   }
 
@@ -239,7 +250,7 @@ public final class Simulation {
    */
   public Result run(Consumer<String> trace) {
     cluster.time().tell(trace);
-    List<String> problems = new ArrayList<>();
+    Set<String> problems = new LinkedHashSet<>();
     try {
       prepare();
       for (int round = 0; round < agenda.rounds(); round++) {
@@ -258,9 +269,10 @@ public final class Simulation {
       }
       if (problems.isEmpty() && !agenda.drills().isEmpty()) {
         drill();
-        watch.violations().forEach(violation -> problems.add(violation.toString()));
       }
+      watch.violations().forEach(violation -> problems.add(violation.toString()));
     } catch (RuntimeException | Error e) {
+      watch.violations().forEach(violation -> problems.add(violation.toString()));
       problems.add(describe(e));
     } finally {
       cluster.close();
@@ -335,9 +347,8 @@ public final class Simulation {
     cluster.mounts().forEach(workload::begin);
     faults.start(plots);
     agenda.chores().forEach(operator::repeat);
-    long endNs = cluster.time().nowNs() + SAFETY_NS;
-    while ((!workload.progress().isDone() || faults.isStormy())
-        && cluster.time().nowNs() < endNs
+    long endNs = cluster.time().nowNs() + (isHunted ? ROUND_NS : SAFETY_NS);
+    while ((faults.isStormy() || (!workload.progress().isDone() && cluster.time().nowNs() < endNs))
         && cluster.time().step()) {}
   }
 
@@ -358,7 +369,12 @@ public final class Simulation {
 
   private void drill() {
     moves.stop();
-    agenda.drills().forEach(new Drills(cluster, random, operator, new DrillStage())::run);
+    if (churn != null) {
+      churn.end();
+    }
+    DrillStage stage = new DrillStage();
+    stage.replicate(replicas);
+    agenda.drills().forEach(new Drills(cluster, random, operator, stage)::run);
   }
 
   private final class DrillStage implements Drills.Stage {
@@ -369,14 +385,27 @@ public final class Simulation {
       newFaults(chosen);
       faults.start(plots);
 
-      cluster.await("the storm to end", REST_SECONDS, () -> !faults.isStormy());
+      while (faults.isStormy() && cluster.time().step()) {}
       faults.stop();
       cluster.await("all members to be in step", REST_SECONDS, Simulation.this::isWhole);
     }
 
     @Override
+    public void replicate(int count) {
+      replicas = count;
+      if (recounts != null) {
+        recounts.end();
+      }
+      recounts = new ReplicaChurn(cluster, random, count);
+      recounts.stop();
+      recounts.start();
+      cluster.await("all members to be in step", REST_SECONDS, Simulation.this::isReplicated);
+    }
+
+    @Override
     public void rest() {
       cluster.await("all members to be in step", REST_SECONDS, Simulation.this::isReplicated);
+
       List<String> problems = new Convergence(cluster).problems();
       Check.that(problems.isEmpty(), "after a drill: %s", problems);
     }
@@ -388,7 +417,7 @@ public final class Simulation {
   }
 
   private boolean isWhole() {
-    return (agenda.equals(Agenda.NONE) || !faults.lingers())
+    return (!isHunted || !faults.lingers())
         && cluster.mounts().stream().allMatch(MountNode::isMounted)
         && isReplicated();
   }

@@ -63,6 +63,15 @@ final class Workload {
     }
   }
 
+  /**
+   * Starts many short programs within {@code spreadNs}. None follows them after {@code lastsNs}.
+   */
+  void rush(long spreadNs, long lastsNs) {
+    if (bursts != null) {
+      bursts.rush(random, spreadNs, lastsNs);
+    }
+  }
+
   /** Each mount runs so many times the usual applications. */
   void crowd(int factor) {
     crowd = factor;

@@ -2,52 +2,56 @@ package io.lockstep.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Measures the hunt: it must find past bugs with no hint. All bugs that are not found yet are
- * planted together, so one pass over the seeds serves all. A bug counts only if it alone fails a
- * seed that production passes.
+ * Measures the hunt: it must find past bugs, one at a time, with no hint. A bug counts only if it
+ * fails a seed that production passes.
  */
-@Tag("soak")
 @Timeout(1_800)
 class BlindHuntTest {
-  /** About five minutes on two cores. */
+  /** At most five minutes on two cores. */
   private static final int SEEDS = 500;
 
-  /** The others are listed as missed in docs/mutants.md. */
-  private static final Set<PastBug> FOUND =
-      EnumSet.of(
-          PastBug.REPORTS_BUFFERED,
-          PastBug.NO_FENCE,
-          PastBug.SOURCE_WITHOUT_CHECKSUMS,
-          PastBug.TWO_SENDERS,
-          PastBug.HEAL_FROM_RESTARTED_SOURCE);
-
   @Test
-  void huntFindsPastBugs() {
-    Set<PastBug> hidden = EnumSet.allOf(PastBug.class);
+  @Tag("soak")
+  void huntFindsNineOfTenPastBugs() {
     long first = Long.getLong("seed", 1);
-    for (long seed = first; seed < first + SEEDS && !hidden.isEmpty(); seed++) {
-      if (!problems(seed, hidden).isEmpty()) {
-        assertThat(problems(seed, Set.of())).as("simulate --replay %d", seed).isEmpty();
-        hidden.removeAll(culprits(seed, hidden));
-      }
-    }
-    System.out.println("missed: " + hidden);
-    assertThat(hidden).doesNotContainAnyElementsOf(FOUND);
+    List<PastBug> missed =
+        Stream.of(PastBug.values()).parallel().filter(bug -> !isFound(bug, first)).toList();
+    System.out.println("missed: " + missed);
+    assertThat(missed).hasSizeLessThanOrEqualTo(PastBug.values().length / 10);
   }
 
-  private static List<PastBug> culprits(long seed, Set<PastBug> suspects) {
-    List<PastBug> culprits =
-        suspects.stream().filter(bug -> !problems(seed, Set.of(bug)).isEmpty()).toList();
-    System.out.println("seed " + seed + " finds " + culprits);
-    return culprits;
+  /** Those that many seeds find, so that a change of the seeds costs the gate little. */
+  @ParameterizedTest
+  @CsvSource({
+    "SHARES_TOKEN, 1",
+    "COPY_GROWS_EARLY, 1",
+    "HEAL_EMPTIES_LOST_COPY, 1",
+    "WRITE_OUTLIVES_LEASE, 1"
+  })
+  void watchesSeeABugBeforeAnyProgramDoes(PastBug bug, long first) {
+    assertThat(isFound(bug, first)).isTrue();
+  }
+
+  private static boolean isFound(PastBug bug, long first) {
+    for (long seed = first; seed < first + SEEDS; seed++) {
+      List<String> problems = problems(seed, Set.of(bug));
+      if (!problems.isEmpty()) {
+        System.out.println(bug + ": seed " + seed + ": " + problems.get(0));
+        assertThat(problems(seed, Set.of())).as("simulate --replay %d", seed).isEmpty();
+        return true;
+      }
+    }
+    return false;
   }
 
   private static List<String> problems(long seed, Set<PastBug> bugs) {

@@ -30,7 +30,7 @@ class BurstsTest {
     "NO_FENCE, LATE_AT_MEMBERS, 1",
     "UNCHECKED_FIRST, NEVER_DURABLE, 6",
     "REPORTS_BUFFERED, LATE_AT_MEMBERS, 12",
-    "SHARES_TOKEN, LATE_AT_NEXT_MASTER, 176"
+    "SHARES_TOKEN, LATE_AT_NEXT_MASTER, 1"
   })
   void randomSeedsFindThePlantedBug(SizeVariant bug, Plot plot, long from) {
     for (long seed = from; seed < from + SEEDS_MAX; seed++) {

@@ -17,8 +17,8 @@ import org.junit.jupiter.api.Timeout;
 
 @Timeout(1_800)
 class HuntTest {
-  /** Short ones that together run every drill. */
-  private static final List<Long> FIXED_SEEDS = List.of(3L, 14L, 66L, 81L, 106L);
+  /** About a minute of one core. */
+  private static final int FIXED_SEEDS = 40;
 
   private static Simulation.Result run(long seed) {
     return Recipe.of(seed).simulation(Variants.production()).run(note -> {});
@@ -39,20 +39,25 @@ class HuntTest {
   }
 
   @Test
-  void fixedSeedsPassAndReplayAlsoBesideEachOther() {
+  void fixedSeedsPass() {
     int faults = 0;
-    for (long seed : FIXED_SEEDS) {
-      CompletableFuture<Simulation.Result> beside = CompletableFuture.supplyAsync(() -> run(seed));
+    for (long seed = 1; seed <= FIXED_SEEDS; seed++) {
       Simulation.Result result = run(seed);
-
       assertThat(result.problems()).as("simulate --replay %d", seed).isEmpty();
-      assertThat(beside.join().traceHash()).as("seed %d", seed).isEqualTo(result.traceHash());
       faults += result.faultsHappened();
     }
-    assertThat(faults).isGreaterThan(20);
-    assertThat(FIXED_SEEDS)
+    assertThat(faults).isGreaterThan(5 * FIXED_SEEDS);
+    assertThat(LongStream.rangeClosed(1, FIXED_SEEDS))
         .flatMap(seed -> Recipe.of(seed).agenda().drills())
         .contains(Drills.Drill.values());
+  }
+
+  @Test
+  void seedReplaysAlsoBesideItself() {
+    for (long seed : List.of(6L, 14L)) {
+      CompletableFuture<Simulation.Result> beside = CompletableFuture.supplyAsync(() -> run(seed));
+      assertThat(run(seed).traceHash()).as("seed %d", seed).isEqualTo(beside.join().traceHash());
+    }
   }
 
   @Test

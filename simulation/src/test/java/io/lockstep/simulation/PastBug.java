@@ -1,5 +1,6 @@
 package io.lockstep.simulation;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.SizeRules;
 import io.lockstep.core.Token;
 import io.lockstep.replication.pages.CoherenceRules;
@@ -7,6 +8,8 @@ import io.lockstep.simulation.cluster.PlantedSizeRules;
 import io.lockstep.simulation.cluster.Variants;
 import io.lockstep.simulation.explore.SizeVariant;
 import io.lockstep.storage.heal.HealRules;
+import io.lockstep.wire.PeerDirectory;
+import io.lockstep.wire.Replies;
 import java.util.Set;
 
 /** The bugs that lost data or served wrong bytes, and can be put back through a seam. Immutable. */
@@ -18,6 +21,7 @@ enum PastBug {
   NO_FENCE,
   UNCHECKED_FIRST,
   WRITE_OUTLIVES_LEASE,
+  TRUSTS_ENDED_SESSION,
   HEAL_FROM_RESTARTED_SOURCE,
   HEAL_UNDOES_SETTLING,
   HEAL_DROPS_DIRTY_MARK,
@@ -31,6 +35,11 @@ enum PastBug {
   static Variants planted(Set<PastBug> bugs) {
     SizeRules sizes = sizeRules(bugs);
     return PlantedSizeRules.variants(sizes)
+        .withPeers(
+            (role, peers) ->
+                role.equals("mount") && bugs.contains(TRUSTS_ENDED_SESSION)
+                    ? renewedToTheEnd(peers)
+                    : peers)
         .with(healRules(bugs))
         .with(
             new CoherenceRules() {
@@ -44,6 +53,23 @@ enum PastBug {
                 return leaseValid || bugs.contains(WRITE_OUTLIVES_LEASE);
               }
             });
+  }
+
+  /** A session that ignores a recall ends while its mount still counts on the last renewal. */
+  private static PeerDirectory renewedToTheEnd(PeerDirectory peers) {
+    return address ->
+        (request, payload, timeoutNs, onReply) ->
+            peers
+                .peer(address)
+                .call(
+                    request,
+                    payload,
+                    timeoutNs,
+                    (reply, bytes) -> {
+                      boolean refused =
+                          request.hasRenewSession() && Replies.code(reply) == ErrorCode.BUSY;
+                      onReply.onReply(refused ? Replies.OK : reply, bytes);
+                    });
   }
 
   private static SizeRules sizeRules(Set<PastBug> bugs) {

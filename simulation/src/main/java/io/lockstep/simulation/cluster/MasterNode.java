@@ -1,7 +1,6 @@
 package io.lockstep.simulation.cluster;
 
 import io.lockstep.core.Agent;
-import io.lockstep.core.Times;
 import io.lockstep.lockd.server.LockdServer;
 import io.lockstep.metadata.catalogue.KeeperTimes;
 import io.lockstep.metadata.catalogue.Restoring;
@@ -99,12 +98,12 @@ public final class MasterNode {
             "m1",
             "simulated",
             RaftOptions.SINGLE,
-            Times.DEFAULT,
+            variants.timing.servers(),
             KeeperTimes.DEFAULT,
             1,
             1,
             variants.firstLevel);
-    LockdServer lockd = variants.lockd.make(host.newAgent("lockd"), Times.DEFAULT);
+    LockdServer lockd = variants.lockd.make(host.newAgent("lockd"), variants.timing.servers());
     try {
       metadata =
           new MetadataServer(

@@ -14,7 +14,6 @@ import io.lockstep.fs.vfs.Threads;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.leases.EagerLockHooks;
 import io.lockstep.replication.pages.CacheDropper;
-import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.simulation.world.Fibers;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.SimNetwork;
@@ -184,8 +183,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
       try {
         SessionReply opened = master.open(open, 0, List.of());
         client =
-            new MountClient(
-                master, opened, ReplicationOptions.DEFAULT, variants.behind, new Rules());
+            new MountClient(master, opened, variants.timing.mounts(), variants.behind, new Rules());
         vfs = client.serve(client.options(root.applyAsLong(opened.getRoot()), true));
       } catch (Outcome e) {
         fibers.sleep(PAUSE_NS);

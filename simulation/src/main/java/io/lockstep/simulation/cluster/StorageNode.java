@@ -2,7 +2,6 @@ package io.lockstep.simulation.cluster;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.simulation.disk.SimDisk;
-import io.lockstep.simulation.disk.SimLayerRules;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.SimNetwork;
 import io.lockstep.storage.server.ReplicaRules;
@@ -109,7 +108,7 @@ public final class StorageNode {
             1 << 20,
             64,
             usual.heartbeatNs(),
-            usual.callTimeoutNs(),
+            variants.timing.servers().memberCallNs(),
             TimeUnit.SECONDS.toNanos(30),
             Upkeep.NONE);
     variants.directory.accept(disk.root());
@@ -126,7 +125,7 @@ public final class StorageNode {
                   variants.healRules,
                   ReplicaRules.PRODUCTION,
                   // Members must agree though some share what others copy.
-                  new SimLayerRules(number % 2 == 0 ? 1 : 0)));
+                  variants.layers.apply(number % 2 == 0 ? 1 : 0)));
     } catch (Outcome e) {
       exit("cannot start: " + e.getMessage());
       return;

@@ -17,10 +17,12 @@ import io.lockstep.metadata.raft.ReplicatedLog;
 import io.lockstep.replication.eagerlock.EagerLock;
 import io.lockstep.replication.leases.EagerLockHooks;
 import io.lockstep.replication.pages.CoherenceRules;
+import io.lockstep.simulation.disk.SimLayerRules;
 import io.lockstep.simulation.disk.SimMarkRules;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.MarkRules;
+import io.lockstep.storage.store.LayerRules;
 import io.lockstep.storage.store.RowStore;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.RequestHandler;
@@ -29,6 +31,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.netty.SessionConnectionTable;
 import java.nio.file.Path;
 import java.util.function.Consumer;
+import java.util.function.IntFunction;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
@@ -47,6 +50,8 @@ public final class Variants {
   Supplier<SessionConnectionTable> lines = SessionConnectionTable::new;
   int firstLevel = FeatureLevel.HIGHEST;
   Times mountTimes = Times.DEFAULT;
+  Timing timing = Timing.USUAL;
+  IntFunction<LayerRules> layers = SimLayerRules::new;
   LockDelegationRules locks = LockDelegationRules.PRODUCTION;
   NamesMaker names = Names::new;
   private NameCacheRules loans = NameCacheRules.PRODUCTION;
@@ -121,6 +126,11 @@ public final class Variants {
 
   public Variants with(MarkRules rules) {
     markRules = rules;
+    return this;
+  }
+
+  public Variants with(Timing chosen) {
+    timing = chosen;
     return this;
   }
 

@@ -21,6 +21,15 @@ public final class SimDisk {
   private static final int SECTOR_BYTES = 512;
   private static final long INODES = 1 << 20;
 
+  /** Is told of each change that the daemon is about to make. */
+  public interface Observer {
+    default void beforeChange(Path file) {}
+
+    default void beforeMove(Path from, Path to) {}
+
+    default void beforeChange(byte[] row) {}
+  }
+
   private final VirtualTime time;
   private final SimHost host;
   private final Random random;
@@ -37,6 +46,11 @@ public final class SimDisk {
 
   private Runnable fill = () -> {};
   private Predicate<Path> broken = path -> false;
+  private Predicate<Path> unreadable = path -> false;
+  private Observer observer = new Observer() {};
+  private boolean refused;
+  private boolean failed;
+  private boolean damaged;
   private long byteNs;
   private long bytesRead;
   private int syncFailures;
@@ -69,6 +83,30 @@ public final class SimDisk {
   /** The row as the daemon would read it now, or null. */
   public byte[] row(byte[] key) {
     return rows.current(key);
+  }
+
+  /** The first bytes of a file, unnoticed by the daemon. None if there is no such file. */
+  public byte[] peek(Path file, int bytesMax) {
+    return files.node(file) instanceof SimFile found ? found.peek(bytesMax) : new byte[0];
+  }
+
+  public void observe(Observer next) {
+    observer = next;
+  }
+
+  /** Whether a file could ever not be opened or read. */
+  public boolean hasRefusedFiles() {
+    return refused;
+  }
+
+  /** Whether that has happened, a sync has failed, or the disk was filled. */
+  public boolean hasFailed() {
+    return refused || failed;
+  }
+
+  /** Whether a file has ever changed by itself. */
+  public boolean wasDamaged() {
+    return damaged;
   }
 
   VirtualTime time() {
@@ -106,6 +144,11 @@ public final class SimDisk {
     broken = which;
   }
 
+  /** From now on, these files cannot be read. */
+  public void failReads(Predicate<Path> which) {
+    unreadable = which;
+  }
+
   /** The next {@code count} synced writes of rows fail. */
   public void failRows(int count) {
     rowFailures = count;
@@ -127,12 +170,14 @@ public final class SimDisk {
 
   /** All bytes are gone after so many more allocations, though the daemon has just seen room. */
   public void fillBytesAfter(long allocations) {
+    failed = true;
     allocationsToFull = allocations;
     fill = () -> capacity(0);
   }
 
   /** The same for inodes. */
   public void fillInodesAfter(long allocations) {
+    failed = true;
     allocationsToFull = allocations;
     fill = () -> leaveInodes(0);
   }
@@ -151,6 +196,7 @@ public final class SimDisk {
 
   /** Cancels all faults of this disk. */
   public void heal() {
+    unreadable = path -> false;
     broken = path -> false;
     byteNs = 0;
     syncFailures = 0;
@@ -162,7 +208,13 @@ public final class SimDisk {
 
   /** Changes one bit of an object on the disk. False if there is nothing to change. */
   public boolean flipBit() {
-    return files.flipBit(random);
+    return damage(Damage.FLIPPED_BIT);
+  }
+
+  /** Damages one object. False if there is nothing to damage. */
+  public boolean damage(Damage kind) {
+    damaged = true;
+    return files.damage(kind, random);
   }
 
   /** The process ended: everything that it wrote is still in the memory of the machine. */
@@ -188,9 +240,22 @@ public final class SimDisk {
   }
 
   void onOpen(Path file) throws IOException {
-    if (broken.test(file)) {
+    refuseIf(broken.test(file));
+  }
+
+  void beforeRead(Path file) throws IOException {
+    refuseIf(unreadable.test(file));
+  }
+
+  private void refuseIf(boolean bad) throws IOException {
+    if (bad) {
+      refused = true;
       throw new IOException("Input/output error");
     }
+  }
+
+  Observer observer() {
+    return observer;
   }
 
   void onRead(int bytes) {
@@ -211,6 +276,7 @@ public final class SimDisk {
   boolean takeSyncFailure() {
     if (syncFailures > 0) {
       syncFailures--;
+      failed = true;
       return true;
     }
     return false;

@@ -41,6 +41,7 @@ final class SimFile implements SimFileSystem.Node {
   private final BitSet written = new BitSet();
 
   private boolean locked;
+  private boolean syncFailed;
 
   SimFile(SimDisk disk) {
     this.disk = disk;
@@ -48,6 +49,10 @@ final class SimFile implements SimFileSystem.Node {
 
   int size() {
     return current.length;
+  }
+
+  byte[] peek(int bytesMax) {
+    return Arrays.copyOf(current, Math.min(bytesMax, current.length));
   }
 
   boolean tryLock() {
@@ -103,12 +108,33 @@ final class SimFile implements SimFileSystem.Node {
       // The pages are marked clean: later syncs succeed, but the bytes never reach the disk. A
       // truncation does, because it is a record in the journal of the filesystem, not a page.
       unsynced.removeIf(change -> change.bytes != null);
+      syncFailed = true;
       throw new IOException("Input/output error");
     }
     for (Change change : unsynced) {
       durable = applyWhole(durable, change);
     }
     unsynced.clear();
+  }
+
+  /** As on ext4, the length that a failed write has given the file stays. */
+  void dropCleanPages(List<Range> ranges) {
+    if (!syncFailed) {
+      return;
+    }
+    byte[] stored = durable.clone();
+    for (Change change : unsynced) {
+      stored = applyWhole(stored, change);
+    }
+    if (stored.length < current.length) {
+      stored = Arrays.copyOf(stored, current.length);
+      unsynced.add(new Change(current.length, null));
+    }
+    for (Range range : ranges) {
+      Range part = range.narrowedTo(0, current.length);
+      System.arraycopy(
+          stored, (int) part.offset(), current, (int) part.offset(), (int) part.length());
+    }
   }
 
   void onDeleted() throws IOException {
@@ -150,10 +176,24 @@ final class SimFile implements SimFileSystem.Node {
 
   /** Overwrites a range at once, durably, and whatever faults the disk has. */
   void spoil(Range range) {
+    fill(range, SPOILED);
+  }
+
+  void zeroPage(Random random) {
+    int offset = random.nextInt(current.length) / PAGE_BYTES * PAGE_BYTES;
+    fill(new Range(offset, (long) offset + PAGE_BYTES), (byte) 0);
+  }
+
+  private void fill(Range range, byte value) {
     for (byte[] bytes : List.of(current, durable)) {
       int end = (int) Math.min(range.end(), bytes.length);
-      Arrays.fill(bytes, (int) Math.min(range.offset(), end), end, SPOILED);
+      Arrays.fill(bytes, (int) Math.min(range.offset(), end), end, value);
     }
+  }
+
+  void loseTail(Random random) {
+    current = Arrays.copyOf(current, random.nextInt(current.length));
+    durable = current.clone();
   }
 
   boolean flipBit(Random random) {

@@ -14,17 +14,19 @@ import java.nio.channels.WritableByteChannel;
  */
 final class SimFileChannel extends FileChannel {
   private final SimFileSystem system;
+  private final SimPath path;
   private final SimFile file;
   private long position;
 
-  SimFileChannel(SimFileSystem system, SimFile file) {
+  SimFileChannel(SimFileSystem system, SimPath path, SimFile file) {
+    this.path = path;
     this.system = system;
     this.file = file;
   }
 
   @Override
-  public int read(ByteBuffer target) {
-    int count = file.read(target, position);
+  public int read(ByteBuffer target) throws IOException {
+    int count = read(target, position);
     position += Math.max(0, count);
     return count;
   }
@@ -36,7 +38,7 @@ final class SimFileChannel extends FileChannel {
 
   @Override
   public int write(ByteBuffer source) throws IOException {
-    int count = file.write(source, position);
+    int count = write(source, position);
     position += count;
     return count;
   }
@@ -64,6 +66,7 @@ final class SimFileChannel extends FileChannel {
 
   @Override
   public FileChannel truncate(long size) throws IOException {
+    system.disk().observer().beforeChange(path);
     file.truncate(size);
     position = Math.min(position, size);
     return this;
@@ -89,12 +92,14 @@ final class SimFileChannel extends FileChannel {
   }
 
   @Override
-  public int read(ByteBuffer target, long at) {
+  public int read(ByteBuffer target, long at) throws IOException {
+    system.disk().beforeRead(path);
     return file.read(target, at);
   }
 
   @Override
   public int write(ByteBuffer source, long at) throws IOException {
+    system.disk().observer().beforeChange(path);
     return file.write(source, at);
   }
 

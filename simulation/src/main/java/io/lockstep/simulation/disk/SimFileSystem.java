@@ -72,11 +72,16 @@ final class SimFileSystem extends FileSystem {
   }
 
   @Nullable Node node(Path path) {
+    String text = path.toAbsolutePath().toString();
     Node node = root;
-    for (String name : path.toAbsolutePath().toString().split("/", -1)) {
-      if (!name.isEmpty()) {
-        node = node instanceof Directory directory ? directory.entries.get(name) : null;
-      }
+    for (int start = 1; start < text.length(); ) {
+      int slash = text.indexOf('/', start);
+      int end = slash < 0 ? text.length() : slash;
+      node =
+          node instanceof Directory directory
+              ? directory.entries.get(text.substring(start, end))
+              : null;
+      start = end + 1;
     }
     return node;
   }
@@ -146,6 +151,7 @@ final class SimFileSystem extends FileSystem {
     if (node instanceof Directory directory && !directory.entries.isEmpty()) {
       throw new DirectoryNotEmptyException(path.toString());
     }
+    disk.observer().beforeChange(path);
     change(entry(path, null));
     if (node instanceof SimFile file && links(file) == 0) {
       file.onDeleted();
@@ -156,6 +162,7 @@ final class SimFileSystem extends FileSystem {
     if (node(to) instanceof Directory target && !target.entries.isEmpty()) {
       throw new DirectoryNotEmptyException(to.toString());
     }
+    disk.observer().beforeMove(from, to);
     change(entry(from, null), entry(to, existing(from)));
   }
 
@@ -198,7 +205,7 @@ final class SimFileSystem extends FileSystem {
     files().forEach(file -> file.onPowerLost(random));
   }
 
-  boolean flipBit(Random random) {
+  boolean damage(Damage kind, Random random) {
     List<SimFile> objects = new ArrayList<>();
     walk(
         "",
@@ -209,7 +216,31 @@ final class SimFileSystem extends FileSystem {
           }
         });
     objects.removeIf(file -> file.size() == 0);
-    return !objects.isEmpty() && objects.get(random.nextInt(objects.size())).flipBit(random);
+    if (objects.isEmpty()) {
+      return false;
+    }
+    SimFile file = objects.get(random.nextInt(objects.size()));
+    switch (kind) {
+      case FLIPPED_BIT -> {
+        return file.flipBit(random);
+      }
+      case ZEROED_PAGE -> file.zeroPage(random);
+      case LOST_TAIL -> file.loseTail(random);
+      case LOST_FILE -> loseNames(file);
+    }
+    return true;
+  }
+
+  private void loseNames(SimFile file) {
+    walk(
+        "",
+        root,
+        (name, node) -> {
+          if (node instanceof Directory directory) {
+            directory.entries.values().remove(file);
+            directory.durable.values().remove(file);
+          }
+        });
   }
 
   private List<SimFile> files() {

@@ -2,6 +2,7 @@ package io.lockstep.simulation.disk;
 
 import io.lockstep.core.Limits;
 import io.lockstep.core.Range;
+import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.store.LayerRules;
 import java.nio.file.Path;
 import java.util.List;
@@ -39,6 +40,13 @@ public class SimLayerRules extends LayerRules {
     system.disk().onOperation();
     if (system.node((SimPath) file) instanceof SimFile found) {
       ranges.forEach(found::spoil);
+    }
+  }
+
+  @Override
+  protected void dropCleanPages(Path file, Regions regions) {
+    if (((SimFileSystem) file.getFileSystem()).node(file) instanceof SimFile found) {
+      found.dropCleanPages(regions.ranges());
     }
   }
 }

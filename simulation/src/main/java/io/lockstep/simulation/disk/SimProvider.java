@@ -83,7 +83,7 @@ final class SimProvider extends FileSystemProvider {
     if (file != null && options.contains(StandardOpenOption.TRUNCATE_EXISTING)) {
       file.truncate(0);
     }
-    return new SimFileChannel(system, file);
+    return new SimFileChannel(system, name, file);
   }
 
   @Override

@@ -165,12 +165,14 @@ final class SimConnection implements SessionConnectionTable.Line {
     byte[] frame = FrameCodec.encode(request, Payload.of(call.payload));
     mix(frame);
     network.onEvent("sent");
+
     if (network.random().nextDouble() < network.weather().breakage()) {
       network.onEvent("broken");
       breakIt("broken");
       return;
     }
-    if (network.random().nextDouble() < network.weather().loss()) {
+    if (network.random().nextDouble() < network.weather().loss()
+        || network.swallows(request.getBodyCase())) {
       network.onEvent("lost");
       return;
     }
@@ -260,6 +262,10 @@ final class SimConnection implements SessionConnectionTable.Line {
       network.remove(this);
     }
     peer.onGone(this, lost, why);
+  }
+
+  void loseRequests() {
+    streamLost = true;
   }
 
   void onClientCrashed() {
@@ -376,7 +382,7 @@ final class SimConnection implements SessionConnectionTable.Line {
     }
     byte[] frame = FrameCodec.encode(push, Payload.EMPTY);
     mix(frame);
-    if (network.random().nextDouble() >= network.weather().loss()) {
+    if (network.random().nextDouble() >= network.weather().loss() && !network.swallowsPushes()) {
       toClient.send(
           () -> {
             if (client == End.READY || client == End.RETIRED) {

@@ -7,6 +7,7 @@ import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.netty.SessionConnectionTable;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -68,9 +69,11 @@ public final class SimNetwork {
   private final Map<String, Server> servers = new LinkedHashMap<>();
   private final Set<SimConnection> connections = new LinkedHashSet<>();
   private final Set<String> cuts = new HashSet<>();
+  private final Set<Request.BodyCase> swallowed = EnumSet.noneOf(Request.BodyCase.class);
   private final Map<String, Long> counts = new LinkedHashMap<>();
   private Weather weather = Weather.FINE;
   private Stalls stalls = Stalls.NONE;
+  private boolean swallowsPushes;
 
   /**
    * @param lines makes the table that keeps the connections of a session in order, for each server
@@ -178,11 +181,42 @@ public final class SimNetwork {
 
   public void mendAll() {
     cuts.clear();
+    swallowed.clear();
+    swallowsPushes = false;
     connections.forEach(connection -> connection.onMended());
   }
 
   boolean isCut(SimHost from, SimHost to) {
-    return cuts.contains(from.name() + ">" + to.name());
+    return !cuts.isEmpty() && cuts.contains(from.name() + ">" + to.name());
+  }
+
+  /** No request of this kind is served, as if the thread for it hung. Other requests pass. */
+  public void swallow(Request.BodyCase kind) {
+    swallowed.add(kind);
+  }
+
+  public void deliver(Request.BodyCase kind) {
+    swallowed.remove(kind);
+  }
+
+  /** The same for what servers push to mounts, such as recalls. */
+  public void swallowPushes(boolean on) {
+    swallowsPushes = on;
+  }
+
+  boolean swallowsPushes() {
+    return swallowsPushes;
+  }
+
+  boolean swallows(Request.BodyCase kind) {
+    return swallowed.contains(kind);
+  }
+
+  /** The host is about to lose power, so the requests that it has under way never arrive. */
+  public void loseRequestsOf(SimHost host) {
+    connections.stream()
+        .filter(each -> each.clientHost() == host)
+        .forEach(SimConnection::loseRequests);
   }
 
   /** Breaks the connections between two hosts. */

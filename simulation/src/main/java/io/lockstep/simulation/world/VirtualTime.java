@@ -17,6 +17,7 @@ public final class VirtualTime {
   private static final int STILL_MAX = 2_000_000;
 
   private static final int NOTES_MAX = 4_000;
+  private static final int COLUMN = 10;
 
   /** Called after every event, to check invariants. */
   public interface InvariantWatch {
@@ -102,12 +103,19 @@ public final class VirtualTime {
   /** Adds a line to the story, which is printed if the seed fails. */
   public void note(String who, String what) {
     mix(who.hashCode() * 31L + what.hashCode());
-    String line = String.format(java.util.Locale.ROOT, "%10.6f %-9s %s", nowNs / 1e9, who, what);
+    String line = stamp() + " " + who + " ".repeat(Math.max(1, COLUMN - who.length())) + what;
     notes.add(line);
     if (notes.size() > NOTES_MAX) {
       notes.poll();
     }
     live.accept(line);
+  }
+
+  /** As "%10.6f" of the seconds, which would cost more than most events. */
+  private String stamp() {
+    long us = nowNs / 1000;
+    String seconds = us / 1_000_000 + "." + Long.toString(1_000_000 + us % 1_000_000).substring(1);
+    return " ".repeat(Math.max(0, COLUMN - seconds.length())) + seconds;
   }
 
   /** The last lines of the story. */
@@ -160,6 +168,7 @@ public final class VirtualTime {
     }
     nowNs = event.atNs;
     steps++;
+
     mix(nowNs);
     mix(event.what.hashCode());
     running = event.agent;

@@ -1,14 +1,17 @@
 package io.lockstep.simulation.cluster;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
+import io.lockstep.simulation.disk.SimLayerRules;
 import io.lockstep.storage.marks.Copy;
 import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.ReplicaDirectory;
 import io.lockstep.wire.Convert;
@@ -19,6 +22,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SyncObjects;
 import io.lockstep.wire.message.TruncateObject;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
@@ -33,7 +37,7 @@ class FailedSyncTest {
   private static final int OLD = 100;
   private static final int NEW = 5000;
 
-  /** A mutant: the next run does not know of the failed sync. */
+  /** As if the run had ended before it could mark the copy as lost. */
   private static final class Forgets extends MarkRules {
     @Override
     protected Copy afterFailedSync(ObjectMarks marks) {
@@ -47,8 +51,40 @@ class FailedSyncTest {
   }
 
   @Test
-  void forgettingAFailedSyncIsCaught() throws IOException {
-    assertThat(bytesAfterPowerLoss(Variants.production().with(new Forgets()))).isEqualTo(OLD);
+  void failedSyncThatWasNeverMarkedIsHealedToo() {
+    assertThat(contentAfterPowerLoss(Variants.production().with(new Forgets())))
+        .isEqualTo("oldnew");
+  }
+
+  @Test
+  void forgettingAFailedSyncIsCaught() {
+    Variants mutant = Variants.production().with(new Forgets());
+    mutant.layers =
+        blocks ->
+            new SimLayerRules(blocks) {
+              @Override
+              protected void dropCleanPages(Path file, Regions regions) {}
+            };
+    assertThat(contentAfterPowerLoss(mutant)).isEqualTo("old");
+  }
+
+  private static String contentAfterPowerLoss(Variants variants) {
+    try (SizeCase it = new SizeCase(1, 3, variants)) {
+      StorageNode node = it.cluster.storages().get(2);
+      it.first.run(file -> file.append("old").fsync());
+      node.disk().failSyncs(1);
+      it.first.run(file -> file.append("new").fsync());
+      node.kill(false);
+      node.start();
+      it.cluster.await("the new run to be in step", 60, () -> isInStep(it.cluster, node));
+      node.kill(true);
+      ObjectKey key = new ObjectKey(it.cluster.masters().config().set(), it.first.inode());
+      return new String(
+          node.disk().peek(new ReplicaDirectory(node.disk().root(), node.id()).object(key), OLD),
+          UTF_8);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   /**

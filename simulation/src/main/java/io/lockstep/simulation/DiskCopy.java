@@ -1,0 +1,46 @@
+package io.lockstep.simulation;
+
+import io.lockstep.simulation.cluster.StorageNode;
+import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.ReplicaDirectory;
+import java.nio.file.Path;
+import java.util.HexFormat;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** One object on one simulated disk, which a checker reads unnoticed by the daemon. Immutable. */
+record DiskCopy(StorageNode node, ObjectKey key) {
+  /** Whole images would make a run several times slower. */
+  private static final int BYTES_MAX = 64 << 10;
+
+  /** See the package documentation of the store. */
+  private static final Pattern FILE = Pattern.compile("/replicas/(.{16})/objects/../(.{16})\\.0$");
+
+  static Optional<DiskCopy> inFile(StorageNode node, Path file) {
+    Matcher ids = FILE.matcher(file.toString());
+    if (!ids.find()) {
+      return Optional.empty();
+    }
+    long set = HexFormat.fromHexDigitsToLong(ids.group(1));
+    long inode = HexFormat.fromHexDigitsToLong(ids.group(2));
+    return Optional.of(new DiskCopy(node, new ObjectKey(set, inode)));
+  }
+
+  ObjectMarks marks() {
+    return MarkRows.current(node, key.set(), key.inode());
+  }
+
+  /** The start of the head's file, which is that of the object unless it shares blocks (I12). */
+  byte[] bytes() {
+    String set = ReplicaDirectory.hex(key.set());
+    String inode = ReplicaDirectory.hex(key.inode());
+    String file = "replicas/" + set + "/objects/" + inode.substring(14) + "/" + inode + ".0";
+    return node.disk().peek(node.disk().root().resolve(file), BYTES_MAX);
+  }
+
+  String host() {
+    return node.host().name();
+  }
+}
