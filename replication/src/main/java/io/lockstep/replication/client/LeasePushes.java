@@ -100,6 +100,13 @@ record LeasePushes(
           told -> {
             if (told) {
               reply.run();
+            } else if (!file.lease().knows(query.getLease())) {
+              // This mount has dropped the grant, so nothing else would end that lease.
+              onRecall(
+                  RecallLease.newBuilder()
+                      .setInode(query.getInode())
+                      .setLease(query.getLease())
+                      .build());
             }
           });
     }

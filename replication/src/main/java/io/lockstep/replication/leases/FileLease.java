@@ -256,6 +256,11 @@ public final class FileLease implements LeaseChannel.Holder {
 
   // ---- lockd
 
+  /** Whether this lease is asked for, held, or being released. */
+  public boolean knows(long lease) {
+    return lock.knows(lease);
+  }
+
   /** Whether lockd was asked for this lease and has not answered. */
   public boolean isAsked(long lease) {
     return lock.state() == State.ACQUIRING && lock.lastLease() == lease;

@@ -3,8 +3,12 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Times;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.simulation.explore.SizeVariant;
+import io.lockstep.wire.message.AcquireLease;
+import io.lockstep.wire.message.ClearLeases;
+import io.lockstep.wire.message.LeaseMode;
 import io.lockstep.wire.message.Request;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
@@ -216,6 +220,32 @@ class SizeRacesTest {
           it.deliver();
           return readAndAppend(it);
         });
+  }
+
+  /** The mount can tell no size after it has lost a lease, and nobody recalls the next one. */
+  @Test
+  void sizeIsKnownThoughTheHolderHasDroppedItsGrant() {
+    try (SizeCase it = new SizeCase(1, 3, Variants.production())) {
+      it.first.run(file -> file.append("old").fsync());
+      it.first.run(file -> file.append("lost"));
+      Request clear =
+          Request.newBuilder().setClearLeases(ClearLeases.newBuilder().setOlderThanMs(1)).build();
+      it.cluster.ask(it.cluster.masters().leaderAddress(), clear, reply -> {});
+      it.pass(0.3);
+      AcquireLease.Builder dropped =
+          AcquireLease.newBuilder()
+              .setInode(it.first.inode())
+              .setSet(it.cluster.masters().config().set())
+              .setLease(1000)
+              .setMode(LeaseMode.EXCLUSIVE);
+      it.first.run(
+          file ->
+              file.mount.ask(
+                  Request.newBuilder().setAcquireLease(dropped).build(),
+                  Times.DEFAULT.operationNs()));
+      it.second.run(
+          file -> assertThat(file.mount.vfs().attributes(file.inode()).getSize()).isEqualTo(3));
+    }
   }
 
   private static String readAndAppend(SizeCase it) {
