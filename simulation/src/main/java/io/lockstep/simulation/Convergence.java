@@ -80,7 +80,8 @@ final class Convergence {
   }
 
   /**
-   * Only a crash may leave them, and only on equal copies: settling them would hide a difference.
+   * Only a crash may leave them, or an unmount that has waited for a lost message in vain. And only
+   * on equal copies: settling them would hide a difference.
    */
   private boolean mayHaveOrphanMarks() {
     boolean crashed =
@@ -88,7 +89,7 @@ final class Convergence {
             || cluster.storages().stream()
                 .map(StorageNode::daemon)
                 .anyMatch(daemon -> daemon == null || daemon.incarnation() > 1);
-    return crashed
+    return (crashed || cluster.network().count("lost") > 0)
         && !problems.isEmpty()
         && problems.stream().allMatch(it -> it.startsWith(MARK_LEFT));
   }

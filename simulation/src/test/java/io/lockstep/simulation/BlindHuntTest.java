@@ -34,9 +34,9 @@ class BlindHuntTest {
   @ParameterizedTest
   @CsvSource({
     "SHARES_TOKEN, 1",
-    "COPY_GROWS_EARLY, 1",
-    "HEAL_EMPTIES_LOST_COPY, 1",
-    "WRITE_OUTLIVES_LEASE, 1"
+    "COPY_GROWS_EARLY, 8",
+    "HEAL_EMPTIES_LOST_COPY, 11",
+    "WRITE_OUTLIVES_LEASE, 56"
   })
   void watchesSeeABugBeforeAnyProgramDoes(PastBug bug, long first) {
     assertThat(isFound(bug, first)).isTrue();

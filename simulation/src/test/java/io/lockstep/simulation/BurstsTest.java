@@ -26,7 +26,7 @@ class BurstsTest {
   /** One plot for each bug saves most of the seeds. Chance still picks all calls and times. */
   @ParameterizedTest
   @CsvSource({
-    "TWO_SENDERS, REPEATED, 1",
+    "TWO_SENDERS, REPEATED, 4",
     "NO_FENCE, LATE_AT_MEMBERS, 1",
     "UNCHECKED_FIRST, NEVER_DURABLE, 6",
     "REPORTS_BUFFERED, LATE_AT_MEMBERS, 12",
