@@ -14,8 +14,17 @@ import java.util.concurrent.TimeUnit;
  * <p>Guarded by its own lock.
  */
 public final class ElectionBackoff {
+  /**
+   * A master that hears no leader for this time wants to lead itself. Longer than the pauses of a
+   * busy machine, and short enough for users.
+   */
+  static final long ELECTION_NS = TimeUnit.MILLISECONDS.toNanos(1_000);
+
+  /** Each master waits for a random time up to this one, so that they do not all vote at once. */
+  static final long ELECTION_MAX_NS = TimeUnit.MILLISECONDS.toNanos(1_600);
+
   /** The time between two calls of {@link #onTick}, and between two heartbeats of a leader. */
-  public static final long TICK_NS = RaftSettings.ELECTION_NS / 2;
+  public static final long TICK_NS = ELECTION_NS / 2;
 
   /** Well below the life of a session. */
   static final long TIMEOUT_MAX_NS = TimeUnit.SECONDS.toNanos(6);
@@ -29,7 +38,7 @@ public final class ElectionBackoff {
   private final Object lock = new Object();
 
   @GuardedBy("lock")
-  private long timeoutNs = RaftSettings.ELECTION_MAX_NS;
+  private long timeoutNs = ELECTION_MAX_NS;
 
   /** The longest delay since the last tick. */
   @GuardedBy("lock")
@@ -64,7 +73,7 @@ public final class ElectionBackoff {
   public void onTick() {
     synchronized (lock) {
       long wantedNs = Math.min(MARGIN * delayNs, Math.min(timeoutNs * 3 / 2, TIMEOUT_MAX_NS));
-      long keptNs = Math.max(timeoutNs - timeoutNs / DECAY_PARTS, RaftSettings.ELECTION_MAX_NS);
+      long keptNs = Math.max(timeoutNs - timeoutNs / DECAY_PARTS, ELECTION_MAX_NS);
       timeoutNs = Math.max(wantedNs, keptNs);
       delayNs = 0;
     }
@@ -85,6 +94,6 @@ public final class ElectionBackoff {
 
   /** How much longer than usual the timeout is. */
   long extraNs() {
-    return timeoutNs() - RaftSettings.ELECTION_MAX_NS;
+    return timeoutNs() - ELECTION_MAX_NS;
   }
 }

@@ -101,7 +101,7 @@ public final class MasterRaft implements ReplicatedLog {
     DurableVote vote = new DurableVote(() -> DurableFiles.sync(stored.resolve("current")));
     this.transport =
         new PeerTransport(
-            directory.master(), peers, clock, RaftSettings.ELECTION_NS, options.seeds(), vote);
+            directory.master(), peers, clock, ElectionBackoff.ELECTION_NS, options.seeds(), vote);
     boolean known = Files.isDirectory(stored);
     if (known) {
       transport.onRestart();

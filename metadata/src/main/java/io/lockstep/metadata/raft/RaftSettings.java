@@ -1,5 +1,8 @@
 package io.lockstep.metadata.raft;
 
+import static io.lockstep.metadata.raft.ElectionBackoff.ELECTION_MAX_NS;
+import static io.lockstep.metadata.raft.ElectionBackoff.ELECTION_NS;
+
 import io.lockstep.metadata.store.MasterDirectory;
 import java.lang.reflect.Field;
 import java.util.List;
@@ -13,15 +16,6 @@ import org.apache.ratis.util.TimeDuration;
 
 /** The settings of Apache Ratis. Immutable. */
 final class RaftSettings {
-  /**
-   * A master that hears no leader for this time wants to lead itself. Longer than the pauses of a
-   * busy machine, and short enough for users.
-   */
-  static final long ELECTION_NS = TimeUnit.MILLISECONDS.toNanos(1_000);
-
-  /** Each master waits for a random time up to this one, so that they do not all vote at once. */
-  static final long ELECTION_MAX_NS = TimeUnit.MILLISECONDS.toNanos(1_600);
-
   /** A leader whose process has stood still for longer steps down, even if it is alone. */
   private static final long PAUSE_MAX_NS = TimeUnit.SECONDS.toNanos(10);
 

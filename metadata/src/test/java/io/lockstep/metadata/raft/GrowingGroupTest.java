@@ -51,7 +51,7 @@ class GrowingGroupTest {
   private static final Duration SOON = Duration.ofSeconds(60);
 
   /** Longer than any master waits for its leader. */
-  private static final Duration SILENCE = Duration.ofNanos(4 * RaftSettings.ELECTION_NS);
+  private static final Duration SILENCE = Duration.ofNanos(4 * ElectionBackoff.ELECTION_NS);
 
   @TempDir private Path directory;
   private final Map<String, MasterRaft> masters = new ConcurrentHashMap<>();

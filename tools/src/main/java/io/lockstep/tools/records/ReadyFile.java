@@ -1,12 +1,15 @@
 package io.lockstep.tools.records;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import com.fasterxml.jackson.core.JsonGenerator;
+import com.fasterxml.jackson.core.JsonProcessingException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The file that a process writes when it is ready, with its identity and address. It is written
@@ -69,7 +72,7 @@ public record ReadyFile(
     Path parent = file.toAbsolutePath().getParent();
     Files.createDirectories(parent);
     Path fresh = Files.createTempFile(parent, "ready", ".new");
-    Files.writeString(fresh, ReadyJson.text(this) + "\n");
+    Files.writeString(fresh, toJson() + "\n");
     Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE);
   }
 
@@ -81,9 +84,74 @@ public record ReadyFile(
   /** The content of the file, if there is one. */
   static Optional<ReadyFile> read(Path file) throws IOException {
     try {
-      return ReadyJson.parse(Files.readString(file));
+      return fromJson(Files.readString(file));
     } catch (NoSuchFileException e) {
       return Optional.empty();
     }
+  }
+
+  String toJson() throws IOException {
+    return PlainJson.text(this, ReadyFile::writeFields);
+  }
+
+  private void writeFields(JsonGenerator out) throws IOException {
+    out.writeStringField("role", role);
+    PlainJson.writeObject(out, "process", process, ReadyFile::writeProcess);
+    out.writeStringField("address", address);
+    out.writeNumberField("startMs", startMs);
+    PlainJson.writeObject(out, "mount", mount, ReadyFile::writeMount);
+    PlainJson.writeObject(out, "keeper", keeper, ReadyFile::writeProcess);
+    out.writeStringField("arguments", arguments);
+    out.writeNumberField("connection", connection);
+  }
+
+  private static void writeProcess(ProcessIdentity process, JsonGenerator out) throws IOException {
+    out.writeNumberField("pid", process.pid());
+    out.writeNumberField("startTicks", process.startTicks());
+    out.writeStringField("boot", process.boot());
+  }
+
+  private static void writeMount(Mounted mount, JsonGenerator out) throws IOException {
+    out.writeStringField("admin", mount.admin());
+    out.writeNumberField("cluster", mount.cluster());
+    out.writeStringField("volume", mount.volume());
+  }
+
+  /** Empty if the text is damaged. Unknown fields are ignored, and missing ones are null or 0. */
+  static Optional<ReadyFile> fromJson(String text) throws IOException {
+    try {
+      PlainJson json = new PlainJson(text);
+      ReadyFile ready =
+          new ReadyFile(
+              json.string("/role"),
+              readProcess(json, "/process"),
+              json.string("/address"),
+              json.number("/startMs"),
+              readMount(json),
+              readProcess(json, "/keeper"),
+              json.string("/arguments"),
+              json.number("/connection"));
+      return ready.process() == null ? Optional.empty() : Optional.of(ready);
+    } catch (JsonProcessingException | NumberFormatException e) {
+      return Optional.empty();
+    }
+  }
+
+  private static @Nullable ProcessIdentity readProcess(PlainJson json, String path) {
+    return json.string(path + "/pid") == null
+        ? null
+        : new ProcessIdentity(
+            json.number(path + "/pid"),
+            json.number(path + "/startTicks"),
+            json.string(path + "/boot"));
+  }
+
+  private static @Nullable Mounted readMount(PlainJson json) {
+    return json.string("/mount/cluster") == null
+        ? null
+        : new Mounted(
+            json.string("/mount/admin"),
+            json.number("/mount/cluster"),
+            json.string("/mount/volume"));
   }
 }

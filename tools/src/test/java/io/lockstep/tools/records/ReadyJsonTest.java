@@ -27,8 +27,8 @@ class ReadyJsonTest {
   void textIsThatOfDataBinding() throws IOException {
     for (ReadyFile ready : List.of(MOUNT, MASTER)) {
       String bound = new ObjectMapper().writeValueAsString(ready);
-      assertThat(ReadyJson.text(ready)).isEqualTo(bound);
-      assertThat(ReadyJson.parse(bound)).contains(ready);
+      assertThat(ready.toJson()).isEqualTo(bound);
+      assertThat(ReadyFile.fromJson(bound)).contains(ready);
     }
   }
 
@@ -38,17 +38,17 @@ class ReadyJsonTest {
         """
         {"role":"master","later":[{"role":1}],"process":{"pid":7,"startTicks":8,"boot":"b"},"address":"h:2"}
         """;
-    assertThat(ReadyJson.parse(text)).contains(MASTER);
+    assertThat(ReadyFile.fromJson(text)).contains(MASTER);
   }
 
   @Test
   void damagedTextIsNoFile() throws IOException {
-    String text = ReadyJson.text(MOUNT);
+    String text = MOUNT.toJson();
     for (int length = 0; length < text.length(); length++) {
-      assertThat(ReadyJson.parse(text.substring(0, length))).isEmpty();
+      assertThat(ReadyFile.fromJson(text.substring(0, length))).isEmpty();
     }
     for (String other : List.of("null", "{}", "[]", text.replace(":44", ":true"))) {
-      assertThat(ReadyJson.parse(other)).isEmpty();
+      assertThat(ReadyFile.fromJson(other)).isEmpty();
     }
   }
 }
