@@ -77,11 +77,15 @@ final class Blows {
         cluster.storages().stream().filter(node -> node.host() != sender).toList();
     List<String> bystanders =
         roles().get(1).stream().filter(name -> !name.equals(receiver.name())).toList();
-    switch (random.nextInt(8)) {
+    switch (random.nextInt(9)) {
       case 0 -> killMounts();
       case 1, 2 -> clearLeases();
       case 3, 4 -> breakFiles(others, lastsNs);
       case 5 -> cut(roles().get(0), List.of(receiver.name()), beyond(lastsNs));
+      case 6 ->
+          cluster.storages().stream()
+              .filter(node -> node.host() == receiver)
+              .forEach(node -> failSyncs(node, lastsNs));
       default -> cut(roles().get(0), bystanders, beyond(lastsNs));
     }
   }
@@ -168,9 +172,11 @@ final class Blows {
 
   private void swallow(long lastsNs) {
     if (random.nextInt(3) == 0) {
-      time.note("network", "no push arrives for " + lastsNs / 1_000_000 + " ms");
+      // Often for longer than lockd waits for the answer to a recall.
+      long deafNs = lastsNs + random.nextLong(20 * SECOND_NS);
+      time.note("network", "no push arrives for " + deafNs / 1_000_000 + " ms");
       cluster.network().swallowPushes(true);
-      endAfter(lastsNs, () -> cluster.network().swallowPushes(false));
+      endAfter(deafNs, () -> cluster.network().swallowPushes(false));
       return;
     }
     for (BodyCase kind : seen) {

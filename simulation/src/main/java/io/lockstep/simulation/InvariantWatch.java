@@ -195,6 +195,8 @@ final class InvariantWatch {
         }
       } else if (Replies.code(reply) == ErrorCode.WRONG_SIZE) {
         sizes.onRefused(host, change, reply.getMessage());
+      } else if (Replies.code(reply) == ErrorCode.SESSION_ENDED && request.hasRenewSession()) {
+        leases.onEnded(request.getSession(), cluster.mounts());
       }
       responder.reply(reply, payload);
     }
@@ -212,6 +214,8 @@ final class InvariantWatch {
       copies.onChangeArrived(copy(host, change.getSet(), change.getInode()));
     } else if (request.hasCreateSnapshot()) {
       copies.stop();
+    } else if (request.hasCloseSession()) {
+      leases.onClosing(request.getSession());
     }
     maybeOffer(host, request);
   }

@@ -5,12 +5,16 @@ import io.lockstep.replication.eagerlock.EagerLock;
 import io.lockstep.replication.eagerlock.Mode;
 import io.lockstep.replication.eagerlock.State;
 import io.lockstep.replication.leases.EagerLockHooks;
+import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.simulation.cluster.Variants.WatchedMount;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ObjectContext;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.BiConsumer;
 
 /**
@@ -23,6 +27,7 @@ final class LeaseWatch {
   private final BiConsumer<String, String> violated;
   private final Map<Long, Map<Holder, EagerLock>> locks = new HashMap<>();
   private final Map<Token, WatchedMount> writers = new HashMap<>();
+  private final Set<Long> closing = new HashSet<>();
 
   /**
    * @param violated gets the name of the file and what is wrong
@@ -59,6 +64,21 @@ final class LeaseWatch {
       violated.accept(
           "inode " + change.getInode(),
           "P13 " + sender.host().name() + " sends a change though its leases have run out");
+    }
+  }
+
+  void onClosing(long session) {
+    closing.add(session);
+  }
+
+  /** P5: the news of a session's end may never arrive, so its mount must not need it. */
+  void onEnded(long session, List<MountNode> mounts) {
+    for (MountNode mount : mounts) {
+      if (mount.session() == session && mount.isLeaseValid() && !closing.contains(session)) {
+        violated.accept(
+            "session " + session,
+            "P5 " + mount.host().name() + " relies on a session that has ended");
+      }
     }
   }
 
