@@ -191,6 +191,11 @@
     -->
     <profile>
       <id>error-prone</id>
+      <properties>
+        <!-- The files to check, and where the sources are that they use. -->
+        <lint.files>*/src/*/java/**/*.java</lint.files>
+        <lint.sourcepath>.</lint.sourcepath>
+      </properties>
       <build>
         <plugins>
           <plugin>
@@ -206,13 +211,13 @@
                   <compileSourceRoots>
                     <root>${maven.multiModuleProjectDirectory}</root>
                   </compileSourceRoots>
-                  <testIncludes>
-                    <include>*/src/*/java/**/*.java</include>
-                  </testIncludes>
+                  <testIncludes>${lint.files}</testIncludes>
                   <outputDirectory>${project.build.directory}/checked</outputDirectory>
                   <!-- Nobody needs the classes. -->
                   <compilerArgs combine.children="append">
                     <arg>--should-stop=ifNoError=FLOW</arg>
+                    <arg>-implicit:none</arg>
+                    <arg>--source-path=${lint.sourcepath}</arg>
                   </compilerArgs>
                   <useIncrementalCompilation>false</useIncrementalCompilation>
                   <createMissingPackageInfoClass>false</createMissingPackageInfoClass>
