@@ -81,6 +81,9 @@ final class CloneOperations {
     }
     VolumeRecord.Builder made =
         catalogue.volume(added.getVolume().getVolume().getVolume()).toBuilder();
+    if (request.hasOptions()) {
+      made.mergeOptions(request.getOptions());
+    }
     sets.stream().skip(1).forEach(set -> VolumeOperations.addSet(state, made, inStep(set)));
     Catalogue.put(
         state, made.setState(VolumeRecord.State.CLONING).setOrigin(origin.getVolume()).build());

@@ -17,6 +17,7 @@ import io.lockstep.wire.message.TokenRecord;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Executes the log's operations on the authority, join tokens and identities.
@@ -118,7 +119,7 @@ public final class IdentityOperations {
               .setKeyHash(asked.getKeyHash())
               .setEnrolledNs(nowNs)
               .setToken(token.getId())
-              .setGeneration(owner == null ? 0 : owner.getGeneration() + 1)
+              .setGeneration(nextGeneration(owner))
               .build());
     }
     return Replies.OK;
@@ -166,10 +167,19 @@ public final class IdentityOperations {
     return Replies.OK;
   }
 
+  /** A provisioner uses its token again and again, each time with a new key. */
   private static boolean isRepeat(IdentityRecord owner, EnrolIdentity asked) {
     return owner != null
         && owner.getToken() == asked.getToken()
-        && owner.getKeyHash().equals(asked.getKeyHash());
+        && (owner.getKeyHash().equals(asked.getKeyHash())
+            || Ownership.provisions(owner.getGrantsList()));
+  }
+
+  /** The mounts of a provisioner go on when it gets a new token. */
+  private static int nextGeneration(@Nullable IdentityRecord owner) {
+    return owner == null || Ownership.provisions(owner.getGrantsList())
+        ? 0
+        : owner.getGeneration() + 1;
   }
 
   private static String another(TokenRecord token) {

@@ -265,6 +265,10 @@ public final class MasterState {
       if (former != null && former.getPredecessors() > open.getPredecessors()) {
         return Replies.failure(ErrorCode.SESSION_ENDED, "a later process serves this mount");
       }
+      checked = ExclusiveMounts.check(catalogue, open, volume.getVolume(), former);
+      if (!Replies.isOk(checked)) {
+        return checked;
+      }
       session =
           SessionRecord.newBuilder()
               .setSession(Catalogue.nextId(state))
@@ -279,6 +283,7 @@ public final class MasterState {
               .setAttempt(open.getAttempt())
               .setMount(open.getMount())
               .setPredecessors(open.getPredecessors())
+              .setExclusive(ExclusiveMounts.isAsked(catalogue, open))
               .build();
       if (open.getMount() != 0) {
         session = replace(state, former, session);

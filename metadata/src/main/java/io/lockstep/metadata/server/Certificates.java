@@ -7,6 +7,7 @@ import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.Identities;
 import io.lockstep.metadata.catalogue.IdentityOperations;
 import io.lockstep.metadata.catalogue.IdentityRules;
+import io.lockstep.metadata.catalogue.Ownership;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.context.QueryThreads;
@@ -15,6 +16,7 @@ import io.lockstep.wire.Responder;
 import io.lockstep.wire.identity.Authority;
 import io.lockstep.wire.identity.Grant;
 import io.lockstep.wire.identity.Holder;
+import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.identity.Validity;
 import io.lockstep.wire.message.AuthorityRecord;
 import io.lockstep.wire.message.CertificateReply;
@@ -142,7 +144,8 @@ final class Certificates {
           ErrorCode.INVALID_ARGUMENT,
           "a join token is for 1 to " + USES_MAX + " machines, and for up to 30 days");
     }
-    if (!asked.getName().isEmpty()) {
+    boolean provisions = Ownership.provisions(asked.getGrantsList());
+    if (provisions || !asked.getName().isEmpty()) {
       checkName(asked.getName());
     }
     byte[] secret = new byte[SECRET_BYTES];
@@ -151,7 +154,8 @@ final class Certificates {
         TokenRecord.newBuilder()
             .setId(random.nextLong())
             .setSecretHash(hash(secret))
-            .setExpiresNs(ports.wallTimeNs() + asked.getLifeS() * SECOND_NS)
+            .setExpiresNs(
+                provisions ? Long.MAX_VALUE : ports.wallTimeNs() + asked.getLifeS() * SECOND_NS)
             .setUsesLeft(asked.getUses())
             .addAllGrants(withIds(asked.getGrantsList()))
             .setName(asked.getName())
@@ -198,7 +202,8 @@ final class Certificates {
                         .setAuthority(ByteString.copyFrom(fingerprint))
                         .setId(record.getId())
                         .setSecret(ByteString.copyFrom(secret))
-                        .setName(record.getName())))
+                        .setName(record.getName())
+                        .setProvisioner(Ownership.provisions(record.getGrantsList()))))
         .build();
   }
 
@@ -258,8 +263,21 @@ final class Certificates {
         () -> {
           IdentityRecord identity = read(state -> new Identities(state).identity(wanted));
           LOG.info("'{}' at {} joins with token {}", wanted, address, asked.getToken());
-          responder.reply(certificate(request, identity, identity.getGeneration()));
+          responder.reply(
+              certificate(
+                  request, narrowed(identity, asked.getVolume()), identity.getGeneration()));
         });
+  }
+
+  /** A provisioner mounts under its own name, as a client of one volume. */
+  private IdentityRecord narrowed(IdentityRecord identity, long volume) throws Outcome {
+    if (volume == 0 || !Ownership.provisions(identity.getGrantsList())) {
+      return identity;
+    }
+    Replies.orThrow(
+        read(state -> new Ownership(new Catalogue(state), identity.getName()).checkMount(volume)));
+    Grant mount = new Grant(Role.CLIENT, Long.toUnsignedString(volume), /* readOnly= */ false);
+    return identity.toBuilder().clearGrants().addGrants(mount.message()).build();
   }
 
   private static String nameOf(TokenRecord token) {
@@ -278,6 +296,11 @@ final class Certificates {
         responder,
         () -> {
           IdentityRecord known = read(state -> new Identities(state).identity(holder.name()));
+          if (Ownership.provisions(known.getGrantsList())) {
+            throw new Outcome(
+                ErrorCode.ACCESS_DENIED,
+                "only the token of '" + holder.name() + "' gets new certificates");
+          }
           if (holder.generation() < known.getGeneration()) {
             throw new Outcome(
                 ErrorCode.UNAUTHENTICATED,

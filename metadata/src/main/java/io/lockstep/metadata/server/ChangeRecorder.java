@@ -55,7 +55,8 @@ record ChangeRecorder(RequestHandler next, Supplier<MasterContext> leader)
 
   private static final Set<BodyCase> CHANGES =
       Stream.of(BodyCase.values())
-          .filter(kind -> Permissions.senders(kind).equals(Set.of(Role.ADMIN)))
+          .filter(
+              kind -> Set.of(Role.ADMIN, Role.PROVISIONER).containsAll(Permissions.senders(kind)))
           .filter(
               kind ->
                   !READS.contains(kind)

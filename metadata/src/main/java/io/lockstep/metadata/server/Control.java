@@ -17,6 +17,7 @@ import io.lockstep.wire.message.RenewSession;
 import io.lockstep.wire.message.RenewSessionReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.StatFilesystem;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
@@ -51,8 +52,11 @@ final class Control {
       case RENEW_SESSION -> renew(request, peer, then);
       case CLOSE_SESSION -> close(request.getSession(), then);
       case STAT_FILESYSTEM -> {
-        long volume = request.getStatFilesystem().getVolume();
-        then.accept(quotas.limit(volume, lead.status.statFilesystem(volume)));
+        StatFilesystem asked = request.getStatFilesystem();
+        then.accept(
+            asked.getReplicas() > 0
+                ? lead.status.roomFor(asked.getReplicas())
+                : quotas.limit(asked.getVolume(), lead.status.statFilesystem(asked.getVolume())));
       }
       case GET_QUOTA_ROOM -> then.accept(quotas.room(request.getSession()));
       case NOTE_BACKUP ->

@@ -1,10 +1,13 @@
 package io.lockstep.metadata.server;
 
+import io.lockstep.metadata.catalogue.Ownership;
 import io.lockstep.metadata.raft.MasterGroup;
 import io.lockstep.wire.master.MasterClient;
+import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
 import java.util.EnumSet;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /** The kinds of requests that a master serves, by the part that serves them. Immutable. */
 final class MasterRequests {
@@ -66,6 +69,16 @@ final class MasterRequests {
           BodyCase.REVOKE_IDENTITY);
 
   private MasterRequests() {}
+
+  /** Whether it would bring a provisioner, an owner or an exclusive mount into the log (P19). */
+  static boolean needsThirdLevel(Request request) {
+    return request.getOpenSession().getExclusive()
+        || request.getCloneSnapshot().hasOptions()
+        || Ownership.provisions(request.getCreateToken().getGrantsList())
+        || Stream.of(
+                request.getCreateVolume().getOptions(), request.getConfigureVolume().getOptions())
+            .anyMatch(options -> options.hasOwner() || options.hasSource());
+  }
 
   static Set<BodyCase> all() {
     EnumSet<BodyCase> kinds = EnumSet.copyOf(QUERIES);

@@ -338,6 +338,9 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
     } else if (kind == BodyCase.CLOSE_INODES) {
       openTable.close(request.getSession(), request.getCloseInodes().getInodesList());
       responder.ok();
+    } else if (MasterRequests.needsThirdLevel(request) && raft.level() < FeatureLevel.THIRD) {
+      responder.fail(
+          ErrorCode.NOT_SUPPORTED, "this needs feature level 3: run lockstep cluster upgrade");
     } else if (kind == BodyCase.OPEN_SESSION) {
       openSession(request, responder);
     } else if (Certificates.KINDS.contains(kind)) {
@@ -371,8 +374,10 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
    * in the volumes that their certificates are for.
    */
   public RequestHandler confining(RequestHandler all) {
+    RequestHandler owning =
+        new ProvisionerGate(all, () -> leading ? lasting.context() : null, this::refuseSession);
     return new ClientGate(
-        all, sessions, new ObjectVolumes(raft, namespace), threads, this::refuseSession);
+        owning, sessions, new ObjectVolumes(raft, namespace), threads, this::refuseSession);
   }
 
   /**

@@ -132,6 +132,14 @@ final class Status {
     return reply == null ? CLOSED : reply;
   }
 
+  /** How much a new volume could store. */
+  Reply roomFor(int replicas) {
+    return Reply.newBuilder()
+        .setStatFilesystem(
+            StatFilesystemReply.newBuilder().setAvailableBytes(growth.freeBytesFor(replicas)))
+        .build();
+  }
+
   /** Answers statfs(2). */
   Reply statFilesystem(long volumeId) {
     VolumeRecord volume = ports.catalogue(catalogue -> catalogue.volume(volumeId));

@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.kv.MemoryKvStore;
@@ -23,6 +25,7 @@ import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.PublishVolume;
+import io.lockstep.wire.message.RaiseLevel;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RetireVolume;
@@ -434,5 +437,33 @@ class MasterStateTest {
 
     applyOne(end(next.getSession()));
     assertThat(sessionOfMount("v", 3).getSession().getOrigin()).isNotEqualTo(first.getOrigin());
+  }
+
+  private Reply openExclusive(String volume, long mount, long predecessors) {
+    return applyOne(
+        LogOperation.newBuilder()
+            .setOpenSession(
+                OpenSession.newBuilder()
+                    .setVolume(volume)
+                    .setVersion(Build.current("test").text())
+                    .setExclusive(true)
+                    .setMount(mount)
+                    .setPredecessors(predecessors)));
+  }
+
+  @Test
+  void exclusiveMountYieldsOnlyToItsSuccessor() {
+    applyOne(
+        LogOperation.newBuilder()
+            .setRaiseLevel(RaiseLevel.newBuilder().setLevel(FeatureLevel.THIRD)));
+    volume("v");
+    volume("w");
+    assertThat(Replies.code(openExclusive("v", 1, 0))).isEqualTo(ErrorCode.OK);
+    assertThat(Replies.code(openExclusive("w", 2, 0))).isEqualTo(ErrorCode.OK);
+    Reply successor = openExclusive("v", 1, 1);
+    assertThat(Replies.code(successor)).isEqualTo(ErrorCode.OK);
+    assertThat(Replies.code(openExclusive("v", 3, 0))).isEqualTo(ErrorCode.RESOURCE_BUSY);
+    applyOne(end(successor.getSession().getSession()));
+    assertThat(Replies.code(openExclusive("v", 3, 0))).isEqualTo(ErrorCode.OK);
   }
 }

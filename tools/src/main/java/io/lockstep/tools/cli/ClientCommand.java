@@ -55,7 +55,13 @@ final class ClientCommand extends CommandGroup {
    * @param sinceMs of the state, since 1970; for one that is invited, when its token expires
    */
   record ClientView(
-      String name, String state, String volume, boolean readOnly, int sessions, long sinceMs) {
+      String name,
+      String state,
+      String volume,
+      boolean readOnly,
+      int sessions,
+      long sinceMs,
+      boolean provisioner) {
     static ClientView of(IdentityRow row) {
       GrantMessage grant = row.getGrants(0);
       boolean revoked = row.getRevokedNs() != 0;
@@ -68,14 +74,19 @@ final class ClientCommand extends CommandGroup {
           grant.getVolume(),
           grant.getReadOnly(),
           row.getSessions(),
-          TimeUnit.NANOSECONDS.toMillis(ns));
+          TimeUnit.NANOSECONDS.toMillis(ns),
+          grant.getRole() == RoleMessage.PROVISIONER);
     }
   }
 
   /** Machines of the cluster have other roles, too. */
   private static boolean isClient(IdentityRow row) {
     return row.getGrantsCount() > 0
-        && row.getGrantsList().stream().allMatch(grant -> grant.getRole() == RoleMessage.CLIENT);
+        && row.getGrantsList().stream()
+            .allMatch(
+                grant ->
+                    grant.getRole() == RoleMessage.CLIENT
+                        || grant.getRole() == RoleMessage.PROVISIONER);
   }
 
   private static List<IdentityRow> identities(AdminConnection connection) throws Outcome {
@@ -111,14 +122,24 @@ final class ClientCommand extends CommandGroup {
     @Option(names = "--read-only", description = "it may read, and change nothing")
     private boolean readOnly;
 
+    @Option(
+        names = "--provisioner",
+        description =
+            "print a lasting token for lockstep csi, which makes volumes and reaches only those")
+    private boolean provisioner;
+
     /** What JSON shows. Immutable. */
     record Invitation(String name, String token, String command) {}
 
     @Override
     public Integer call() throws UserError, Outcome {
+      if (provisioner && (volume != null || readOnly)) {
+        throw UserError.misuse(
+            "--provisioner takes no --volume or --read-only; lockstep volume set --owner gives it a volume");
+      }
       GrantMessage grant =
           GrantMessage.newBuilder()
-              .setRole(RoleMessage.CLIENT)
+              .setRole(provisioner ? RoleMessage.PROVISIONER : RoleMessage.CLIENT)
               .setVolume(volume == null ? "" : volume.text())
               .setReadOnly(readOnly)
               .build();
@@ -135,9 +156,19 @@ final class ClientCommand extends CommandGroup {
                 .ask(Request.newBuilder().setCreateToken(create).build(), ClusterOptions.ASK_NS)
                 .getCreateToken()
                 .getToken();
-        String command = TokenText.command(token);
+        String command = provisioner ? "" : TokenText.command(token);
         if (output.isJson()) {
           output.print(new Invitation(name, TokenText.of(token), command));
+        } else if (provisioner) {
+          output
+              .err()
+              .println(
+                  "This token is a secret. It works until you revoke "
+                      + name
+                      + ", or add it again:");
+          output.err().flush();
+          output.out().println(TokenText.of(token));
+          output.out().flush();
         } else {
           output.err().println("Run this on " + name + " within 24 hours. It works once:");
           output.err().flush();
@@ -172,10 +203,14 @@ final class ClientCommand extends CommandGroup {
           table.row(
               client.name(),
               client.state(),
-              client.volume().isEmpty() ? "all" : client.volume(),
+              client.provisioner()
+                  ? "its own"
+                  : client.volume().isEmpty() ? "all" : client.volume(),
               client.readOnly() ? "read" : "read and write",
               client.sessions(),
-              (invited ? "until " : "") + Words.time(client.sinceMs()));
+              invited && client.provisioner()
+                  ? ""
+                  : (invited ? "until " : "") + Words.time(client.sinceMs()));
         }
         output.print(clients, table);
       }

@@ -14,6 +14,7 @@ import io.lockstep.tools.cli.views.VolumeViews;
 import io.lockstep.tools.cli.views.VolumeViews.VolumeView;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.config.QuotaText;
+import io.lockstep.wire.identity.Authority;
 import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.ConfigureVolume;
 import io.lockstep.wire.message.Request;
@@ -73,6 +74,12 @@ final class VolumeSetCommand implements Callable<Integer> {
       description = "access control lists; only while unmounted, and off only while empty")
   private String acls;
 
+  @Option(
+      names = "--owner",
+      paramLabel = "NAME",
+      description = "the provisioner, such as a Kubernetes, that may use it; or none")
+  private String owner;
+
   @Override
   public Integer call() throws UserError, Outcome {
     VolumeOptions options = options();
@@ -92,6 +99,9 @@ final class VolumeSetCommand implements Callable<Integer> {
         replicas == null ? cluster.connect() : cluster.connectToDestroy()) {
       if (configures) {
         connection.requireLevel(FeatureLevel.SECOND, "this option");
+      }
+      if (owner != null) {
+        connection.requireLevel(FeatureLevel.THIRD, "--owner");
       }
       if (replicas != null) {
         connection.requireLevel(FeatureLevel.THIRD, "--replicas");
@@ -148,6 +158,13 @@ final class VolumeSetCommand implements Callable<Integer> {
         throw UserError.misuse("--acl is \"%s\", expected on or off", acls);
       }
       options.setAcl(acls.equals("on"));
+    }
+    if (owner != null) {
+      if (!Authority.isName(owner)) {
+        throw UserError.misuse(
+            "--owner is \"%s\", expected a name from lockstep client list, or none", owner);
+      }
+      options.setOwner(owner.equals("none") ? "" : owner);
     }
     return options.build();
   }

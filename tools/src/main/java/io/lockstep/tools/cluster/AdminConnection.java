@@ -57,8 +57,12 @@ public final class AdminConnection implements AutoCloseable {
 
   /** Nothing is connected before the first question. */
   public static AdminConnection open(ClusterAddress address) throws UserError {
-    Credentials credentials = SecretFile.read(address.secretFile());
-    return open(address.masters(), role(credentials), credentials);
+    return open(address.masters(), SecretFile.read(address.secretFile()));
+  }
+
+  /** The same with credentials that are in no file. */
+  public static AdminConnection open(List<String> masters, Credentials credentials) {
+    return open(masters, role(credentials), credentials);
   }
 
   /** For a machine that joins: it may only ask for a certificate. */
@@ -83,7 +87,7 @@ public final class AdminConnection implements AutoCloseable {
 
   /** A certificate for mounts or masters only allows fewer commands, but enough to start those. */
   private static Role role(Credentials credentials) {
-    return Stream.of(Role.ADMIN, Role.MASTER, Role.CLIENT)
+    return Stream.of(Role.ADMIN, Role.MASTER, Role.CLIENT, Role.PROVISIONER)
         .filter(credentials.holder()::may)
         .findFirst()
         .orElse(Role.ADMIN);

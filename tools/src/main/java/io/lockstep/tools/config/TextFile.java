@@ -10,13 +10,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /** Reads a small file that a person may have saved with any editor. Immutable. */
-final class TextFile {
+public final class TextFile {
   private static final int BYTES_MAX = 1 << 20;
 
   private TextFile() {}
 
   /** The text, from UTF-8, or from UTF-16 with a byte order mark. The file may be a pipe. */
-  static String read(Path file) throws IOException {
+  public static String read(Path file) throws IOException {
     byte[] bytes;
     try (InputStream in = Files.newInputStream(file)) {
       bytes = in.readNBytes(BYTES_MAX + 1);

@@ -81,6 +81,10 @@ public final class Machine {
   /** The same, with the data on these disks. */
   public void join(JoinToken token, MachineFile self, int masters, List<Path> disks)
       throws IOException, UserError, Outcome {
+    if (token.getProvisioner()) {
+      throw UserError.misuse(
+          "this token is for lockstep csi --token-file; lockstep client add NAME makes one for a machine");
+    }
     if (!token.getName().isEmpty() && !disks.isEmpty()) {
       throw UserError.misuse("this token is for a client, which stores nothing; leave --disk out");
     }

@@ -42,6 +42,7 @@ public record MountFlags(
   private static final String NAMES_BEHIND = "names=behind";
   private static final String NAMES_SYNC = "names=sync";
   private static final String METRICS = "metrics=";
+  static final String EXCLUSIVE = "exclusive";
 
   /** How late names and attributes may be with cache=loose. open(2) sees changes at once. */
   private static final double LOOSE_SECONDS = 1;
@@ -76,7 +77,7 @@ public record MountFlags(
           "group", List.of("nosuid", "nodev"));
 
   private static final String KNOWN =
-      "ro, rw, allow_other, nonempty, handover, cache=coherent|loose, writeback=on|off, names=behind|sync, "
+      "ro, rw, allow_other, nonempty, handover, exclusive, cache=coherent|loose, writeback=on|off, names=behind|sync, "
           + "lease-idle=TIME, metrics=[HOST:]PORT, relatime, "
           + String.join(", ", KERNEL.stream().sorted().toList())
           + ", and those of fstab";
@@ -110,7 +111,7 @@ public record MountFlags(
         case "handover" -> handover = true;
         case "cache=coherent" -> mount = mount.withKeepSeconds(0);
         case "cache=loose" -> mount = mount.withKeepSeconds(LOOSE_SECONDS);
-        case NAMES_BEHIND, NAMES_SYNC -> {}
+        case NAMES_BEHIND, NAMES_SYNC, EXCLUSIVE -> {}
         case "writeback=on" -> client = client.withWriteback(true);
         case "writeback=off" -> client = client.withWriteback(false);
         default -> {

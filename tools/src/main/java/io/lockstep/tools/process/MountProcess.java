@@ -258,15 +258,22 @@ public final class MountProcess {
         .setPid((int) ProcessHandle.current().pid())
         .setMountPoint(settings.directory().toString())
         .setReadOnly(flags.mount().readOnly())
+        .setExclusive(settings.options().contains(MountFlags.EXCLUSIVE))
         .setVersion(Version.TEXT)
         .build();
   }
 
   private SessionReply openSession(MasterSession session) throws UserError, Outcome {
     try {
-      return handover == null
-          ? session.open(request(), settings.waitNs(), List.of())
-          : session.open(handover.naming(request()), settings.waitNs(), handover.openInodes());
+      SessionReply opened =
+          handover == null
+              ? session.open(request(), settings.waitNs(), List.of())
+              : session.open(handover.naming(request()), settings.waitNs(), handover.openInodes());
+      // Older masters ignore the option.
+      if (request().getExclusive() && opened.getLevel() < FeatureLevel.THIRD) {
+        throw UserError.failed("exclusive needs feature level 3: run lockstep cluster upgrade");
+      }
+      return opened;
     } catch (Outcome e) {
       if (e.code() == ErrorCode.NOT_FOUND) {
         throw UserError.failed(

@@ -22,7 +22,7 @@ public record Grant(Role role, String volume, boolean readOnly) {
 
   /** Everything: what the shared secret of a cluster on one machine allows. */
   public static final List<Grant> ALL =
-      Stream.of(Role.values()).filter(role -> role != Role.GUEST).map(Grant::of).toList();
+      Stream.of(Role.CLIENT, Role.STORAGE, Role.MASTER, Role.ADMIN).map(Grant::of).toList();
 
   public Grant {
     if (role == Role.GUEST) {
@@ -63,10 +63,10 @@ public record Grant(Role role, String volume, boolean readOnly) {
   static Grant ofUri(String uri) throws Outcome {
     Matcher parts = URI.matcher(uri);
     if (parts.matches()) {
-      for (Grant whole : ALL) {
-        if (whole.role.toString().equals(parts.group(1))) {
+      for (Role role : Role.values()) {
+        if (role.toString().equals(parts.group(1))) {
           String volume = parts.group(2) == null ? "" : parts.group(2);
-          return checked(whole.role, volume, "ro".equals(parts.group(3)));
+          return checked(role, volume, "ro".equals(parts.group(3)));
         }
       }
     }

@@ -19,6 +19,9 @@ public final class Permissions {
   private static final Set<Role> MASTER_OR_ADMIN = of(Role.MASTER, Role.ADMIN);
   private static final Set<Role> MOUNT_OR_MASTER = of(Role.CLIENT, Role.ADMIN, Role.MASTER);
   private static final Set<Role> MOUNT_OR_STORAGE = of(Role.CLIENT, Role.ADMIN, Role.STORAGE);
+  private static final Set<Role> ADMIN_OR_PROVISIONER = of(Role.ADMIN, Role.PROVISIONER);
+  private static final Set<Role> MOUNT_OR_PROVISIONER =
+      of(Role.CLIENT, Role.ADMIN, Role.PROVISIONER);
   private static final Set<Role> ALL_BUT_CLIENTS = of(Role.STORAGE, Role.MASTER, Role.ADMIN);
   private static final Set<Role> ALL_BUT_GUESTS =
       of(Role.CLIENT, Role.STORAGE, Role.MASTER, Role.ADMIN);
@@ -38,7 +41,6 @@ public final class Permissions {
           READ_LINK,
           GET_XATTR,
           LIST_XATTR,
-          STAT_FILESYSTEM,
           GET_QUOTA_ROOM,
           LOCATE_OBJECTS,
           OPEN_INODE,
@@ -59,10 +61,9 @@ public final class Permissions {
           OPEN_SESSION,
           RENEW_SESSION,
           CLOSE_SESSION,
-          REPORT_MEMBER,
-          GET_VOLUME,
-          LIST_SNAPSHOTS ->
+          REPORT_MEMBER ->
           MOUNT;
+      case STAT_FILESYSTEM, GET_VOLUME, LIST_SNAPSHOTS -> MOUNT_OR_PROVISIONER;
       case GET_SET_CONFIGS -> MOUNT_OR_STORAGE;
 
       // leases and locks, to lockd
@@ -108,17 +109,18 @@ public final class Permissions {
           LIST_VOLUMES,
           CHANGE_VOLUME,
           CONFIGURE_VOLUME,
-          NOTE_BACKUP,
-          DIFF_SNAPSHOTS,
-          SET_HEAL_RATE,
-          RAISE_LEVEL,
           DELETE_VOLUME,
           CREATE_SNAPSHOT,
           DELETE_SNAPSHOT,
+          CLONE_SNAPSHOT ->
+          ADMIN_OR_PROVISIONER;
+      case NOTE_BACKUP,
+          DIFF_SNAPSHOTS,
+          SET_HEAL_RATE,
+          RAISE_LEVEL,
           MEASURE_SNAPSHOT,
           SCHEDULE_SNAPSHOTS,
           REVERT_SNAPSHOT,
-          CLONE_SNAPSHOT,
           CLUSTER_STATUS,
           LIST_SET_INODES,
           FIND_PATHS,
@@ -154,7 +156,7 @@ public final class Permissions {
    */
   public static Set<Role> servers(Role client) {
     return switch (client) {
-      case GUEST -> MASTER;
+      case GUEST, PROVISIONER -> MASTER;
       case CLIENT, STORAGE, MASTER -> STORAGE_OR_MASTER;
       case ADMIN -> ALL_BUT_GUESTS; // also mounts, for what they know about locks
     };

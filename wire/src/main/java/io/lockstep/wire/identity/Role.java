@@ -13,7 +13,9 @@ public enum Role {
   STORAGE(RoleMessage.STORAGE),
   MASTER(RoleMessage.MASTER),
   /** A command. It may do all that a mount may, since it can also enrol one. */
-  ADMIN(RoleMessage.ADMIN);
+  ADMIN(RoleMessage.ADMIN),
+  /** Makes volumes for others, such as Kubernetes, and reaches only those. */
+  PROVISIONER(RoleMessage.PROVISIONER);
 
   private final RoleMessage message;
 

@@ -106,6 +106,12 @@ public final class Growth {
     return DiskPool.space(disks, volume.getReplicas());
   }
 
+  /** How much a new volume could store. */
+  public long freeBytesFor(int replicas) {
+    List<DiskPool.Disk> disks = pool().usable();
+    return disks.size() < replicas ? 0 : DiskPool.space(disks, replicas).freeBytes();
+  }
+
   /** Whether the set takes writes, and its fullest member has room for what mounts may buffer. */
   public boolean hasRoom(long set) {
     SetConfig config = board.config(set);

@@ -35,7 +35,7 @@ public final class MountArguments {
       split = ",",
       description = {
         "with commas or repeated; besides those of mount(8): ro, allow_other, nonempty,"
-            + " handover, cache=coherent|loose, writeback=on|off, names=behind|sync,"
+            + " handover, exclusive, cache=coherent|loose, writeback=on|off, names=behind|sync,"
             + " lease-idle=TIME, metrics=[HOST:]PORT, relatime"
       })
   private List<String> options = new ArrayList<>();

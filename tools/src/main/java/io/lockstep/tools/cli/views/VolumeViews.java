@@ -48,6 +48,7 @@ public final class VolumeViews {
       long chargedBytes,
       long chargedFiles,
       boolean acl,
+      String owner,
       List<BackupViews.BackupView> backups,
       long createdMs,
       List<SetView> sets) {
@@ -65,6 +66,7 @@ public final class VolumeViews {
           row.getChargedBytes(),
           row.getChargedFiles(),
           row.getOptions().getAcl(),
+          row.getOptions().getOwner(),
           row.getBackupsList().stream().map(BackupViews.BackupView::of).toList(),
           row.getCreatedMs(),
           row.getSetsList().stream().map(SetView::of).toList());
