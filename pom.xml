@@ -23,6 +23,7 @@
     <module>simulation</module>
     <module>repro</module>
     <module>console</module>
+    <module>csi</module>
   </modules>
 
   <properties>
@@ -38,6 +39,7 @@
     <errorprone.version>2.42.0</errorprone.version>
     <!-- The last one that Spotless accepts on Java 17. -->
     <google-java-format.version>1.28.0</google-java-format.version>
+    <grpc.version>1.85.1</grpc.version>
     <jackson.version>2.22.4</jackson.version>
     <jnr-ffi.version>2.2.19</jnr-ffi.version>
     <jnr-fuse.version>0.5.8</jnr-fuse.version>
@@ -265,6 +267,28 @@
         <groupId>org.jetbrains.lincheck</groupId>
         <artifactId>lincheck</artifactId>
         <version>${lincheck.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.grpc</groupId>
+        <artifactId>grpc-netty</artifactId>
+        <version>${grpc.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.grpc</groupId>
+        <artifactId>grpc-stub</artifactId>
+        <version>${grpc.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.grpc</groupId>
+        <artifactId>grpc-protobuf-lite</artifactId>
+        <version>${grpc.version}</version>
+        <exclusions>
+          <!-- The whole library is there. -->
+          <exclusion>
+            <groupId>com.google.protobuf</groupId>
+            <artifactId>protobuf-javalite</artifactId>
+          </exclusion>
+        </exclusions>
       </dependency>
     </dependencies>
   </dependencyManagement>

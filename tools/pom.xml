@@ -162,6 +162,17 @@
             </manifest>
           </archive>
         </configuration>
+        <executions>
+          <execution>
+            <id>clusters-for-tests</id>
+            <goals>
+              <goal>test-jar</goal>
+            </goals>
+            <configuration>
+              <includes>io/lockstep/tools/it/*,io/lockstep/tools/cli/Commands*</includes>
+            </configuration>
+          </execution>
+        </executions>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
@@ -196,6 +207,23 @@
         <lint.files>*/src/*/java/**/*.java</lint.files>
         <lint.sourcepath>.</lint.sourcepath>
       </properties>
+      <dependencies>
+        <dependency>
+          <groupId>io.grpc</groupId>
+          <artifactId>grpc-netty</artifactId>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>io.grpc</groupId>
+          <artifactId>grpc-stub</artifactId>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>io.grpc</groupId>
+          <artifactId>grpc-protobuf-lite</artifactId>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
       <build>
         <plugins>
           <plugin>
@@ -217,7 +245,7 @@
                   <compilerArgs combine.children="append">
                     <arg>--should-stop=ifNoError=FLOW</arg>
                     <arg>-implicit:none</arg>
-                    <arg>--source-path=${lint.sourcepath}</arg>
+                    <arg>--source-path=${lint.sourcepath}:${project.basedir}/../csi/target/generated-sources/protobuf</arg>
                   </compilerArgs>
                   <useIncrementalCompilation>false</useIncrementalCompilation>
                   <createMissingPackageInfoClass>false</createMissingPackageInfoClass>

@@ -48,7 +48,7 @@ need_test_tools() {
   need_backup_tools; need_browser
   need has_fio fio; need has_rsync rsync; need has_sqlite3 sqlite3; need has_setfattr attr; need has_git git
   need has_filefrag e2fsprogs; need has_make make; need "has xz" xz-utils; need "has python3" python3
-  need "has setfacl" acl; need has_setcap libcap2-bin
+  need "has setfacl" acl; need "has socat" socat; need has_setcap libcap2-bin
   # Faults of real processes: networks that are cut, disks that lose power, errors of disks by a preloaded shim.
   need has_iptables iptables; need has_tc iproute2; need has_mkfs_xfs xfsprogs; need has_gcc gcc; need has_libc_headers libc6-dev
 }
@@ -116,7 +116,7 @@ maven_build() {
   mkdir -p "$top/target"
   for mode in -o ""; do
     [[ -n $mode ]] || say "fetching libraries (the first build takes a few minutes)"
-    if (cd "$top" && mvn -B $mode -Pfast -pl repro,console -am package -DskipTests) > >(tee "$log" | build_progress) 2>&1; then return 0; fi
+    if (cd "$top" && mvn -B $mode -Pfast -pl repro,console,csi -am package -DskipTests) > >(tee "$log" | build_progress) 2>&1; then return 0; fi
     grep -qE 'offline mode|has not been downloaded|was not found in .* during a previous attempt' "$log" || break
   done
   grep -E '^\[ERROR\]' "$log" | head -20 >&2
@@ -142,11 +142,14 @@ build_stamp() (
   echo "$(date -ud "@$seconds" +%Y%m%d.%H%M%S).${digest:0:8}"
 )
 
-# The jars that Maven packaged last, in `packaged`. A build for the tests of one module may have left out the last two.
+# The jars that Maven packaged last, in `packaged`. A build for the tests of one module may have left out the last three.
 find_packaged() {
   packaged=("$top"/tools/target/lib/*.jar "$top"/tools/target/lockstep.jar)
   [[ ! -e $top/repro/target/lockstep-repro.jar ]] || packaged+=("$top/repro/target/lockstep-repro.jar")
   [[ ! -e $top/console/target/lockstep-console.jar ]] || packaged+=("$top/console/target/lockstep-console.jar")
+  [[ -e $top/csi/target/lockstep-csi.jar ]] || return 0
+  local each
+  for each in "$top"/csi/target/{lib/*,lockstep-csi}.jar; do [[ -e $top/tools/target/lib/${each##*/} ]] || packaged+=("$each"); done
 }
 
 # Puts what was built into a directory of its own, so that running processes keep the jars that they started with.
@@ -229,7 +232,7 @@ unpack_native() {
 
 is_built() {
   [[ -e $top/tools/target/dist/complete && -e $top/tools/target/dist/lib/lockstep-repro.jar ]] || return 1
-  [[ -e $top/tools/target/dist/lib/lockstep-console.jar ]] || return 1
+  [[ -e $top/tools/target/dist/lib/lockstep-console.jar && -e $top/tools/target/dist/lib/lockstep-csi.jar ]] || return 1
   [[ -e $top/pom.xml ]] || return 0
   local newer
   newer=$(cd "$top" && find pom.xml ./*/pom.xml ./*/src/main -newer tools/target/dist/complete -print -quit 2>/dev/null)

@@ -1,0 +1,47 @@
+package io.lockstep.csi;
+
+import io.lockstep.csi.cluster.ClusterLogin;
+import io.lockstep.csi.cluster.OperatorLogin;
+import io.lockstep.csi.cluster.TokenLogin;
+import io.lockstep.csi.controller.ControllerService;
+import io.lockstep.csi.node.NodeService;
+import io.lockstep.csi.rpc.RpcService;
+import io.lockstep.csi.rpc.UnixServer;
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.CsiCommand;
+import io.lockstep.tools.process.Lifetime;
+import io.lockstep.tools.process.Version;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Assembles the driver. Confined to the main thread. */
+public final class CsiProcess implements CsiCommand.Driver {
+  private static final Logger LOG = LoggerFactory.getLogger(CsiProcess.class);
+
+  @Override
+  public void start(CsiCommand.Settings settings, Lifetime lifetime) throws UserError, IOException {
+    // No master is asked yet: pods must be able to end while the cluster is away.
+    ClusterLogin login =
+        settings.tokenFile() == null
+            ? new OperatorLogin(settings.cluster())
+            : new TokenLogin(settings.tokenFile());
+    List<RpcService> services = new ArrayList<>(List.of(IdentityService.of()));
+    if (settings.controller()) {
+      services.add(ControllerService.of(login));
+    }
+    CsiCommand.Node node = settings.node();
+    if (node != null) {
+      services.add(lifetime.closes(new NodeService(node, login)).start());
+    }
+    lifetime.closes(UnixServer.start(settings.endpoint(), services));
+    if (node != null && node.registration() != null) {
+      RpcService registration =
+          IdentityService.forKubelet(settings.endpoint(), () -> lifetime.end(1));
+      lifetime.closes(UnixServer.start(node.registration(), List.of(registration)));
+    }
+    LOG.info("{} {} serves {}", IdentityService.NAME, Version.TEXT, settings.endpoint());
+  }
+}

@@ -1,0 +1,73 @@
+package io.lockstep.csi.claim;
+
+import static io.lockstep.csi.rpc.Refusals.refusal;
+
+import io.grpc.Status;
+import io.grpc.StatusException;
+import io.lockstep.core.Limits;
+import io.lockstep.metadata.catalogue.VolumeOperations;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+
+/**
+ * The parameters of a StorageClass. They come back to nodes as the attributes of a volume.
+ * Immutable.
+ *
+ * @param minReplicas as many as writes need
+ */
+public record ClassParameters(int replicas, int minReplicas, boolean handover) {
+  private static final int USUAL_REPLICAS = 3;
+  private static final List<String> KEYS = List.of("replicas", "minReplicas", "handover");
+
+  public static ClassParameters of(Map<String, String> given) throws StatusException {
+    refuseUnknown(given, KEYS);
+    int replicas = number(given, "replicas", USUAL_REPLICAS, Limits.MEMBERS_MAX);
+    int majority = VolumeOperations.minReplicas(replicas, 0);
+    return new ClassParameters(
+        replicas, number(given, "minReplicas", majority, replicas), handover(given));
+  }
+
+  /** Keys with a domain, such as {@code csi.storage.k8s.io/pv/name}, are those of Kubernetes. */
+  public static void refuseUnknown(Map<String, String> given, List<String> known)
+      throws StatusException {
+    for (String key : given.keySet()) {
+      if (!key.contains("/") && !known.contains(key)) {
+        throw refusal(
+            Status.INVALID_ARGUMENT,
+            "unknown parameter \"%s\", expected %s",
+            key,
+            known.isEmpty() ? "none" : String.join(", ", known));
+      }
+    }
+  }
+
+  private static int number(Map<String, String> given, String key, int usual, int max)
+      throws StatusException {
+    String text = given.getOrDefault(key, Integer.toString(usual)).strip();
+    int number = text.matches("[0-9]{1,9}") ? Integer.parseInt(text) : 0;
+    if (number < 1 || number > max) {
+      throw refusal(
+          Status.INVALID_ARGUMENT, "parameter %s is \"%s\", expected 1 to %d", key, text, max);
+    }
+    return number;
+  }
+
+  private static boolean handover(Map<String, String> given) throws StatusException {
+    String text = given.getOrDefault("handover", "true");
+    return switch (text.strip().toLowerCase(Locale.ROOT)) {
+      case "true", "yes", "on" -> true;
+      case "false", "no", "off" -> false;
+      default ->
+          throw refusal(
+              Status.INVALID_ARGUMENT,
+              "parameter handover is \"%s\", expected true or false",
+              text);
+    };
+  }
+
+  /** What nodes need of them. */
+  public Map<String, String> context() {
+    return Map.of("handover", Boolean.toString(handover));
+  }
+}

@@ -1,0 +1,109 @@
+package io.lockstep.csi.cluster;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.IoReason;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Times;
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.cluster.ClusterAddress;
+import io.lockstep.tools.cluster.TokenText;
+import io.lockstep.tools.config.SecretFile;
+import io.lockstep.tools.config.TextFile;
+import io.lockstep.wire.identity.CertifiedKey;
+import io.lockstep.wire.identity.KeyRequest;
+import io.lockstep.wire.message.CertificateReply;
+import io.lockstep.wire.message.Enrol;
+import io.lockstep.wire.message.JoinToken;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.netty.Credentials;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Exchanges a provisioner's token for certificates. The file is read at each call, so that a new
+ * token needs no restart. Any thread may use it; at worst, two get a certificate each.
+ */
+public final class TokenLogin implements ClusterLogin {
+  private static final Duration KEEP = Duration.ofDays(1);
+
+  private record Issued(JoinToken token, CertifiedKey key, List<String> masters, Instant at) {}
+
+  private final Path file;
+  private volatile @Nullable Issued own;
+
+  public TokenLogin(Path file) throws UserError {
+    this.file = file;
+    token();
+  }
+
+  private JoinToken token() throws UserError {
+    String problem;
+    try {
+      JoinToken token = TokenText.parse(TextFile.read(file));
+      if (token.getProvisioner()) {
+        return token;
+      }
+      problem = "this token is for a machine";
+    } catch (IOException e) {
+      problem = IoReason.of(e);
+    } catch (UserError e) {
+      problem = e.getMessage();
+    }
+    throw UserError.failed(
+        "%s: %s; lockstep client add NAME --provisioner prints a token", file, problem);
+  }
+
+  @Override
+  public VolumeClient connect() throws UserError, Outcome {
+    JoinToken token = token();
+    Issued issued = own;
+    if (issued == null
+        || !issued.token.equals(token)
+        || issued.at.plus(KEEP).isBefore(Instant.now())) {
+      issued = enrol(token, 0);
+      own = issued;
+    }
+    return new VolumeClient(
+        AdminConnection.open(issued.masters, new Credentials.Certificate(issued.key, 0)),
+        token.getName());
+  }
+
+  @Override
+  public ClusterAddress forMount(long volume, Path certificate)
+      throws UserError, Outcome, IOException {
+    Issued issued = enrol(token(), volume);
+    SecretFile.write(certificate, issued.key);
+    return new ClusterAddress(issued.masters, certificate);
+  }
+
+  private Issued enrol(JoinToken token, long volume) throws Outcome {
+    Issued last = own;
+    List<String> masters =
+        last != null && last.token.equals(token) ? last.masters : token.getMastersList();
+    KeyRequest key = KeyRequest.create();
+    Enrol.Builder enrol =
+        Enrol.newBuilder()
+            .setToken(token.getId())
+            .setSecret(token.getSecret())
+            .setRequest(ByteString.copyFrom(key.encoded()))
+            .setVolume(volume);
+    try (AdminConnection guest =
+        AdminConnection.ofGuest(
+            masters, new Credentials.Guest(token.getAuthority().toByteArray(), 0))) {
+      CertificateReply reply =
+          guest
+              .ask(Request.newBuilder().setEnrol(enrol).build(), Times.DEFAULT.operationNs())
+              .getCertificate();
+      CertifiedKey certified =
+          key.with(
+              CertifiedKey.certificate(reply.getCertificate().toByteArray()),
+              CertifiedKey.certificate(reply.getAuthority().toByteArray()));
+      return new Issued(token, certified, reply.getMastersList(), Instant.now());
+    }
+  }
+}

@@ -1,0 +1,176 @@
+package io.lockstep.csi.node;
+
+import static io.lockstep.csi.rpc.Refusals.refusal;
+
+import io.grpc.Status;
+import io.grpc.StatusException;
+import io.lockstep.core.DurableFiles;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Shell;
+import io.lockstep.csi.claim.ClaimNames;
+import io.lockstep.csi.claim.MountAccess;
+import io.lockstep.csi.claim.VolumeHandle;
+import io.lockstep.csi.cluster.ClusterLogin;
+import io.lockstep.csi.cluster.VolumeClient;
+import io.lockstep.fs.fuse.Liveness;
+import io.lockstep.fs.fuse.MountTable;
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.cluster.ClusterAddress;
+import io.lockstep.tools.process.MountPoint;
+import io.lockstep.tools.process.PrivateDirectory;
+import io.lockstep.wire.message.VolumeRow;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps one mount of each volume that the node's pods use. Its caller has the turn of that volume.
+ * Immutable.
+ */
+final class Staging {
+  private static final Logger LOG = LoggerFactory.getLogger(Staging.class);
+
+  /** A third of its life. The mount finds the next one in the same file. */
+  private static final Duration CERTIFICATE_AGE_MAX = Duration.ofDays(30);
+
+  private final Path stages;
+  private final MountCommands commands;
+  private final ClusterLogin login;
+
+  Staging(Path state, @Nullable Path holder, ClusterLogin login) throws IOException {
+    this.stages = state.resolve("stages");
+    this.commands = new MountCommands(state, holder);
+    this.login = login;
+    PrivateDirectory.make(stages);
+  }
+
+  /** Also waits for a command that a former process of the driver has left running. */
+  private StageFiles filesOf(Path point) throws IOException {
+    StageFiles files = new StageFiles(stages.resolve(ClaimNames.digest(point.toString())));
+    MountCommands.awaitFormer(files);
+    return files;
+  }
+
+  List<Stage> all() throws IOException {
+    List<Stage> all = new ArrayList<>();
+    for (Path directory : DurableFiles.list(stages)) {
+      new StageFiles(directory).read().ifPresent(all::add);
+    }
+    return all;
+  }
+
+  /** Mounts the volume unless it is mounted there. Replaces a dead mount. */
+  Stage ensure(String handle, Path point, MountAccess access)
+      throws StatusException, Outcome, UserError, IOException {
+    StageFiles files = filesOf(point);
+    if (MountTable.read().on(point).isPresent()) {
+      Stage stage =
+          files
+              .read()
+              .filter(found -> found.handle().equals(handle))
+              .orElseThrow(
+                  () -> refusal(Status.ALREADY_EXISTS, "something else is mounted on %s", point));
+      Liveness liveness = Liveness.of(point);
+      if (liveness == Liveness.ANSWERS) {
+        return stage;
+      }
+      if (liveness == Liveness.SILENT) {
+        throw refusal(
+            Status.UNAVAILABLE, "the mount of %s does not answer: see %s", handle, files.log());
+      }
+      new MountPoint(point).unmount(MountPoint.How.LAZY);
+    }
+    try {
+      return mount(handle, point, access, files);
+    } catch (Outcome | UserError e) {
+      // After a plain refusal, the kubelet does not unstage.
+      if (MountTable.read().on(point).isEmpty()) {
+        files.delete();
+      }
+      throw e;
+    }
+  }
+
+  private Stage mount(String handle, Path point, MountAccess access, StageFiles files)
+      throws StatusException, Outcome, UserError, IOException {
+    VolumeRow volume;
+    try (VolumeClient cluster = login.connect()) {
+      volume = cluster.get(VolumeHandle.parse(handle));
+    }
+    Files.createDirectories(files.directory());
+    ClusterAddress address = login.forMount(volume.getVolume(), files.certificate());
+    Stage stage = Stage.of(handle, volume.getVolume(), point.toString(), access.options());
+    files.write(stage);
+    commands.run(
+        files,
+        "mount",
+        "--master=" + String.join(",", address.masters()),
+        "--secret-file=" + address.secretFile().toAbsolutePath(),
+        "--log-file=" + files.log(),
+        "-o",
+        String.join(",", stage.options()),
+        "--",
+        volume.getName(),
+        stage.point());
+    LOG.info("{} is mounted, and logs to {}", handle, files.log());
+    return stage;
+  }
+
+  /** Returns when the replicas have all that was written. If they may lack some, it fails once. */
+  void remove(String handle, Path point) throws UserError, IOException {
+    StageFiles files = filesOf(point);
+    Optional<Stage> stage = files.read();
+    if (stage.isPresent() && !stage.get().handle().equals(handle)) {
+      return;
+    }
+    if (MountTable.read().ofLockstepOn(point).isPresent()) {
+      Files.createDirectories(files.directory());
+      try {
+        commands.run(files, "umount", point.toString());
+      } catch (UserError e) {
+        // The next call deletes that file.
+        LOG.warn(
+            "the log of the mount ends with:\n{}",
+            Program.run("tail", "--lines=50", files.log().toString()).output());
+        throw e;
+      }
+      LOG.info("{} is unmounted", Shell.oneLine(handle));
+    }
+    files.delete();
+  }
+
+  /**
+   * Renews the certificate of a mount in time, and upgrades its process. Returns whether it did the
+   * latter.
+   */
+  boolean refresh(Path point) throws UserError, Outcome, IOException {
+    StageFiles files = filesOf(point);
+    Stage stage = files.read().orElse(null);
+    if (stage == null || MountTable.read().ofLockstepOn(point).isEmpty()) {
+      // The node has restarted, or a call was cut off. The next call begins anew.
+      files.delete();
+      return false;
+    }
+    if (Files.exists(files.certificate())
+        && Files.getLastModifiedTime(files.certificate())
+            .toInstant()
+            .plus(CERTIFICATE_AGE_MAX)
+            .isBefore(Instant.now())) {
+      login.forMount(stage.volume(), files.certificate());
+    }
+    if (stage.equals(stage.upgraded()) || !stage.options().contains("handover")) {
+      return false;
+    }
+    commands.run(files, "mount", "upgrade", stage.point());
+    files.write(stage.upgraded());
+    return true;
+  }
+}

@@ -1,0 +1,418 @@
+package io.lockstep.tools.it;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.TextFormat;
+import io.grpc.Status;
+import io.lockstep.core.DurableFiles;
+import io.lockstep.core.Times;
+import io.lockstep.csi.cluster.TokenLogin;
+import io.lockstep.csi.cluster.VolumeClient;
+import io.lockstep.csi.message.ControllerGetVolumeResponse;
+import io.lockstep.csi.message.CreateSnapshotResponse;
+import io.lockstep.csi.message.CreateVolumeResponse;
+import io.lockstep.csi.message.GetCapacityResponse;
+import io.lockstep.csi.message.ListSnapshotsResponse;
+import io.lockstep.csi.message.ListVolumesResponse;
+import io.lockstep.csi.message.NodeGetVolumeStatsResponse;
+import io.lockstep.csi.message.Snapshot;
+import io.lockstep.fs.fuse.MountTable;
+import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.cluster.ClusterAddress;
+import io.lockstep.tools.config.SecretFile;
+import io.lockstep.tools.records.MountRecord;
+import io.lockstep.tools.records.ProcessIdentity;
+import io.lockstep.tools.records.ReadyFile;
+import io.lockstep.wire.identity.Grant;
+import io.lockstep.wire.identity.KeyRequest;
+import io.lockstep.wire.identity.Role;
+import io.lockstep.wire.message.CreateToken;
+import io.lockstep.wire.message.ListVolumes;
+import io.lockstep.wire.message.RenewCertificate;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.VolumeRow;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Drives the sockets of the Kubernetes driver, with real mounts, certificates and kills. */
+class CsiIT extends ClusterCase {
+  private static final String MANY = "MULTI_NODE_MULTI_WRITER";
+  private static final String ONCE = "SINGLE_NODE_WRITER";
+  private static final long SIZE = 8 << 20;
+
+  private static CsiDriver driver;
+
+  @BeforeAll
+  static void start() throws Exception {
+    cluster = TestCluster.empty("csi");
+    cluster.closes(new PrivateNetwork());
+    // This cluster has certificates in place of a secret.
+    Files.delete(cluster.directory().secretFile());
+    TestCluster.Said begun =
+        TestCluster.run(
+            Map.of("HOME", cluster.top().toString()),
+            List.of("cluster", "init", "--listen=127.0.0.1", "--dir=" + cluster.top()));
+    assertThat(begun.exitCode()).as(begun.err()).isZero();
+    Files.writeString(cluster.top().resolve("token"), newToken());
+    driver = new CsiDriver(cluster);
+    cluster.closes(driver);
+  }
+
+  private static String newToken() {
+    return cluster.ask("client", "add", "kube", "--provisioner").out();
+  }
+
+  @AfterEach
+  void nothingIsLeft() throws Exception {
+    List<String> mounts =
+        MountTable.read().rows().stream()
+            .map(MountTable.Row::directory)
+            .filter(each -> each.startsWith(cluster.top() + "/"))
+            .toList();
+    for (String mount : mounts) {
+      TestCluster.shell("umount -icl \"$1\"", mount);
+    }
+    assertThat(mounts).isEmpty();
+    assertThat(driver.state().resolve("stages")).isEmptyDirectory();
+    assertThat(((ListVolumesResponse) driver.once("ListVolumes", "")).getEntriesList()).isEmpty();
+  }
+
+  private static String field(String name, Object value) {
+    return " "
+        + name
+        + ": \""
+        + TextFormat.escapeBytes(ByteString.copyFromUtf8(value.toString()))
+        + "\" ";
+  }
+
+  private static String claim(String name, long bytes) {
+    return field("name", name)
+        + "capacity_range {required_bytes: %d} parameters {key: 'replicas' value: '1'} volume_capabilities {mount {} access_mode {mode: %s}}"
+            .formatted(bytes, MANY);
+  }
+
+  private static String create(String request) throws Exception {
+    return ((CreateVolumeResponse) driver.twice("CreateVolume", request)).getVolume().getVolumeId();
+  }
+
+  private static String id(String handle) {
+    return field("volume_id", handle);
+  }
+
+  private static Path place(String name) throws IOException {
+    Path path = cluster.top().resolve(name);
+    cluster.directory().records().mounting(path);
+    return path;
+  }
+
+  /** One volume on one node. */
+  private record Staged(String handle, Path point, String mode) {
+    static Staged at(String name, String handle, String mode) throws IOException {
+      return new Staged(handle, Files.createDirectories(place(name)), mode);
+    }
+
+    String where() {
+      return id(handle) + field("staging_target_path", point);
+    }
+
+    String request(String group) {
+      return where()
+          + "volume_capability {mount {%s} access_mode {mode: %s}}"
+              .formatted(field("volume_mount_group", group), mode);
+    }
+
+    String publish(Path pod, String group) {
+      return request(group) + field("target_path", pod);
+    }
+
+    void remove(Path... pods) throws Exception {
+      for (Path pod : pods) {
+        driver.twice("NodeUnpublishVolume", id(handle) + field("target_path", pod));
+        assertThat(pod).doesNotExist();
+      }
+      driver.twice("NodeUnstageVolume", where());
+      assertThat(point).isEmptyDirectory();
+    }
+
+    NodeGetVolumeStatsResponse statistics(Path pod) throws Exception {
+      return (NodeGetVolumeStatsResponse)
+          driver.once("NodeGetVolumeStats", id(handle) + field("volume_path", pod));
+    }
+  }
+
+  private static ReadyFile onlyMount() throws IOException {
+    List<ReadyFile> mounts = MountRecord.live(driver.state().resolve(".lockstep"));
+    assertThat(mounts).hasSize(1);
+    return mounts.get(0);
+  }
+
+  @Test
+  void podsShareAClaimWhileTheDriverIsKilled() throws Exception {
+    String handle = createAcrossAKill(claim("../$(touch x) ü\n--name", SIZE));
+    Staged staged = Staged.at("stage,$(x)'ü", handle, MANY);
+    driver.cutOff("NodeStageVolume", staged.request(""), driver::isHolderBusy);
+    driver.twice("NodeStageVolume", staged.request(""));
+    ProcessIdentity mount = onlyMount().process();
+
+    Path one = place("pod-ü;1");
+    Path two = place("pod-2");
+    Path reader = place("reader");
+    driver.twice("NodePublishVolume", staged.publish(one, "2001"));
+    driver.twice("NodePublishVolume", staged.publish(two, "2002"));
+    driver.twice("NodePublishVolume", staged.publish(reader, "") + "readonly: true");
+    driver.refuses(
+        "NodePublishVolume", staged.publish(reader, ""), Status.ALREADY_EXISTS, "other access");
+    groupsShareTheirFiles(one, two);
+    assertThatThrownBy(() -> Files.delete(reader.resolve("d/f"))).hasMessageContaining("Read-only");
+
+    try (FileChannel open = FileChannel.open(one.resolve("d/f"), StandardOpenOption.APPEND)) {
+      driver.restart();
+      open.write(StandardCharsets.UTF_8.encode("three\n"));
+    }
+    assertThat(onlyMount().process()).isEqualTo(mount);
+    growsWhileMounted(staged, one);
+    driver.refuses("DeleteVolume", id(handle), Status.FAILED_PRECONDITION, "is mounted");
+    staged.remove(one, two, reader);
+    assertThat(mount.isAlive()).isFalse();
+    copiesOutliveIt(handle);
+  }
+
+  /** The master finishes the volume only when the daemon goes on. */
+  private static String createAcrossAKill(String request) throws Exception {
+    String storage = cluster.directory().storages().get(0);
+    driver.once("ListVolumes", "");
+    cluster.freeze(storage);
+    try {
+      driver.cutOff(
+          "CreateVolume",
+          request,
+          () -> cluster.ask("volume", "list", "--output=json").out().contains("CREATING"));
+    } finally {
+      cluster.resume(storage);
+    }
+    return create(request);
+  }
+
+  private static void groupsShareTheirFiles(Path one, Path two) throws Exception {
+    script(one, "setpriv --reuid 1001 --regid 1001 --groups 2001 sh -c 'mkdir d && echo one >d/f'");
+    script(two, "setpriv --reuid 1002 --regid 1002 --groups 2002 sh -c 'echo two >>d/f'");
+    assertThat(
+            script(two, "setpriv --reuid 1003 --regid 1003 --clear-groups touch d/g 2>&1 || true"))
+        .contains("Permission denied");
+  }
+
+  private static void growsWhileMounted(Staged staged, Path pod) throws Exception {
+    assertThat(staged.statistics(pod).getUsage(0).getTotal()).isEqualTo(SIZE);
+    String fill = "fallocate -l 12M large";
+    assertThat(script(pod, fill + " 2>&1 || true")).contains("quota");
+    driver.twice(
+        "ControllerExpandVolume",
+        id(staged.handle) + "capacity_range {required_bytes: " + 4 * SIZE + "}");
+    cluster.eventually(
+        "the mount has the new size",
+        10,
+        () -> staged.statistics(pod).getUsage(0).getTotal() == 4 * SIZE);
+    script(pod, fill + "; rm large");
+    assertThat(staged.statistics(pod).getVolumeCondition().getAbnormal()).isFalse();
+  }
+
+  private static void copiesOutliveIt(String handle) throws Exception {
+    Snapshot snapshot =
+        ((CreateSnapshotResponse)
+                driver.twice("CreateSnapshot", "name: 's'" + field("source_volume_id", handle)))
+            .getSnapshot();
+    assertThat(snapshot.getReadyToUse()).isTrue();
+    String snapshotId = field("snapshot_id", snapshot.getSnapshotId());
+    String restored =
+        create(claim("restored", SIZE) + "volume_content_source {snapshot {" + snapshotId + "}}");
+    String cloned =
+        create(claim("cloned", 2 * SIZE) + "volume_content_source {volume {" + id(restored) + "}}");
+    assertThat(((ListSnapshotsResponse) driver.twice("ListSnapshots", "")).getEntriesList())
+        .map(ListSnapshotsResponse.Entry::getSnapshot)
+        .containsExactly(snapshot);
+    driver.refuses(
+        "CreateVolume", claim("restored", SIZE), Status.ALREADY_EXISTS, "another source");
+    driver.refuses(
+        "CreateSnapshot",
+        "name: 's'" + field("source_volume_id", cloned),
+        Status.ALREADY_EXISTS,
+        "exists");
+    driver.refuses("DeleteVolume", id(handle), Status.FAILED_PRECONDITION, "VolumeSnapshots");
+    driver.twice("DeleteSnapshot", snapshotId);
+    driver.twice("DeleteVolume", id(handle));
+    driver.twice("DeleteVolume", id(restored));
+
+    Staged staged = Staged.at("clone", cloned, "MULTI_NODE_READER_ONLY");
+    driver.once("NodeStageVolume", staged.request(""));
+    assertThat(staged.point.resolve("d/f")).hasContent("one\ntwo\nthree\n");
+    assertThatThrownBy(() -> Files.delete(staged.point.resolve("d/f")))
+        .hasMessageContaining("Read-only");
+    assertThat(Files.getFileStore(staged.point).getTotalSpace()).isEqualTo(2 * SIZE);
+    staged.remove();
+    driver.twice("DeleteVolume", id(cloned));
+  }
+
+  @Test
+  @Tag("soak")
+  void claimOfOneNodeSurvivesItsProcessAndIsReplacedWhenDead() throws Exception {
+    String handle = create(claim("once", SIZE));
+    Staged staged = Staged.at("first", handle, ONCE);
+    Path pod = place("pod");
+    driver.once("NodeStageVolume", staged.request(""));
+    driver.once("NodePublishVolume", staged.publish(pod, ""));
+    script(pod, "echo kept >f; sync f");
+    onlyMount().process().kill();
+    script(pod, "echo more >>f; sync f");
+    driver.refuses(
+        "NodeStageVolume",
+        Staged.at("second", handle, ONCE).request(""),
+        Status.FAILED_PRECONDITION,
+        "mounted exclusively");
+
+    certificateIsRenewed();
+    ReadyFile mount = onlyMount();
+    mount.keeper().kill();
+    mount.process().kill();
+    cluster.eventually(
+        "the mount counts as dead",
+        20,
+        () -> staged.statistics(pod).getVolumeCondition().getMessage().contains("has ended"));
+    cluster.eventually(
+        "a new mount is published",
+        90,
+        () -> driver.status("NodePublishVolume", staged.publish(pod, "")).isOk());
+    assertThat(pod.resolve("f")).hasContent("kept\nmore\n");
+    driver.once("NodeUnpublishVolume", id(handle) + field("target_path", pod));
+    driver.cutOff("NodeUnstageVolume", staged.where(), driver::isHolderBusy);
+    staged.remove();
+    driver.once("DeleteVolume", id(handle));
+  }
+
+  private static void certificateIsRenewed() throws Exception {
+    Path file = DurableFiles.list(driver.state().resolve("stages")).get(0).resolve("certificate");
+    String before = Files.readString(file);
+    TestCluster.shell("touch -d '31 days ago' \"$1\"", file);
+    driver.restart();
+    cluster.eventually("a new certificate", 30, () -> !Files.readString(file).equals(before));
+  }
+
+  @Test
+  void wrongClaimsGetTheirCodes() throws Exception {
+    String handle = create(claim("twice", SIZE));
+    driver.refuses(
+        "CreateVolume", claim("twice", 2 * SIZE), Status.ALREADY_EXISTS, SIZE + " bytes");
+    driver.refuses(
+        "CreateVolume",
+        claim("wide", SIZE).replace("'1'", "'3'"),
+        Status.RESOURCE_EXHAUSTED,
+        "3 storage daemons");
+    driver.refuses(
+        "CreateVolume",
+        claim("copy", SIZE)
+            + "volume_content_source {snapshot {"
+            + field("snapshot_id", handle + "@none")
+            + "}}",
+        Status.NOT_FOUND,
+        "no snapshot");
+    driver.refuses(
+        "NodeStageVolume",
+        Staged.at("none", "-o" + "é".repeat(9_000), MANY).request(""),
+        Status.NOT_FOUND,
+        "no volume");
+    driver.once("DeleteVolume", id(handle));
+
+    String later = create(claim("twice", SIZE));
+    driver.once("DeleteVolume", id(handle));
+    assertThat(
+            ((ControllerGetVolumeResponse) driver.twice("ControllerGetVolume", id(later)))
+                .getStatus()
+                .getVolumeCondition()
+                .getMessage())
+        .contains("1 of 1");
+    driver.once("DeleteVolume", id(later));
+    assertThat(
+            ((GetCapacityResponse)
+                    driver.once("GetCapacity", "parameters {key: 'replicas' value: '1'}"))
+                .getAvailableCapacity())
+        .isPositive();
+    assertThat(((GetCapacityResponse) driver.once("GetCapacity", "")).getAvailableCapacity())
+        .isZero();
+  }
+
+  @Test
+  void unpublishingDeletesNoFile() throws Exception {
+    Path file = Files.createFile(Files.createDirectory(place("unmounted")).resolve("file"));
+    assertThat(
+            driver
+                .status("NodeUnpublishVolume", id("any") + field("target_path", file.getParent()))
+                .isOk())
+        .isFalse();
+    assertThat(file).exists();
+  }
+
+  @Test
+  void driverReachesOnlyItsOwnVolumes() throws Exception {
+    cluster.createVolume("private", 1);
+    long volume =
+        cluster.ask("volume", "info", "private", "--output=json").json().path("volume").asLong();
+    Path certificate = cluster.top().resolve("certificate");
+    TokenLogin login = new TokenLogin(cluster.top().resolve("token"));
+    assertThatThrownBy(() -> login.forMount(volume, certificate))
+        .hasMessageContaining("may not mount");
+    try (VolumeClient client = login.connect()) {
+      assertThat(
+              client
+                  .ask(Request.newBuilder().setListVolumes(ListVolumes.getDefaultInstance()))
+                  .getListVolumes()
+                  .getVolumesList())
+          .map(VolumeRow::getName)
+          .doesNotContain("private");
+      assertThatThrownBy(
+              () ->
+                  client.ask(Request.newBuilder().setCreateToken(CreateToken.getDefaultInstance())))
+          .hasMessageContaining("may not send");
+    }
+    driver.refuses(
+        "NodeStageVolume",
+        Staged.at("private", "private", MANY).request(""),
+        Status.PERMISSION_DENIED,
+        "volume set private --owner kube");
+
+    assertThat(cluster.ask("volume", "set", "private", "--owner=kube").exitCode()).isZero();
+    ClusterAddress mount = login.forMount(volume, certificate);
+    assertThat(SecretFile.read(certificate).holder().grants())
+        .containsExactly(new Grant(Role.CLIENT, Long.toString(volume), false));
+    driver.refuses("DeleteVolume", id("private:" + volume), Status.FAILED_PRECONDITION, "static");
+
+    String next = newToken();
+    assertThatThrownBy(() -> login.forMount(volume, certificate))
+        .hasMessageContaining("does not know the join token");
+    // As Windows saves it.
+    Files.writeString(
+        cluster.top().resolve("token"), next.strip() + "\r\n", StandardCharsets.UTF_16);
+    driver.once("ControllerGetVolume", id("private"));
+    try (AdminConnection former = AdminConnection.open(mount)) {
+      Request renew =
+          Request.newBuilder()
+              .setRenewCertificate(
+                  RenewCertificate.newBuilder()
+                      .setRequest(ByteString.copyFrom(KeyRequest.create().encoded())))
+              .build();
+      assertThatThrownBy(() -> former.ask(renew, Times.DEFAULT.operationNs()))
+          .hasMessageContaining("only the token");
+    }
+    deleteVolume("private");
+  }
+}
