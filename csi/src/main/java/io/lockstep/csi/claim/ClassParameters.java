@@ -5,7 +5,9 @@ import static io.lockstep.csi.rpc.Refusals.refusal;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.lockstep.core.Limits;
+import io.lockstep.csi.message.VolumeCapability;
 import io.lockstep.metadata.catalogue.VolumeOperations;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -15,8 +17,11 @@ import java.util.Map;
  * Immutable.
  *
  * @param minReplicas as many as writes need
+ * @param shared whether the claim has several access modes, of which the kubelet names only the
+ *     first
  */
-public record ClassParameters(int replicas, int minReplicas, boolean handover) {
+public record ClassParameters(int replicas, int minReplicas, boolean handover, boolean shared) {
+  private static final String SHARED = "csi.lockstep.io/shared";
   private static final int USUAL_REPLICAS = 3;
   private static final List<String> KEYS = List.of("replicas", "minReplicas", "handover");
 
@@ -25,7 +30,10 @@ public record ClassParameters(int replicas, int minReplicas, boolean handover) {
     int replicas = number(given, "replicas", USUAL_REPLICAS, Limits.MEMBERS_MAX);
     int majority = VolumeOperations.minReplicas(replicas, 0);
     return new ClassParameters(
-        replicas, number(given, "minReplicas", majority, replicas), handover(given));
+        replicas,
+        number(given, "minReplicas", majority, replicas),
+        handover(given),
+        given.containsKey(SHARED));
   }
 
   /** Keys with a domain, such as {@code csi.storage.k8s.io/pv/name}, are those of Kubernetes. */
@@ -66,8 +74,12 @@ public record ClassParameters(int replicas, int minReplicas, boolean handover) {
     };
   }
 
-  /** What nodes need of them. */
-  public Map<String, String> context() {
-    return Map.of("handover", Boolean.toString(handover));
+  /** What nodes need to know of a claim with these capabilities. */
+  public Map<String, String> context(List<VolumeCapability> capabilities) {
+    Map<String, String> context = new HashMap<>(Map.of("handover", Boolean.toString(handover)));
+    if (capabilities.stream().map(VolumeCapability::getAccessMode).distinct().count() > 1) {
+      context.put(SHARED, "true");
+    }
+    return context;
   }
 }

@@ -49,7 +49,9 @@ public record MountAccess(List<String> options, boolean readOnly, OptionalLong g
     if (parameters.handover()) {
       options.add("handover");
     }
-    options.addAll(optionsOf(capability.getAccessMode().getMode()));
+    if (!parameters.shared()) {
+      options.addAll(optionsOf(capability.getAccessMode().getMode()));
+    }
     return new MountAccess(
         List.copyOf(options),
         checked(options).mount().readOnly(),

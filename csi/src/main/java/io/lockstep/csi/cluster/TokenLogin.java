@@ -18,10 +18,12 @@ import io.lockstep.wire.message.JoinToken;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.netty.Credentials;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -59,7 +61,7 @@ public final class TokenLogin implements ClusterLogin {
   }
 
   @Override
-  public VolumeClient connect() throws UserError, Outcome {
+  public VolumeClient connect() throws UserError, Outcome, IOException {
     JoinToken token = token();
     Issued issued = own;
     if (issued == null
@@ -69,7 +71,8 @@ public final class TokenLogin implements ClusterLogin {
       own = issued;
     }
     return new VolumeClient(
-        AdminConnection.open(issued.masters, new Credentials.Certificate(issued.key, 0)),
+        AdminConnection.open(
+            withListed(issued.masters), new Credentials.Certificate(issued.key, 0)),
         token.getName());
   }
 
@@ -81,10 +84,11 @@ public final class TokenLogin implements ClusterLogin {
     return new ClusterAddress(issued.masters, certificate);
   }
 
-  private Issued enrol(JoinToken token, long volume) throws Outcome {
+  private Issued enrol(JoinToken token, long volume) throws Outcome, UserError, IOException {
     Issued last = own;
     List<String> masters =
-        last != null && last.token.equals(token) ? last.masters : token.getMastersList();
+        withListed(
+            last != null && last.token.equals(token) ? last.masters : token.getMastersList());
     KeyRequest key = KeyRequest.create();
     Enrol.Builder enrol =
         Enrol.newBuilder()
@@ -105,5 +109,17 @@ public final class TokenLogin implements ClusterLogin {
               CertifiedKey.certificate(reply.getAuthority().toByteArray()));
       return new Issued(token, certified, reply.getMastersList(), Instant.now());
     }
+  }
+
+  /** A token names only the masters of its day. A file beside it may name later ones. */
+  private List<String> withListed(List<String> known) throws UserError, IOException {
+    Path list = file.resolveSibling(file.getFileName() + ".masters");
+    String text = Files.exists(list) ? TextFile.read(list).strip() : "";
+    if (text.isEmpty()) {
+      return known;
+    }
+    List<String> listed =
+        ClusterAddress.addresses(list.toString(), text.replaceAll("[\\s,]+", ","));
+    return Stream.concat(listed.stream(), known.stream()).distinct().toList();
   }
 }

@@ -68,7 +68,8 @@ final class NewVolume {
       throws StatusException, Outcome {
     NewVolume wanted = new NewVolume(cluster, request);
     Volume.Builder volume =
-        VolumeCalls.describe(wanted.ensure()).putAllVolumeContext(wanted.parameters.context());
+        VolumeCalls.describe(wanted.ensure())
+            .putAllVolumeContext(wanted.parameters.context(request.getVolumeCapabilitiesList()));
     if (wanted.source != null) {
       volume.setContentSource(wanted.content);
     }

@@ -14,6 +14,12 @@ final class FsGroup {
 
   static void admit(Path root, long group) throws UserError, IOException {
     String path = root.toString();
+    if (Program.run("getfacl", "--default", "--numeric", path)
+        .output()
+        .contains("\ngroup:" + group + ":")) {
+      // A running pod may have changed the rights since.
+      return;
+    }
     long owner = Long.parseLong(Program.run("stat", "--format=%g", path).orThrow());
     boolean owns = owner == 0 || owner == group;
     if (owns) {

@@ -34,16 +34,18 @@ record MountCommands(Path home, @Nullable Path holder) {
   }
 
   /**
+   * Returns its output.
+   *
    * @throws UserError if the command has failed
    * @throws IOException if its outcome is unknown
    */
-  void run(StageFiles files, String... words) throws UserError, IOException {
+  String run(StageFiles files, String... words) throws UserError, IOException {
     List<String> command =
         new ArrayList<>(
             List.of("flock", "--close", files.lock().toString(), "env", "HOME=" + home));
     command.addAll(Successor.program());
     command.addAll(List.of(words));
-    (holder == null ? Program.run(COMMAND, command) : inHolder(command)).orThrow();
+    return (holder == null ? Program.run(COMMAND, command) : inHolder(command)).orThrow();
   }
 
   private Program.Ended inHolder(List<String> command) throws IOException {

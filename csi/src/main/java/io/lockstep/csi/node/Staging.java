@@ -124,7 +124,11 @@ final class Staging {
     return stage;
   }
 
-  /** Returns when the replicas have all that was written. If they may lack some, it fails once. */
+  /**
+   * Waits for the replicas as {@code lockstep umount} does, and fails once if they may lack a
+   * write. If another container has a copy of the mount, that ends when the kubelet removes the
+   * directory.
+   */
   void remove(String handle, Path point) throws UserError, IOException {
     StageFiles files = filesOf(point);
     Optional<Stage> stage = files.read();
@@ -134,15 +138,15 @@ final class Staging {
     if (MountTable.read().ofLockstepOn(point).isPresent()) {
       Files.createDirectories(files.directory());
       try {
-        commands.run(files, "umount", point.toString());
+        String said = commands.run(files, "umount", point.toString());
+        LOG.info("{} is unmounted {}", Shell.oneLine(handle), Shell.oneLine(said));
       } catch (UserError e) {
         // The next call deletes that file.
         LOG.warn(
-            "the log of the mount ends with:\n{}",
+            "the log of the mount ends with: {}",
             Program.run("tail", "--lines=50", files.log().toString()).output());
         throw e;
       }
-      LOG.info("{} is unmounted", Shell.oneLine(handle));
     }
     files.delete();
   }
@@ -154,6 +158,10 @@ final class Staging {
   boolean refresh(Path point) throws UserError, Outcome, IOException {
     StageFiles files = filesOf(point);
     Stage stage = files.read().orElse(null);
+    if (stage != null && Liveness.of(point) == Liveness.DEAD) {
+      // A restarted kubelet fails on a dead mount before it calls the driver.
+      new MountPoint(point).unmount(MountPoint.How.LAZY);
+    }
     if (stage == null || MountTable.read().ofLockstepOn(point).isEmpty()) {
       // The node has restarted, or a call was cut off. The next call begins anew.
       files.delete();

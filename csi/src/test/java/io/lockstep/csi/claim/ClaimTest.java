@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.TextFormat;
 import io.lockstep.csi.message.CapacityRange;
 import io.lockstep.csi.message.VolumeCapability;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -36,7 +37,7 @@ class ClaimTest {
     assertThat(
             ClassParameters.of(
                 Map.of("replicas", " 5\n", "handover", "False", "csi.storage.k8s.io/pv/name", "x")))
-        .isEqualTo(new ClassParameters(5, 3, false));
+        .isEqualTo(new ClassParameters(5, 3, false, false));
   }
 
   @ParameterizedTest
@@ -80,5 +81,17 @@ class ClaimTest {
         .isEqualTo(new SnapshotHandle(new VolumeHandle("pvc-1", 12), "a@b"))
         .hasToString("pvc-1:12@a@b");
     assertThat(VolumeHandle.parse("v:" + "9".repeat(30)).id()).isZero();
+  }
+
+  @Test
+  void claimWithSeveralModesIsNotLimitedToTheFirst() throws Exception {
+    VolumeCapability once =
+        TextFormat.parse("mount {} access_mode {mode: SINGLE_NODE_WRITER}", VolumeCapability.class);
+    VolumeCapability many =
+        TextFormat.parse(
+            "mount {} access_mode {mode: MULTI_NODE_MULTI_WRITER}", VolumeCapability.class);
+    Map<String, String> context = ClassParameters.of(Map.of()).context(List.of(once, many));
+    assertThat(MountAccess.of(once, ClassParameters.of(context)).options())
+        .doesNotContain("exclusive");
   }
 }

@@ -8,6 +8,7 @@ import com.google.protobuf.TextFormat;
 import io.grpc.Status;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.Times;
+import io.lockstep.csi.claim.VolumeHandle;
 import io.lockstep.csi.cluster.TokenLogin;
 import io.lockstep.csi.cluster.VolumeClient;
 import io.lockstep.csi.message.ControllerGetVolumeResponse;
@@ -21,6 +22,7 @@ import io.lockstep.csi.message.Snapshot;
 import io.lockstep.fs.fuse.MountTable;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
+import io.lockstep.tools.cluster.TokenText;
 import io.lockstep.tools.config.SecretFile;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.ProcessIdentity;
@@ -29,9 +31,15 @@ import io.lockstep.wire.identity.Grant;
 import io.lockstep.wire.identity.KeyRequest;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.CreateToken;
+import io.lockstep.wire.message.DeleteVolume;
+import io.lockstep.wire.message.GetAttributes;
+import io.lockstep.wire.message.JoinToken;
 import io.lockstep.wire.message.ListVolumes;
+import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.RenewCertificate;
+import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.VolumeRow;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -41,6 +49,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -396,6 +405,17 @@ class CsiIT extends ClusterCase {
         .containsExactly(new Grant(Role.CLIENT, Long.toString(volume), false));
     driver.refuses("DeleteVolume", id("private:" + volume), Status.FAILED_PRECONDITION, "static");
 
+    try (VolumeClient client = login.connect()) {
+      assertThatThrownBy(
+              () ->
+                  client.ask(
+                      Request.newBuilder()
+                          .setDeleteVolume(DeleteVolume.newBuilder().setName("private"))))
+          .hasMessageContaining("has not made");
+    }
+    cannotUseTheSessionOfAnotherClaim(login, mount);
+    findsMastersThatTheTokenLacks();
+
     String next = newToken();
     assertThatThrownBy(() -> login.forMount(volume, certificate))
         .hasMessageContaining("does not know the join token");
@@ -414,5 +434,45 @@ class CsiIT extends ClusterCase {
           .hasMessageContaining("only the token");
     }
     deleteVolume("private");
+  }
+
+  private static void cannotUseTheSessionOfAnotherClaim(TokenLogin login, ClusterAddress mount)
+      throws Exception {
+    String handle = create(claim("neighbour", SIZE));
+    ClusterAddress other =
+        login.forMount(VolumeHandle.parse(handle).id(), cluster.top().resolve("other-certificate"));
+    try (AdminConnection neighbour = AdminConnection.open(other);
+        AdminConnection own = AdminConnection.open(mount)) {
+      SessionReply session =
+          neighbour
+              .master()
+              .openSession(
+                  OpenSession.newBuilder().setVolume("neighbour").setVersion("test").build(),
+                  Times.DEFAULT.operationNs());
+      Request look =
+          Request.newBuilder()
+              .setSession(session.getSession())
+              .setGetAttributes(GetAttributes.newBuilder().setInode(session.getRoot()))
+              .build();
+      CompletableFuture<Reply> answer = new CompletableFuture<>();
+      own.peer(mount.masters().get(0))
+          .call(look, Times.DEFAULT.operationNs(), (reply, payload) -> answer.complete(reply));
+      neighbour.ask(look, Times.DEFAULT.operationNs());
+      assertThat(answer.get().getMessage()).contains("of another volume");
+      neighbour.master().closeSession();
+    }
+    driver.once("DeleteVolume", id(handle));
+  }
+
+  private static void findsMastersThatTheTokenLacks() throws Exception {
+    JoinToken token = TokenText.parse(Files.readString(cluster.top().resolve("token")));
+    Path old =
+        Files.writeString(
+            cluster.top().resolve("old"),
+            TokenText.of(token.toBuilder().setMasters(0, "127.0.0.1:1").build()));
+    Files.write(cluster.top().resolve("old.masters"), token.getMastersList());
+    try (VolumeClient client = new TokenLogin(old).connect()) {
+      assertThat(client.named("private")).isPresent();
+    }
   }
 }

@@ -27,14 +27,18 @@ final class ExclusiveMounts {
     if (!isAsked(catalogue, open)) {
       return Replies.OK;
     }
+    // A mount that was cut off, and finds itself replaced, must not wait for the volume.
+    ErrorCode refusal =
+        open.getFormerSession() == 0 ? ErrorCode.RESOURCE_BUSY : ErrorCode.STALE_HANDLE;
     return catalogue.sessions().stream()
         .filter(
             other -> other.getExclusive() && other.getVolume() == volume && !other.equals(replaced))
+        .filter(other -> other.getSession() != open.getFormerSession())
         .findFirst()
         .map(
             other ->
                 Replies.failure(
-                    ErrorCode.RESOURCE_BUSY,
+                    refusal,
                     String.format(
                         "volume '%s' is mounted exclusively on %s at %s: unmount it there, or wait 10 s if that mount has died",
                         open.getVolume(), other.getHost(), other.getMountPoint())))

@@ -2,6 +2,7 @@ package io.lockstep.metadata.catalogue;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.ConfigureVolume;
 import io.lockstep.wire.message.GrantMessage;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -33,13 +34,10 @@ public record Ownership(Catalogue catalogue, String owner) {
         Reply made = checkNew(request.getCloneSnapshot().getOptions());
         yield Replies.isOk(made) ? checkVolume(request.getCloneSnapshot().getVolume()) : made;
       }
-      case CONFIGURE_VOLUME ->
-          request.getConfigureVolume().getOptions().hasOwner()
-              ? denied("give a volume away")
-              : checkVolume(request.getConfigureVolume().getName());
+      case CONFIGURE_VOLUME -> checkChange(request.getConfigureVolume());
       case GET_VOLUME -> checkVolume(request.getGetVolume().getName());
       case CHANGE_VOLUME -> checkVolume(request.getChangeVolume().getName());
-      case DELETE_VOLUME -> checkVolume(request.getDeleteVolume().getName());
+      case DELETE_VOLUME -> checkDeletion(request.getDeleteVolume().getName());
       case CREATE_SNAPSHOT -> checkVolume(request.getCreateSnapshot().getVolume());
       case DELETE_SNAPSHOT -> checkVolume(request.getDeleteSnapshot().getVolume());
       case LIST_SNAPSHOTS -> checkVolume(request.getListSnapshots().getVolume());
@@ -55,6 +53,20 @@ public record Ownership(Catalogue catalogue, String owner) {
 
   private Reply checkNew(VolumeOptions options) {
     return owns(options) ? Replies.OK : denied("make volumes for others");
+  }
+
+  private Reply checkChange(ConfigureVolume change) {
+    return change.getOptions().hasOwner() || change.getOptions().hasSource()
+        ? denied("change whose a volume is")
+        : checkVolume(change.getName());
+  }
+
+  /** A volume that an operator has given to it has no source. */
+  private Reply checkDeletion(String name) {
+    Reply owned = checkVolume(name);
+    return Replies.isOk(owned) && !catalogue.volume(name).getOptions().hasSource()
+        ? denied("delete a volume that it has not made")
+        : owned;
   }
 
   private Reply checkVolume(String name) {

@@ -81,7 +81,11 @@ final class ClientGate implements RequestHandler {
     long volume = sessions.volume(request.getSession());
     List<Grant> grants = responder.peer().holder().grants();
     NamedObjects named = request.getStaleOk() ? null : NamedObjects.of(request);
-    if (named == null) {
+    if (volume != 0
+        && !Grant.allowVolume(grants, Role.CLIENT, Long.toUnsignedString(volume), true)) {
+      // The mounts of a provisioner share its name.
+      refuse(payload, responder, "session " + request.getSession() + " is of another volume");
+    } else if (named == null) {
       refuse(payload, responder, "a client may not ask for " + request.getBodyCase());
     } else if (isChange(request)
         && !Grant.allowVolume(grants, Role.CLIENT, Long.toUnsignedString(volume), false)) {

@@ -463,6 +463,14 @@ class MasterStateTest {
     Reply successor = openExclusive("v", 1, 1);
     assertThat(Replies.code(successor)).isEqualTo(ErrorCode.OK);
     assertThat(Replies.code(openExclusive("v", 3, 0))).isEqualTo(ErrorCode.RESOURCE_BUSY);
+    OpenSession.Builder cutOff =
+        OpenSession.newBuilder()
+            .setVolume("v")
+            .setVersion(Build.current("test").text())
+            .setExclusive(true)
+            .setFormerSession(1);
+    assertThat(Replies.code(applyOne(LogOperation.newBuilder().setOpenSession(cutOff))))
+        .isEqualTo(ErrorCode.STALE_HANDLE);
     applyOne(end(successor.getSession().getSession()));
     assertThat(Replies.code(openExclusive("v", 3, 0))).isEqualTo(ErrorCode.OK);
   }

@@ -25,7 +25,7 @@ class OwnershipTest {
             VolumeRecord.newBuilder()
                 .setVolume(Catalogue.nextId(state))
                 .setName(name)
-                .setOptions(VolumeOptions.newBuilder().setOwner(name))
+                .setOptions(VolumeOptions.newBuilder().setOwner(name).setSource(""))
                 .build());
       }
       return Replies.code(
@@ -61,6 +61,7 @@ class OwnershipTest {
         "session: 7 list_snapshots {volume: 'own'}",
         "stale_ok: true list_volumes {}",
         "stat_filesystem {volume: 2}",
+        "configure_volume {name: 'own' options {source: ''}}",
         "cluster_status {}"
       })
   void waysAroundTheNameAreClosed(String request) throws Exception {

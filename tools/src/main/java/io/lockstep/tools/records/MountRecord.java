@@ -2,8 +2,6 @@ package io.lockstep.tools.records;
 
 import io.lockstep.fs.fuse.MountTable;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -49,8 +47,9 @@ public final class MountRecord {
   /** The name of this machine, by which the master knows its mounts. */
   public static String hostName() {
     try {
-      return InetAddress.getLocalHost().getHostName();
-    } catch (UnknownHostException e) {
+      // InetAddress would give it only if it resolves, which it often does not in a container.
+      return Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();
+    } catch (IOException e) {
       return "localhost";
     }
   }

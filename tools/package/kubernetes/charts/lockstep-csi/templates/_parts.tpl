@@ -1,0 +1,29 @@
+{{- define "lockstep-csi.tokenVolume" -}}
+- name: token
+  secret:
+    secretName: {{ .Values.tokenSecret | default "lockstep-csi-token" | quote }}
+{{- end }}
+
+{{/* What the plugin and the holder share. Both see the node's paths and processes as the kubelet does. */}}
+{{- define "lockstep-csi.nodePod" -}}
+hostNetwork: true
+hostPID: true
+automountServiceAccountToken: false
+priorityClassName: system-node-critical
+imagePullSecrets: {{ toJson .Values.global.imagePullSecrets }}
+nodeSelector: {{ toJson .Values.node.selector }}
+tolerations: {{ toJson .Values.node.tolerations }}
+volumes:
+  - name: kubelet
+    hostPath: {path: {{ quote .Values.node.kubeletDir }}, type: Directory}
+  - name: state
+    hostPath: {path: {{ quote .Values.node.stateDir }}, type: DirectoryOrCreate}
+{{- end }}
+
+{{- define "lockstep-csi.nodeContainer" -}}
+image: {{ quote .Values.global.image }}
+securityContext: {privileged: true}
+volumeMounts:
+  - {name: kubelet, mountPath: {{ quote .Values.node.kubeletDir }}, mountPropagation: Bidirectional}
+  - {name: state, mountPath: {{ quote .Values.node.stateDir }}}
+{{- end }}
