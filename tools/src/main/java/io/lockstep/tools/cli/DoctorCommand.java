@@ -21,6 +21,7 @@ import java.util.concurrent.Callable;
 import java.util.function.UnaryOperator;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
 
 /** {@code lockstep doctor}. Confined to the main thread. */
 @Command(
@@ -39,12 +40,17 @@ final class DoctorCommand implements Callable<Integer> {
   @Mixin private ClusterOptions cluster;
   @Mixin private OutputOptions output;
 
+  @Option(names = "--no-fuse", description = "this machine or container need not be able to mount")
+  private boolean storesOnly;
+
   private final List<Finding> found = new ArrayList<>();
   private UnaryOperator<String> advice = UnaryOperator.identity();
 
   @Override
   public Integer call() throws UserError, Outcome, IOException {
-    examineMachine();
+    if (!storesOnly) {
+      examineMachine();
+    }
     try {
       examine(cluster.find());
     } catch (UserError e) {
