@@ -34,6 +34,20 @@
     </dependency>
     <dependency>
       <groupId>io.lockstep</groupId>
+      <artifactId>lockstep-core</artifactId>
+      <version>${project.version}</version>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.lockstep</groupId>
+      <artifactId>lockstep-fs</artifactId>
+      <version>${project.version}</version>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.lockstep</groupId>
       <artifactId>lockstep-tools</artifactId>
       <version>${project.version}</version>
       <type>test-jar</type>
