@@ -125,7 +125,7 @@ final class ClientCommand extends CommandGroup {
     @Option(
         names = "--provisioner",
         description =
-            "print a lasting token for lockstep csi, which makes volumes and reaches only those")
+            "print a lasting token for the Kubernetes driver, which makes volumes and reaches only those")
     private boolean provisioner;
 
     /** What JSON shows. Immutable. */

@@ -83,7 +83,7 @@ public final class Machine {
       throws IOException, UserError, Outcome {
     if (token.getProvisioner()) {
       throw UserError.misuse(
-          "this token is for lockstep csi --token-file; lockstep client add NAME makes one for a machine");
+          "this token is for the Kubernetes driver; make one for this machine with 'lockstep client add NAME' on a machine of the cluster");
     }
     if (!token.getName().isEmpty() && !disks.isEmpty()) {
       throw UserError.misuse("this token is for a client, which stores nothing; leave --disk out");
