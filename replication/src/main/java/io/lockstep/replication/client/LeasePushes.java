@@ -69,6 +69,8 @@ record LeasePushes(
   }
 
   void onCleared(LeaseCleared cleared) {
+    // Its grant may still be on its way.
+    rides.onRecall(cleared.getInode(), cleared.getLease());
     FileWrites file = files.apply(cleared.getInode());
     Runnable know = () -> tellNotMine(cleared.getInode(), cleared.getLease());
     if (file == null) {

@@ -271,6 +271,11 @@ public final class FileLease implements LeaseChannel.Holder {
     return isAsked(lease) && lock.hasWaiting();
   }
 
+  @Override
+  public boolean takesGrant(boolean toThisSession) {
+    return coherence().takesGrant(toThisSession);
+  }
+
   /** Whether a write that began under this lease may still be sent, and count as done. */
   public boolean mayFinishWrite(long lease) {
     return hooks.coherence().finishesWrite(modeOf(lease) != null && session.isLeaseValid());

@@ -40,6 +40,9 @@ public final class LeaseChannel {
     /** Whether operations still wait for this lease. */
     boolean isAwaited(long lease);
 
+    /** See {@link io.lockstep.replication.pages.CoherenceRules#takesGrant}. */
+    boolean takesGrant(boolean toThisSession);
+
     void onGranted(long lease, LeaseGrant grant);
 
     void onRefused(long lease, ErrorCode code);
@@ -89,16 +92,18 @@ public final class LeaseChannel {
             .setMode(message(mode))
             .setSet(holder.file().set())
             .build();
+    int generation = session.generation();
     session.ask(
         Request.newBuilder().setAcquireLease(body).build(),
         session.times().operationNs(),
-        reply -> onAcquireAnswered(holder, lease, mode, reply));
+        reply -> onAcquireAnswered(holder, lease, mode, generation, reply));
   }
 
-  private void onAcquireAnswered(Holder holder, long lease, Mode mode, Reply reply) {
+  private void onAcquireAnswered(
+      Holder holder, long lease, Mode mode, int generation, Reply reply) {
     ErrorCode code = Replies.code(reply);
     if (code.isOk()) {
-      granted(holder, lease, mode, reply);
+      granted(holder, lease, mode, generation, reply);
     } else if (isTemporary(code) && holder.isAwaited(lease) && !session.hasEnded()) {
       session.schedule(
           RETRY_NS,
@@ -116,20 +121,21 @@ public final class LeaseChannel {
 
   /**
    * Takes a grant. If the session has run out meanwhile, the grant has to wait for the next
-   * renewal. A grant of a former lockd that arrives late is worth nothing: the new one does not
+   * renewal. A grant of a former lockd, or to a former session, is worth nothing: lockd does not
    * know the lease, and may grant the file to others.
    */
-  private void granted(Holder holder, long lease, Mode mode, Reply reply) {
+  private void granted(Holder holder, long lease, Mode mode, int generation, Reply reply) {
     if (session.hasEnded()) {
       holder.onRefused(lease, ErrorCode.SESSION_ENDED);
-    } else if (reply.getLeaseGrant().getLockdTerm() < lockdTerm) {
+    } else if (reply.getLeaseGrant().getLockdTerm() < lockdTerm
+        || !holder.takesGrant(generation == session.generation())) {
       acquire(holder, lease, mode);
     } else if (session.isLeaseValid()) {
       session.counters().add(Counters.Phase.LEASES_GRANTED);
       configs.heardOf(holder.file().set(), reply.getLeaseGrant().getEpoch());
       holder.onGranted(lease, reply.getLeaseGrant());
     } else {
-      session.schedule(RETRY_NS, () -> granted(holder, lease, mode, reply));
+      session.schedule(RETRY_NS, () -> granted(holder, lease, mode, generation, reply));
     }
   }
 

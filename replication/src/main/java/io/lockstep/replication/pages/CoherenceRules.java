@@ -30,6 +30,13 @@ public class CoherenceRules {
     return leaseValid;
   }
 
+  /**
+   * Whether the mount uses a grant (P5). lockd would never recall one to a session that has ended.
+   */
+  public boolean takesGrant(boolean toThisSession) {
+    return toThisSession;
+  }
+
   /** Whether a new write waits, because its lease may end before the members have it (P13). */
   public boolean holdsWriteBack(long leaseLeftNs, Times times) {
     return leaseLeftNs > 0 && leaseLeftNs < times.holderLifeNs() / 3;

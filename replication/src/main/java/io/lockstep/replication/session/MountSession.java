@@ -10,6 +10,7 @@ import io.lockstep.wire.message.Request;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -41,6 +42,7 @@ public final class MountSession {
   private volatile long reportedTerm;
 
   private volatile int leaseBudget;
+  private final AtomicInteger generation = new AtomicInteger();
 
   public MountSession(
       Peer master, Agent agent, Times times, ReplicationOptions options, Waits waits) {
@@ -155,7 +157,13 @@ public final class MountSession {
 
   /** See {@link SessionClock#onOpened}. */
   public void onOpened(long openedNs) {
+    generation.incrementAndGet();
     life.onOpened(openedNs);
+  }
+
+  /** Rises whenever a session replaces one that has ended. */
+  public int generation() {
+    return generation.get();
   }
 
   /** See {@link SessionClock#tryExtend}. */

@@ -12,6 +12,7 @@ import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.wire.message.AcquireLease;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.EagerLockRow;
+import io.lockstep.wire.message.LeaseCleared;
 import io.lockstep.wire.message.LeaseGrant;
 import io.lockstep.wire.message.LeaseMode;
 import io.lockstep.wire.message.Push;
@@ -70,6 +71,22 @@ class ClientLeasesTest extends ClientCase {
     cluster.time.pass(SECOND_NS / 10);
     assertThat(read(file, 0, 100)).isEqualTo("theirs");
     assertThat(cluster.lockd.uncleanEnds).as("nothing to settle").isZero();
+  }
+
+  @Test
+  void leaseWhoseClearingHasOvertakenItIsNotUsed() throws Outcome {
+    FakeCluster.Mount mount = cluster.mount();
+    LeaseProposal proposal = mount.client.propose(INODE, LeaseMode.EXCLUSIVE);
+    LeaseGrant grant = ridden(mount, proposal);
+    mount.client.onPush(
+        Push.newBuilder()
+            .setLeaseCleared(LeaseCleared.newBuilder().setInode(INODE).setLease(proposal.lease()))
+            .build());
+    cluster.time.pass(SECOND_NS / 10);
+    FileContent file = mount.client.open(cluster.attributes(INODE), proposal, grant);
+    cluster.time.pass(SECOND_NS / 10);
+    assertThat(read(file, 0, 100)).isEmpty();
+    assertThat(cluster.requests).containsKey(Request.BodyCase.ACQUIRE_LEASE);
   }
 
   @Test
