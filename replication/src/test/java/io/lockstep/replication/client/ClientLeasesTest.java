@@ -61,6 +61,8 @@ class ClientLeasesTest extends ClientCase {
   @Test
   void leaseWhoseRecallHasOvertakenItIsNotUsed() throws Outcome {
     FakeCluster.Mount mount = cluster.mount();
+    // The first renewal voids all proposals.
+    cluster.time.pass(2 * SECOND_NS);
     LeaseProposal proposal = mount.client.propose(INODE, LeaseMode.EXCLUSIVE);
     LeaseGrant grant = ridden(mount, proposal);
     FakeCluster.Mount other = cluster.mount();
@@ -76,6 +78,8 @@ class ClientLeasesTest extends ClientCase {
   @Test
   void leaseWhoseClearingHasOvertakenItIsNotUsed() throws Outcome {
     FakeCluster.Mount mount = cluster.mount();
+    // The first renewal voids all proposals.
+    cluster.time.pass(2 * SECOND_NS);
     LeaseProposal proposal = mount.client.propose(INODE, LeaseMode.EXCLUSIVE);
     LeaseGrant grant = ridden(mount, proposal);
     mount.client.onPush(
