@@ -41,7 +41,9 @@ public final class LeaseChannel {
     boolean isAwaited(long lease);
 
     /** See {@link io.lockstep.replication.pages.CoherenceRules#takesGrant}. */
-    boolean takesGrant(boolean toThisSession);
+    default boolean takesGrant(boolean toThisSession) {
+      return toThisSession;
+    }
 
     void onGranted(long lease, LeaseGrant grant);
 
