@@ -202,8 +202,7 @@ final class InodeLeases {
       return;
     }
     if (waiting != null) {
-      RareBranch.LEASE_REQUEST_REPLACED.reach();
-      dequeue(waiting, ErrorCode.STALE_LEASE, "lease " + asked.lease() + " took its place");
+      withdraw(waiting, "lease " + asked.lease() + " took its place");
       book.remember(waiting.session, inode, waiting.lease, nowNs);
     }
     enqueue(new Waiter(asked, nowNs), nowNs);
@@ -276,8 +275,7 @@ final class InodeLeases {
     untold.onKnown(session, lease);
     Waiter waiting = waiterOf(session);
     if (waiting != null && waiting.lease <= lease) {
-      RareBranch.LEASE_RELEASED_BEFORE_GRANT.reach();
-      dequeue(waiting, ErrorCode.STALE_LEASE, "released before it was granted");
+      withdraw(waiting, "released before it was granted");
     }
     if (isHeldBy(session, lease) && book.rules.endsByRelease(session, inode, lease)) {
       end(holders.get(session), clean, reason, nowNs);
@@ -661,6 +659,12 @@ final class InodeLeases {
       }
     }
     return null;
+  }
+
+  /** The session no longer wants this lease: it has released it, or asked for a newer one. */
+  private void withdraw(Waiter waiter, String reason) {
+    RareBranch.LEASE_RELEASED_BEFORE_GRANT.reach();
+    dequeue(waiter, ErrorCode.STALE_LEASE, reason);
   }
 
   private void dequeue(Waiter waiter, ErrorCode code, String reason) {
