@@ -64,6 +64,14 @@ class LayersFuzzTest {
     assertThat(shares).isGreaterThan(QUICK_SEEDS);
   }
 
+  /** One crash interrupts a loan to another replica, and a later one the borrower's deletion. */
+  @Test
+  void mapOfABorrowerWithoutLinksIsDeleted() {
+    for (int after = 55; after < 75; after++) {
+      assertThat(run(12, after, rules(12))).isTrue();
+    }
+  }
+
   @Test
   void everyMutantIsKilled() {
     for (Mutant mutant : mutants()) {

@@ -187,6 +187,18 @@ public final class Layers {
     return next;
   }
 
+  /** Makes the directory of a family that has an open loan. Returns false if the disk refuses. */
+  boolean tryEnsureDirectory(Family family) {
+    try {
+      ensureDirectory(family);
+      return true;
+    } catch (IOException e) {
+      LOG.warn(
+          "layers {} get no directory, so blocks are copied: {}", family, IoReason.withFile(e));
+      return false;
+    }
+  }
+
   private Path ensureDirectory(Family family) throws IOException {
     Path directory = directory(family);
     if (!Files.exists(directory)) {
@@ -199,12 +211,13 @@ public final class Layers {
 
   /**
    * Gives a family of another replica hard links to frozen layers; durable on return. Both families
-   * must have an open loan. Returns false, and leaves no new link, if that is not possible.
+   * must have a directory and an open loan. Returns false, and leaves no new link, if that is not
+   * possible.
    */
   boolean tryLink(Family from, Family to, Set<Long> frozen) throws IOException {
     List<Path> made = new ArrayList<>();
     try {
-      Path directory = ensureDirectory(to);
+      Path directory = directory(to);
       for (long layer : frozen) {
         Path link = path(to, layer);
         // An earlier link serves only while the lender has its own: else it may have got holes.

@@ -191,8 +191,11 @@ public final class Loan implements AutoCloseable {
     }
     if (map == null) {
       map = borrower.backing().mapOrNew(foreign ? layers.newNumber() : family.id());
-      borrower.backing().setMap(map);
     }
+    if (foreign && !tryPrepareLinks(map.family())) {
+      return false;
+    }
+    borrower.backing().setMap(map);
     try {
       if (foreign && !tryLinkTo(map)) {
         return false;
@@ -228,10 +231,15 @@ public final class Loan implements AutoCloseable {
     }
   }
 
-  private boolean tryLinkTo(BlockMap map) throws IOException {
+  /** The directory comes before the map: a {@link ReplicaWalk} finds maps only through it. */
+  private boolean tryPrepareLinks(Family target) {
     Check.that(linked == null, "a loan of family %s is given twice", family);
-    linked = map.family();
+    linked = target;
     layers.loans().begin(linked);
+    return layers.tryEnsureDirectory(linked);
+  }
+
+  private boolean tryLinkTo(BlockMap map) throws IOException {
     // The next run would put links into quarantine if their family had no object.
     layers.commit(map);
     Set<Long> frozen = new TreeSet<>();
