@@ -46,6 +46,28 @@ class SettledChecksumsTest {
         .isIn(ErrorCode.CORRUPT, ErrorCode.IO_ERROR);
   }
 
+  /** The heal compares nothing, because the object was empty when its source answered. */
+  @Test
+  void writeThatOvertakesAHealKeepsItsChecksums() throws IOException {
+    Delays delays = new Delays();
+    try (SizeCase it =
+        new SizeCase(
+            1, 3, Variants.production().withPeers((role, peers) -> delays.delaying(peers)))) {
+      StorageNode healing = it.cluster.storages().get(2);
+      healing.kill(false);
+      it.first.run(file -> file.append("old").fsync().truncate(0).fsync());
+      Delays.Delay state = delays.delayAnswers((to, request) -> request.hasStatObject());
+      healing.start();
+      it.pass(2);
+      it.first.run(file -> file.append("new").fsync());
+      delays.end(state, it);
+      it.pass(10);
+      assertThat(it.cluster.inStep(it.cluster.masters().config())).contains(healing);
+
+      assertThat(damageAndRead(it, 0)).isIn(ErrorCode.CORRUPT, ErrorCode.IO_ERROR);
+    }
+  }
+
   private static void scrubAndRestart(SizeCase it) {
     StorageNode node = it.cluster.storages().get(0);
     Request scrub =
@@ -67,21 +89,25 @@ class SettledChecksumsTest {
       it.restorePower();
       it.pass(10);
       afterSettling.accept(it);
-      ObjectKey key = new ObjectKey(it.cluster.masters().config().set(), it.first.inode());
-      for (StorageNode node : it.cluster.storages()) {
-        Path object = new ReplicaDirectory(node.disk().root(), node.id()).object(key);
-        try (FileChannel channel = FileChannel.open(object, StandardOpenOption.WRITE)) {
-          channel.write(ByteBuffer.allocate(1), offset);
-        }
-      }
-      MountNode reader = it.second.mount;
-      it.second.start(
-          file ->
-              reader
-                  .vfs()
-                  .files()
-                  .read(Applications.open(reader).handle(), offset, ByteBuffer.allocate(4)));
-      return it.second.await();
+      return damageAndRead(it, offset);
     }
+  }
+
+  private static ErrorCode damageAndRead(SizeCase it, long offset) throws IOException {
+    ObjectKey key = new ObjectKey(it.cluster.masters().config().set(), it.first.inode());
+    for (StorageNode node : it.cluster.storages()) {
+      Path object = new ReplicaDirectory(node.disk().root(), node.id()).object(key);
+      try (FileChannel channel = FileChannel.open(object, StandardOpenOption.WRITE)) {
+        channel.write(ByteBuffer.allocate(1), offset);
+      }
+    }
+    MountNode reader = it.second.mount;
+    it.second.start(
+        file ->
+            reader
+                .vfs()
+                .files()
+                .read(Applications.open(reader).handle(), offset, ByteBuffer.allocate(4)));
+    return it.second.await();
   }
 }

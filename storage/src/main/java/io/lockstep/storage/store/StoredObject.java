@@ -377,7 +377,22 @@ public final class StoredObject {
     try {
       backing.bytes();
       backing.onChanged();
-      for (long block = BlockSums.blocks(from); block < end / BLOCK; block++) {
+    } catch (IOException e) {
+      throw backing.onChangeFailed(e, /* open= */ null);
+    }
+    forgetSums(from, end);
+    if (from < end - end % BLOCK) {
+      backing.punch(from, end - end % BLOCK);
+    }
+    // The blocks at both ends are left, and all of them on a disk without holes.
+    zero(from, to);
+    backing.punch(from, to);
+  }
+
+  /** Forgets the checksums of the whole blocks in [from, to), which are about to become zero. */
+  public void forgetSums(long from, long to) throws Outcome {
+    try {
+      for (long block = BlockSums.blocks(from); block < to / BLOCK; block++) {
         if (sums.isKnown(block)) {
           sums.forget(block);
         }
@@ -385,12 +400,6 @@ public final class StoredObject {
     } catch (IOException e) {
       throw backing.onChangeFailed(e, /* open= */ null);
     }
-    if (from < end - end % BLOCK) {
-      backing.punch(from, end - end % BLOCK);
-    }
-    // The blocks at both ends are left, and all of them on a disk without holes.
-    zero(from, to);
-    backing.punch(from, to);
   }
 
   /** The size of the blocks that hold data; that of all blocks if the disk does not tell. */

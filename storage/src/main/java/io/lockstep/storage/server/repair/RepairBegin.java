@@ -15,6 +15,7 @@ import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.objects.ObjectReset;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.RepairState;
+import io.lockstep.wire.Convert;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -143,10 +144,20 @@ final class RepairBegin extends RepairOperation {
     if (begin.continues()) {
       object().continueRepair(owner.task());
     } else {
-      object().beginRepair(owner.task(), rest);
+      object().beginRepair(owner.task(), distrusted(rest));
     }
     resize(rules);
     then.accept(ErrorCode.OK, rest);
+  }
+
+  /**
+   * The comparison ends with the source, so it would not restore the checksums of what mounts have
+   * written behind that end.
+   */
+  private Regions distrusted(Regions rest) {
+    return taken().isTouched()
+        ? rest.narrowedTo(Regions.of(0, Convert.wholeBlocks(source.sizeBytes())))
+        : rest;
   }
 
   private RepairState.@Nullable Basis basis() {
@@ -166,6 +177,7 @@ final class RepairBegin extends RepairOperation {
     }
     // Bytes beyond the source's end that no client wrote are left over from older contents.
     for (Range stale : rules.writable(taken(), sourceSize, Math.max(sourceSize, target))) {
+      object().forgetSums(stale.offset(), stale.end());
       object().zero(stale.offset(), stale.end());
     }
   }
