@@ -43,6 +43,9 @@ final class Burst {
 
     boolean hasNamesBehind();
 
+    /** Whether files should soon grow beyond one block. */
+    boolean hasSegments();
+
     /** One of the other mounts, unless all are down. */
     Optional<MountNode> otherMount(Application app);
   }
@@ -182,7 +185,11 @@ final class Burst {
   private void changeOnce() throws Outcome {
     int offset = app.chance.nextInt(size + SHORT_BYTES_MAX);
     int length =
-        1 + app.chance.nextInt(app.chance.nextInt(4) == 0 ? LONG_BYTES_MAX : SHORT_BYTES_MAX);
+        1
+            + app.chance.nextInt(
+                app.chance.nextInt(4) <= (around.hasSegments() ? 2 : 0)
+                    ? LONG_BYTES_MAX
+                    : SHORT_BYTES_MAX);
     // A burst mostly begins with an append, which relies on the size that the mount was given.
     switch (app.chance.nextInt(size == 0 || model.changes() == changesBefore ? 60 : 18)) {
       case 0, 1, 2 -> write(Kind.WRITE, offset, length);

@@ -81,6 +81,11 @@ final class BurstWork implements Application.Work {
     }
 
     @Override
+    public boolean hasSegments() {
+      return cluster.segmentBytes() > 0;
+    }
+
+    @Override
     public Optional<MountNode> otherMount(Application app) {
       List<MountNode> others =
           cluster.mounts().stream().filter(each -> each != app.mount && each.isMounted()).toList();

@@ -253,6 +253,9 @@ final class Convergence {
     for (ListSetInodesReply.Row row : files) {
       Attributes file = row.getAttributes();
       long length = lengths.getOrDefault(file.getInode(), 0L);
+      if (file.getSegment() && file.getNlink() > 0 && row.getFile() == file.getInode()) {
+        problems.add("segment " + file.getInode() + " has no file, and nothing will delete it");
+      }
       if (file.getNlink() > 0 && file.getSize() != length) {
         problems.add(
             String.format(

@@ -208,7 +208,7 @@ final class Drills {
   }
 
   private void restore() {
-    TreeImage before = readVolume();
+    TreeImage before = TreeImage.readCompleted(cluster);
     List<Long> sets = masters.volume().getSetsList();
     int replicas = masters.volume().getReplicas();
     Optional<StorageNode> damaged =

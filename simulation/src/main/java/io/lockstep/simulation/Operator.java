@@ -37,7 +37,8 @@ final class Operator {
     CLONE,
     DRAIN,
     CLEAR_LEASES,
-    BACKUP
+    BACKUP,
+    SEGMENT_SIZE
   }
 
   private final Cluster cluster;
@@ -74,6 +75,7 @@ final class Operator {
       case UPGRADE ->
           askLeader(request.setRaiseLevel(RaiseLevel.newBuilder().setLevel(FeatureLevel.HIGHEST)));
       case QUOTA -> askLeader(request.setConfigureVolume(anyQuota()));
+      case SEGMENT_SIZE -> askLeader(request.setConfigureVolume(anySegmentSize()));
       case SNAPSHOT -> askLeader(request.setCreateSnapshot(anySnapshot()));
       case CLONE -> askLeader(request.setCloneSnapshot(anyClone()));
       case DRAIN -> askLeader(drainOrCancel());
@@ -96,6 +98,14 @@ final class Operator {
     return ConfigureVolume.newBuilder()
         .setName(Cluster.VOLUME)
         .setOptions(VolumeOptions.newBuilder().setQuotaBytes(bytes));
+  }
+
+  /** After an upgrade, this also lets older files go on in segments. */
+  private ConfigureVolume.Builder anySegmentSize() {
+    long bytes = cluster.segmentBytes() * (random.nextInt(4) == 0 ? 2 : 1);
+    return ConfigureVolume.newBuilder()
+        .setName(Cluster.VOLUME)
+        .setOptions(VolumeOptions.newBuilder().setSegmentBytes(bytes));
   }
 
   /** The names repeat, which bounds the number of snapshots and volumes. */

@@ -1,6 +1,7 @@
 package io.lockstep.simulation;
 
 import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Limits;
 import io.lockstep.metadata.catalogue.PlacementRules;
 import io.lockstep.simulation.Drills.Drill;
 import io.lockstep.simulation.Operator.Chore;
@@ -54,7 +55,8 @@ record Recipe(
     CLEARED_LEASES,
     ROT,
     REVERT,
-    RESTORE
+    RESTORE,
+    SEGMENTS
   }
 
   static Recipe of(long seed) {
@@ -70,6 +72,13 @@ record Recipe(
         };
     Set<Fault> faults = faults(random);
     Set<Feature> features = features(random, work, faults);
+    if (seed % 3 == 0) {
+      features.add(Feature.SEGMENTS);
+      if (features.contains(Feature.RESTORE)) {
+        // A restore cannot tell the segments that only a snapshot keeps (docs/large-files.md).
+        features.removeAll(EnumSet.of(Feature.SNAPSHOTS, Feature.REVERT));
+      }
+    }
     int level = FeatureLevel.HIGHEST;
     if (features.contains(Feature.UPGRADE)) {
       // Sets and moves need the second level.
@@ -182,6 +191,7 @@ record Recipe(
           drills.add(Drill.RESTORE);
         }
         case QUOTAS -> chores.add(Chore.QUOTA);
+        case SEGMENTS -> chores.add(Chore.SEGMENT_SIZE);
         case SCRUBS -> chores.add(Chore.SCRUB);
         case DRAINS -> chores.add(Chore.DRAIN);
         case CLEARED_LEASES -> chores.add(Chore.CLEAR_LEASES);
@@ -222,6 +232,8 @@ record Recipe(
         case NAMES_BEHIND -> variants.withNamesBehind();
         case TIMEOUTS -> variants.with(Timing.any(new SplittableRandom(seed).split()));
         case SNAPSHOTS -> simulation.withSnapshots();
+        case SEGMENTS ->
+            variants.withSegments(work == Work.IMAGES ? 128 << 10 : Limits.BLOCK_BYTES);
         case SETS -> variants.withTinySets();
         case MOVES -> variants.withMoves(PlacementRules.PRODUCTION);
         default -> {}

@@ -10,6 +10,7 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ClearDirty;
 import io.lockstep.wire.message.ObjectContext;
+import io.lockstep.wire.posix.Layouts;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -49,10 +50,13 @@ final class SizeWatch {
             .toList();
     List<Long> lengths = copies.stream().map(ObjectMarks::size).distinct().toList();
     if (copies.stream().allMatch(ObjectMarks::isSettled)
-        && !lengths.equals(List.of(file.getSize()))) {
+        && !lengths.equals(List.of(Layouts.objectSize(file)))) {
       report(
           inode,
-          "no dirty mark, but the size is " + file.getSize() + " and the lengths are " + lengths);
+          "no dirty mark, but the size is "
+              + Layouts.objectSize(file)
+              + " and the lengths are "
+              + lengths);
     }
   }
 

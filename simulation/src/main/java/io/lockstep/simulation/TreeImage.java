@@ -2,6 +2,7 @@ package io.lockstep.simulation;
 
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.simulation.cluster.Cluster;
@@ -29,6 +30,18 @@ record TreeImage(Map<String, String> byPath, Map<Long, String> byInode) {
    * Mounts the volume, reads the directory with this path, and unmounts. No mount may be running.
    */
   static TreeImage read(Cluster cluster, String volume, String... path) {
+    return read(cluster, volume, false, path);
+  }
+
+  /**
+   * Also truncates each large file to its size, which completes a change that a fault has broken
+   * off.
+   */
+  static TreeImage readCompleted(Cluster cluster) {
+    return read(cluster, Cluster.VOLUME, true);
+  }
+
+  private static TreeImage read(Cluster cluster, String volume, boolean completes, String... path) {
     MountNode mount = cluster.mounts().get(0);
     mount.start(volume);
     cluster.await("a mount of " + volume, 60, mount::isMounted);
@@ -39,35 +52,40 @@ record TreeImage(Map<String, String> byPath, Map<Long, String> byInode) {
             mount.host(),
             "image",
             () -> {
-              image.addTree(mount.vfs(), path);
+              image.addTree(mount.vfs(), path, completes);
               mount.unmount();
             });
     cluster.await(volume + " to be read", 120, () -> !mount.host().isUp());
     return image;
   }
 
-  private void addTree(Vfs vfs, String[] path) {
+  private void addTree(Vfs vfs, String[] path, boolean completes) {
     try {
       long top = vfs.options().root();
       for (String name : path) {
         top = vfs.lookup(top, Application.bytes(name)).getInode();
       }
-      addDirectory(vfs, top, "");
+      addDirectory(vfs, top, "", completes);
     } catch (Outcome e) {
       throw new AssertionError(
           "/" + String.join("/", path) + " cannot be read, though nothing is wrong any more", e);
     }
   }
 
-  private void addDirectory(Vfs vfs, long directory, String prefix) throws Outcome {
+  private void addDirectory(Vfs vfs, long directory, String prefix, boolean completes)
+      throws Outcome {
     for (String name : names(vfs, directory)) {
       Attributes entry = vfs.lookup(directory, Application.bytes(name));
       String bytes = "";
       if (entry.getType() == FileType.DIRECTORY) {
-        addDirectory(vfs, entry.getInode(), prefix + name + "/");
+        addDirectory(vfs, entry.getInode(), prefix + name + "/", completes);
       } else if (entry.getType() == FileType.REGULAR && entry.getSize() > 0) {
         bytes = digest(vfs, entry);
         byInode.put(entry.getInode(), bytes);
+      }
+      if (completes && entry.hasLayout()) {
+        vfs.setAttributes(
+            Application.CALLER, entry.getInode(), new AttributeChange().size(entry.getSize()));
       }
       byPath.put(
           prefix + name,

@@ -67,6 +67,7 @@ class ArchitectureTest {
           "leases",
           "writes",
           "reads",
+          "segments",
           "client");
 
   private static final Set<String> PURE_MAY_USE_PACKAGES =

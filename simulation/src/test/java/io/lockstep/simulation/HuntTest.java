@@ -3,6 +3,7 @@ package io.lockstep.simulation;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.simulation.cluster.Variants;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
@@ -41,12 +42,14 @@ class HuntTest {
   @Test
   void fixedSeedsPass() {
     int faults = 0;
+    long crossings = RareBranch.WRITE_ACROSS_PIECES.count();
     for (long seed = 1; seed <= FIXED_SEEDS; seed++) {
       Simulation.Result result = run(seed);
       assertThat(result.problems()).as("simulate --replay %d", seed).isEmpty();
       faults += result.faultsHappened();
     }
     assertThat(faults).isGreaterThan(5 * FIXED_SEEDS);
+    assertThat(RareBranch.WRITE_ACROSS_PIECES.count() - crossings).isGreaterThan(FIXED_SEEDS);
     assertThat(LongStream.rangeClosed(1, FIXED_SEEDS))
         .flatMap(seed -> Recipe.of(seed).agenda().drills())
         .contains(Drills.Drill.values());

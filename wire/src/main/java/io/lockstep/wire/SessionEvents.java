@@ -1,5 +1,6 @@
 package io.lockstep.wire;
 
+import io.lockstep.wire.message.GrowthTerms;
 import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.SetEpoch;
 import java.util.List;
@@ -20,6 +21,9 @@ public interface SessionEvents {
 
   /** With each renewal: how many leases the mount may keep unused (P20). */
   default void onLeaseBudget(int leases) {}
+
+  /** With each renewal: how files may grow (P26). */
+  default void onGrowthTerms(GrowthTerms terms) {}
 
   /** The master or lockd sent a message that is not a reply. */
   void onPush(Push push);

@@ -11,6 +11,7 @@ import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.SessionEvents;
 import io.lockstep.wire.master.MasterClient;
+import io.lockstep.wire.message.GrowthTerms;
 import io.lockstep.wire.message.OpenInode;
 import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.Push;
@@ -238,6 +239,13 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     public void onLeaseBudget(int leases) {
       if (isCurrent()) {
         user.onLeaseBudget(leases);
+      }
+    }
+
+    @Override
+    public void onGrowthTerms(GrowthTerms terms) {
+      if (isCurrent()) {
+        user.onGrowthTerms(terms);
       }
     }
 

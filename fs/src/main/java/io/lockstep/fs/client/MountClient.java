@@ -15,6 +15,7 @@ import io.lockstep.fs.vfs.VfsOptions;
 import io.lockstep.replication.client.ReplicationClient;
 import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.wire.master.MasterClient;
+import io.lockstep.wire.message.GrowthTerms;
 import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionReply;
@@ -175,6 +176,11 @@ public final class MountClient {
     @Override
     public void onLeaseBudget(int leases) {
       files.onLeaseBudget(leases);
+    }
+
+    @Override
+    public void onGrowthTerms(GrowthTerms terms) {
+      files.onGrowthTerms(terms);
     }
 
     @Override

@@ -6,11 +6,13 @@ import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.Contents;
 import io.lockstep.replication.client.FileContent;
 import io.lockstep.replication.members.FileId;
+import io.lockstep.replication.segments.PieceReader;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.AttributesReply;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.SetAttributes;
+import io.lockstep.wire.posix.Layouts;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
@@ -50,12 +52,25 @@ final class SnapshotFile implements FileContent {
   private final long size;
   private volatile long object;
 
+  /** Null unless the file has several pieces. */
+  private final @Nullable PieceReader pieces;
+
   SnapshotFile(Place place, Contents contents, long inode, AttributesReply found) {
+    this(place, contents, inode, found, null);
+  }
+
+  SnapshotFile(
+      Place place,
+      Contents contents,
+      long inode,
+      AttributesReply found,
+      @Nullable PieceReader pieces) {
+    this.pieces = pieces;
     this.place = place;
     this.contents = contents;
     this.inode = inode;
     this.set = found.getAttributes().getSet();
-    this.size = found.getAttributes().getSize();
+    this.size = Layouts.objectSize(found.getAttributes());
     this.object = found.getObject();
   }
 
@@ -71,6 +86,9 @@ final class SnapshotFile implements FileContent {
 
   @Override
   public int read(long offset, ByteBuffer target) throws Outcome {
+    if (pieces != null) {
+      return pieces.read(offset, target);
+    }
     int total = 0;
     while (target.hasRemaining() && offset + total < size) {
       long left = Math.min(size - offset - total, Limits.PAYLOAD_BYTES_MAX);
@@ -122,6 +140,13 @@ final class SnapshotFile implements FileContent {
 
   @Override
   public long seek(long offset, boolean hole) throws Outcome {
+    if (pieces != null) {
+      PieceReader.Sought sought = pieces.seek(offset, hole);
+      while (!sought.found()) {
+        sought = pieces.seek(sought.offset(), hole);
+      }
+      return sought.offset();
+    }
     long found =
         offset >= size ? size : Math.min(size, ask(in -> contents.seekObject(in, offset, hole)));
     if (offset >= size || (!hole && found == size)) {

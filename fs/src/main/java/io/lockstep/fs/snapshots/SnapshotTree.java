@@ -117,10 +117,13 @@ public final class SnapshotTree {
   /**
    * Backup programs trust an unchanged ctime, but a write leaves it alone if the writer's clock is
    * behind. Each write after a snapshot has a new token, so the token goes into the nanoseconds
-   * (P24).
+   * (P24). So does the count of a large file's changes, since segments have tokens of their own.
    */
   private static Timestamp changeStamp(Attributes file) {
-    long token = file.getSizeToken().getTerm() * 1_000_003 + file.getSizeToken().getSequence();
+    long token =
+        file.getSizeToken().getTerm() * 1_000_003
+            + file.getSizeToken().getSequence()
+            + file.getLayout().getChanges();
     return file.getCtime().toBuilder()
         .setNanos(Math.floorMod(file.getCtime().getNanos() + token, NANOS))
         .build();
@@ -348,7 +351,12 @@ public final class SnapshotTree {
             return contains(root);
           }
         };
-    return new SnapshotFile(place, contents, inode, file);
+    SnapshotFile head = new SnapshotFile(place, contents, inode, file);
+    if (!file.getAttributes().hasLayout()) {
+      return head;
+    }
+    SnapshotPieces pieces = new SnapshotPieces(master, contents, slot(inode), plain(inode), head);
+    return new SnapshotFile(place, contents, inode, file, pieces.reader(file.getAttributes()));
   }
 
   private Map<Long, byte[]> readAll(List<Attributes> files) throws Outcome {

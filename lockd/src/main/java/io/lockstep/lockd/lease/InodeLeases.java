@@ -486,7 +486,14 @@ final class InodeLeases {
     return waiter.writesFile() && (isFrozen(waiter) || keeping.isNeeded(waiter.set));
   }
 
+  /** A freeze may wait for a file whose holder needs a segment to finish its call (P26). */
   private boolean isFrozen(Waiter writer) {
+    if (writer.segment
+        && book.cuts.isAwaited()
+        && book.rules.sizes().segments().grantsDuringFreeze()) {
+      RareBranch.SEGMENT_GRANTED_IN_FREEZE.reach();
+      return false;
+    }
     return book.cuts.isFrozen(writer.set) && book.rules.holdsBackWriters();
   }
 

@@ -14,6 +14,7 @@ final class Waiter {
 
   final LeaseMode mode;
   final long set;
+  final boolean segment;
   final long sinceNs;
   private long deadlineNs;
 
@@ -22,6 +23,7 @@ final class Waiter {
     this.lease = asked.lease();
     this.mode = asked.mode();
     this.set = asked.set();
+    this.segment = asked.segment();
     this.sinceNs = nowNs;
     this.deadlineNs = asked.deadlineNs();
   }

@@ -151,7 +151,13 @@ final class LeaseService {
     }
     LeaseRequest asked =
         new LeaseRequest(
-            session, it.getInode(), it.getLease(), it.getMode(), it.getSet(), deadlineNs);
+            session,
+            it.getInode(),
+            it.getLease(),
+            it.getMode(),
+            it.getSet(),
+            deadlineNs,
+            it.getSegment());
     outbox.await(session, it.getInode(), it.getLease(), responder::reply);
     outbox.run(table.onAcquire(asked, nowNs()));
   }

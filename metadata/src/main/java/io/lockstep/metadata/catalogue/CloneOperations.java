@@ -81,6 +81,9 @@ final class CloneOperations {
     }
     VolumeRecord.Builder made =
         catalogue.volume(added.getVolume().getVolume().getVolume()).toBuilder();
+    if (origin.getOptions().hasSegmentBytes()) {
+      made.getOptionsBuilder().setSegmentBytes(origin.getOptions().getSegmentBytes());
+    }
     if (request.hasOptions()) {
       made.mergeOptions(request.getOptions());
     }

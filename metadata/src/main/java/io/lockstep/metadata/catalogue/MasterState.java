@@ -8,6 +8,7 @@ import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.namespace.Collected;
 import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.metadata.namespace.Stamp;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
@@ -423,6 +424,10 @@ public final class MasterState {
 
   private Reply collect(KvTransaction state, CollectInodes collect, long nowNs) {
     for (CollectInodes.Item item : collect.getItemsList()) {
+      if (mayGetSegmentsBack(state, item.getInode())) {
+        continue;
+      }
+
       List<SnapshotRecord> needing =
           SnapshotOperations.snapshotsOf(namespace, state, item.getInode());
       Collected collected = namespace.collect(state, item.getInode(), needing, nowNs);
@@ -431,6 +436,16 @@ public final class MasterState {
       }
     }
     return Replies.OK;
+  }
+
+  /**
+   * A revert passes the segments of a file on to its replacement, so nothing may drop them before.
+   */
+  private boolean mayGetSegmentsBack(KvReader state, long inode) {
+    Attributes file = namespace.attributes(state, inode);
+    return file != null
+        && file.hasLayout()
+        && Reverting.isUnderWay(new Catalogue(state).snapshots(file.getVolume()).getRevert());
   }
 
   private static void putDead(KvTransaction state, long set, long inode, TokenMessage token) {

@@ -23,6 +23,7 @@ import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeReply;
 import io.lockstep.wire.message.VolumeRow;
+import io.lockstep.wire.posix.Layouts;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -32,6 +33,10 @@ import org.jspecify.annotations.Nullable;
  * restart, the master continues with the step that the log shows. Immutable.
  */
 public final class VolumeOperations {
+  private static final Reply BAD_SEGMENT_SIZE =
+      Replies.failure(
+          ErrorCode.INVALID_ARGUMENT, "a segment size is a multiple of 4 KiB, up to 8 TiB");
+
   private final Namespace namespace;
 
   VolumeOperations(Namespace namespace) {
@@ -65,6 +70,9 @@ public final class VolumeOperations {
   Reply add(KvTransaction state, AddVolume add, long nowNs) {
     if (badName(add.getName()) != null) {
       return Replies.failure(ErrorCode.INVALID_ARGUMENT, badName(add.getName()));
+    }
+    if (!Layouts.isSegmentSize(Layouts.segmentBytes(add.getOptions()))) {
+      return BAD_SEGMENT_SIZE;
     }
     if (add.getMembersCount() == 0
         || add.getMembersCount() > Limits.MEMBERS_MAX
@@ -157,6 +165,9 @@ public final class VolumeOperations {
     }
     if (change.getOptions().getQuotaBytes() < 0 || change.getOptions().getFilesMax() < 0) {
       return Replies.failure(ErrorCode.INVALID_ARGUMENT, "a quota must be below 2^63");
+    }
+    if (!Layouts.isSegmentSize(Layouts.segmentBytes(change.getOptions()))) {
+      return BAD_SEGMENT_SIZE;
     }
     VolumeRecord changed = volume.toBuilder().mergeOptions(change.getOptions()).build();
     if (changed.getOptions().getAcl() != volume.getOptions().getAcl()) {

@@ -8,13 +8,16 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 
 /**
  * Decides which replica sets of one volume take new files, and when the volume needs one more. Sets
- * are kept small so that they can move; a file still grows in the set where it was made. Immutable.
+ * are kept small so that they can move; a file grows in the set where it was made, up to the size
+ * of a segment. Immutable.
  */
 public final class SetChoice {
   /** The volume's record lists all its sets, and each tick ranks them. */
@@ -112,6 +115,29 @@ public final class SetChoice {
         .takeWhile(set -> RANK.compare(set, ranked.get(0)) == 0)
         .map(Rated::config)
         .toList();
+  }
+
+  /**
+   * The set for a new segment: one that takes writes, has room for all of it, is small, and has the
+   * most room, in this order. Empty if no set has an inode left.
+   *
+   * @param promised by daemon, the bytes that earlier segments are going to take
+   */
+  public Optional<SetConfig> forSegment(long segmentBytes, Map<UUID, Long> promised) {
+    ToLongFunction<Rated> room =
+        set ->
+            set.disks().stream()
+                .mapToLong(disk -> freeBytes(disk) - promised.getOrDefault(disk.daemon(), 0L))
+                .min()
+                .orElse(0);
+    return sets.stream()
+        .filter(SetChoice::hasInodes)
+        .min(
+            Comparator.comparing(Rated::grade)
+                .thenComparingLong(set -> Math.max(0, segmentBytes - room.applyAsLong(set)))
+                .thenComparing(RANK)
+                .thenComparingLong(set -> -room.applyAsLong(set)))
+        .map(Rated::config);
   }
 
   /**

@@ -92,10 +92,11 @@ final class AffectedDirectories {
     }
   }
 
-  private void attributes(Inode inode) {
-    if (inode == null) {
+  private void attributes(Inode changed) {
+    if (changed == null) {
       return;
     }
+    Inode inode = rows.fileOf(changed);
     if (inode.isDirectory()) {
       directories.add(inode.id());
     } else if (inode.nlink() == 1) {

@@ -106,9 +106,7 @@ final class Change {
 
   /** Removes an entry. The caller adjusts the link count of the inode that it named. */
   void removeEntry(Inode directory, Dentry dentry) {
-    transaction.delete(KeyLayout.name(directory.id(), dentry.name()));
-    transaction.delete(KeyLayout.position(directory.id(), dentry.position()));
-    transaction.delete(KeyLayout.link(dentry.inode(), directory.id(), dentry.name()));
+    dentry.delete(transaction, directory.id());
     countEntry(directory, dentry, -1);
   }
 

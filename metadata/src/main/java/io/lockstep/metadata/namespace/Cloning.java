@@ -196,7 +196,7 @@ public final class Cloning {
   }
 
   private boolean lacksTwin(Inode former) {
-    if (former.volume() != formerRoot.volume() || former.isDead()) {
+    if (former.volume() != formerRoot.volume() || !new Rows(view).isNamed(former)) {
       return false;
     }
     KeptObjectRecord twin = twin(former.id());

@@ -144,7 +144,7 @@ final class Creation {
     if (inode.volume() != parent.volume()) {
       return ErrorCode.CROSS_DEVICE;
     }
-    if (inode.isDirectory()) {
+    if (inode.isDirectory() || inode.isSegment()) {
       return ErrorCode.NOT_PERMITTED;
     }
     if (inode.isDead() && !inode.isTemporary()) {

@@ -26,6 +26,12 @@ record Dentry(ByteString name, long inode, FileType type, long position) {
     state.put(KeyLayout.link(inode, directory, name), KeyLayout.NOTHING);
   }
 
+  void delete(KvTransaction state, long directory) {
+    state.delete(KeyLayout.name(directory, name));
+    state.delete(KeyLayout.position(directory, position));
+    state.delete(KeyLayout.link(inode, directory, name));
+  }
+
   byte[] nameValue() {
     return ByteBuffer.allocate(NUMBERS_BYTES + Long.BYTES)
         .putLong(inode)

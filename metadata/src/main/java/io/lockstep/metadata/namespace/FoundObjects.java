@@ -1,17 +1,22 @@
 package io.lockstep.metadata.namespace;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.SegmentRules;
 import io.lockstep.core.Token;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.AdoptObjects.Item;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.FileLayout;
 import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.PieceLabel;
+import io.lockstep.wire.posix.Layouts;
 import java.util.List;
 
 /**
  * Takes over objects that storage daemons hold, after the names were restored from a backup. A file
  * of the backup gets the size and time of its object. An object without an inode becomes a file in
- * {@code lost+found}. Confined to one mutation.
+ * {@code lost+found}, or the segment that its label names (P26). Confined to one mutation.
  */
 final class FoundObjects {
   private static final String DIRECTORY = "lost+found";
@@ -19,12 +24,14 @@ final class FoundObjects {
   private static final int FILE_MODE = 0600;
 
   private final Change change;
+  private final Segments segments;
   private final Inode root;
   private final long set;
   private Inode directory;
 
   FoundObjects(Change change, long root, long set) {
     this.change = change;
+    this.segments = new Segments(change);
     this.root = change.inode(root);
     this.set = set;
   }
@@ -33,11 +40,84 @@ final class FoundObjects {
     for (Item item : items) {
       Inode inode = change.inode(item.getInode());
       if (inode == null) {
-        inode = make(item.getInode());
+        inode = item.getLabel().getOffset() == 0 ? make(item.getInode(), set) : join(item);
       }
       if (inode.isRegular()) {
+        long formerBytes = inode.objectBytes();
         refresh(inode, item);
+        if (inode.isSegment()) {
+          onSegment(inode, formerBytes);
+        } else {
+          onHead(inode, item);
+        }
       }
+    }
+  }
+
+  /** Of two objects for one place, the newer one is the segment. The other becomes a found file. */
+  private Inode join(Item item) {
+    PieceLabel label = item.getLabel();
+    Inode file = change.inode(label.getFile());
+    file = file == null ? make(label.getFile(), label.getFileSet()) : file;
+    if (!tryLayOut(file, label) || !Layouts.isSegmentOffset(file.layout(), label.getOffset())) {
+      return make(item.getInode(), set);
+    }
+    Inode other = segments.at(file, label.getOffset());
+    if (other != null && other.id() > item.getInode()) {
+      return make(item.getInode(), set);
+    }
+    if (other != null) {
+      SegmentRows.entry(label.getOffset(), other.id()).delete(change.transaction(), file.id());
+      Segments.addBytes(file, -other.objectBytes());
+      name(other);
+    }
+    RareBranch.RESTORE_JOINS_SEGMENT.reach();
+    Inode segment = change.create(item.getInode(), root.volume(), FileType.REGULAR);
+    segments.attach(file, label.getOffset(), segment, set);
+    return segment;
+  }
+
+  /** Gives a file the geometry of a label. Returns false if the label cannot be of this file. */
+  private boolean tryLayOut(Inode file, PieceLabel label) {
+    FileLayout geometry = Layouts.geometry(label.getLayout());
+    if (!file.isRegular()
+        || file.isSegment()
+        || file.volume() != root.volume()
+        || !Layouts.isValid(label.getLayout())) {
+      return false;
+    }
+    if (!file.hasLayout() && !file.isDead() && file.size() <= geometry.getHeadBytes()) {
+      file.change().setLayout(geometry);
+    }
+    return Layouts.geometry(file.layout()).equals(geometry);
+  }
+
+  /** Unless the head tells the size, the file ends with its last segment. */
+  private void onSegment(Inode segment, long formerBytes) {
+    segments.onReported(segment, formerBytes, SegmentRules.PRODUCTION);
+    Rows.Link link = change.rows().firstLink(segment.id());
+    Inode file = link == null ? null : change.inode(link.directory());
+    if (file != null) {
+      FileLayout.Builder layout = file.change().getLayoutBuilder().setDropping(true);
+      if (!layout.hasTail() && segment.size() > 0) {
+        layout.setFloor(
+            Math.max(layout.getFloor(), SegmentRows.offset(link.name()) + segment.size()));
+      }
+    }
+  }
+
+  /** An item without a token stands for an object that is gone, which leaves the file empty. */
+  private void onHead(Inode file, Item item) {
+    PieceLabel label = item.getLabel();
+    boolean labelled = label.getFile() == file.id() && tryLayOut(file, label);
+    if (labelled || (file.hasLayout() && !item.hasToken())) {
+      long floor = label.getLayout().getFloor();
+      file.change()
+          .getLayoutBuilder()
+          .setFloor(floor)
+          .setDropping(true)
+          .setChanges(Math.max(file.layout().getChanges(), label.getLayout().getChanges()));
+      segments.setTail(file, Layouts.lastPiece(file.layout(), floor));
     }
   }
 
@@ -52,16 +132,21 @@ final class FoundObjects {
     inode.wasChangedAt(item.getMtime());
   }
 
-  private Inode make(long id) {
+  private Inode make(long id, long itsSet) {
+    Inode made = change.create(id, root.volume(), FileType.REGULAR);
+    made.change().setSet(itsSet);
+    change.transaction().put(KeyLayout.setIndex(itsSet, id), KeyLayout.NOTHING);
+    name(made);
+    return made;
+  }
+
+  private void name(Inode found) {
     if (directory == null) {
       directory = directory();
     }
-    Inode made = change.create(id, root.volume(), FileType.REGULAR);
-    made.change().setUid(root.uid()).setGid(root.gid()).setMode(FILE_MODE).setSet(set);
-    change.transaction().put(KeyLayout.setIndex(set, id), KeyLayout.NOTHING);
-    ByteString name = ByteString.copyFromUtf8("inode-" + id);
-    change.addEntry(directory, name, made, directory.nextPosition());
-    return made;
+    found.change().setUid(root.uid()).setGid(root.gid()).setMode(FILE_MODE).clearSegment();
+    change.addEntry(
+        directory, ByteString.copyFromUtf8("inode-" + found.id()), found, directory.nextPosition());
   }
 
   /** The directory for found files. If a file has its name, the directory gets a number. */

@@ -7,12 +7,14 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Token;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.FileLayout;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.InodeRecord;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
 import io.lockstep.wire.posix.AttributeUpdate;
 import io.lockstep.wire.posix.Inodes;
+import io.lockstep.wire.posix.Layouts;
 import io.lockstep.wire.posix.Positions;
 
 /** An inode record that was read or is being created. Confined to one query or {@link Change}. */
@@ -41,8 +43,21 @@ final class Inode {
     return record.build().toByteArray();
   }
 
+  /** As programs see them: with the size and blocks of all pieces. */
   Attributes attributes() {
-    return attributes.build();
+    return Layouts.whole(attributes.build());
+  }
+
+  boolean isSegment() {
+    return attributes.getSegment();
+  }
+
+  boolean hasLayout() {
+    return attributes.hasLayout();
+  }
+
+  FileLayout layout() {
+    return attributes.getLayout();
   }
 
   long id() {
@@ -104,6 +119,7 @@ final class Inode {
     return attributes.getNlink();
   }
 
+  /** Of a regular file: the length of its own object. */
   long size() {
     return attributes.getSize();
   }
@@ -132,22 +148,27 @@ final class Inode {
     return record.getXattrBytes();
   }
 
-  /** The bytes that count as usage of the volume: those allocated, or the size if unknown. */
-  long usageBytes() {
-    if (!isRegular()) {
-      return 0;
-    }
+  /** The bytes of its own object: those allocated, or the size if unknown. */
+  long objectBytes() {
     return attributes.hasAllocated() ? attributes.getAllocated() : size();
   }
 
+  /**
+   * The bytes that count as usage of the volume. Those of a segment count in its file, while it has
+   * one.
+   */
+  long usageBytes() {
+    return !isRegular() || (isSegment() && !isDead()) ? 0 : objectBytes() + layout().getAllocated();
+  }
+
   Usage usage() {
-    return new Usage(1, usageBytes());
+    return new Usage(isSegment() ? 0 : 1, usageBytes());
   }
 
   /** The part of {@link #usage} that does not count against the quota. */
   Usage exempt() {
     return record.hasExemptBytes()
-        ? new Usage(1, Math.min(record.getExemptBytes(), usageBytes()))
+        ? new Usage(usage().inodes(), Math.min(record.getExemptBytes(), usageBytes()))
         : Usage.NONE;
   }
 

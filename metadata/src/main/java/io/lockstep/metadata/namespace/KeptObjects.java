@@ -12,6 +12,7 @@ import io.lockstep.wire.message.KeepObjectReply;
 import io.lockstep.wire.message.KeptObjectRecord;
 import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.Timestamp;
+import io.lockstep.wire.posix.Layouts;
 import java.util.List;
 
 /**
@@ -57,7 +58,9 @@ final class KeptObjects {
       }
       byte[] row = state.get(KeptRows.key(snapshot, KeyLayout.inode(inode)));
       asOf = row == null ? asOf : KeptRows.decode(row);
-      boolean named = asOf != null && !Inode.decode(asOf).isDead();
+      boolean named =
+          asOf != null
+              && new Rows(new SnapshotView(state, snapshots, snapshot)).isNamed(Inode.decode(asOf));
       if (named && !SnapshotRules.isDeleting(snapshots.get(i))) {
         return snapshot;
       }
@@ -205,8 +208,13 @@ final class KeptObjects {
   static long make(KvTransaction state, Inode file, long volume, long set, Timestamp now) {
     Change change = new Change(state, now);
     Inode made = change.create(volume, FileType.REGULAR);
-    Attributes like = file.attributes();
-    made.change().setMode(MODE).setNlink(0).setSet(set).setSize(like.getSize());
+    Attributes like = Layouts.ofObject(file.attributes());
+    made.change()
+        .setMode(MODE)
+        .setNlink(0)
+        .setSet(set)
+        .setSize(like.getSize())
+        .setSegment(file.isSegment());
     made.setAllocated(like.hasAllocated(), like.getAllocated());
     change.exempt(made);
     change.save();

@@ -26,6 +26,8 @@ import java.nio.ByteBuffer;
  *   80 .. ff                         belong to the catalogue of the master
  * </pre>
  *
+ * <p>A large file has its segments as entries, like a directory: see {@link SegmentRows}.
+ *
  * <p>Orphan rows of older versions have no value.
  *
  * <p>Positions in a directory <b>fall</b>, from 2^48 - 1. A listing goes from the newest entry to

@@ -2,6 +2,7 @@ package io.lockstep.metadata.namespace;
 
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.SegmentRules;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
@@ -24,6 +25,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Executes lookups and changes in the namespace of all volumes: directories, inodes, links and
@@ -52,6 +54,7 @@ public final class Namespace {
           Request.BodyCase.GET_ATTRIBUTES,
           Request.BodyCase.READ_DIRECTORY,
           Request.BodyCase.READ_LINK,
+          Request.BodyCase.FIND_SEGMENTS,
           Request.BodyCase.GET_XATTR,
           Request.BodyCase.LIST_XATTR,
           Request.BodyCase.LIST_SET_INODES,
@@ -66,17 +69,25 @@ public final class Namespace {
           Request.BodyCase.SET_ATTRIBUTES,
           Request.BodyCase.REFRESH_INODES,
           Request.BodyCase.MARK_READ,
+          Request.BodyCase.ADD_SEGMENT,
           Request.BodyCase.SET_XATTR,
           Request.BodyCase.REMOVE_XATTR);
 
   private final SnapshotRules rules;
+  private final SegmentRules segmentRules;
 
   public Namespace() {
     this(SnapshotRules.PRODUCTION);
   }
 
+  public Namespace(SegmentRules segmentRules) {
+    this.rules = SnapshotRules.PRODUCTION;
+    this.segmentRules = segmentRules;
+  }
+
   Namespace(SnapshotRules rules) {
     this.rules = rules;
+    this.segmentRules = SegmentRules.PRODUCTION;
   }
 
   /** Whether {@link #query} serves this request. */
@@ -96,6 +107,7 @@ public final class Namespace {
       case GET_ATTRIBUTES -> queries.getAttributes(request.getGetAttributes());
       case READ_DIRECTORY -> queries.readDirectory(request.getReadDirectory());
       case READ_LINK -> queries.readLink(request.getReadLink());
+      case FIND_SEGMENTS -> new SegmentRows(state).find(request.getFindSegments());
       case GET_XATTR -> Xattrs.get(state, request.getGetXattr());
       case LIST_XATTR -> Xattrs.list(state, request.getListXattr());
       case LIST_SET_INODES -> queries.listSetInodes(request.getListSetInodes());
@@ -114,14 +126,15 @@ public final class Namespace {
     return reply;
   }
 
-  private static Reply mutate(Change change, Request request, Stamp stamp) {
+  private Reply mutate(Change change, Request request, Stamp stamp) {
     return switch (request.getBodyCase()) {
       case CREATE_INODE -> new Creation(change).create(request.getCreateInode(), stamp);
       case LINK_INODE -> new Creation(change).link(request.getLinkInode());
       case REMOVE_ENTRY -> Removal.remove(change, request.getRemoveEntry());
       case RENAME_ENTRY -> new Renaming(change, request.getRenameEntry()).rename();
       case SET_ATTRIBUTES -> setAttributes(change, request.getSetAttributes());
-      case REFRESH_INODES -> Refresh.refresh(change, request.getRefreshInodes());
+      case REFRESH_INODES -> Refresh.refresh(change, request.getRefreshInodes(), segmentRules);
+      case ADD_SEGMENT -> new Segments(change).add(request.getAddSegment(), stamp.set());
       case MARK_READ -> markRead(change, request.getMarkRead().getInodesList());
       case SET_XATTR -> Xattrs.set(change, request.getSetXattr());
       case REMOVE_XATTR -> Xattrs.remove(change, request.getRemoveXattr());
@@ -131,7 +144,13 @@ public final class Namespace {
 
   private static Reply setAttributes(Change change, SetAttributes asked) {
     Inode inode = change.inode(asked.getInode());
-    ErrorCode code = inode == null ? ErrorCode.NOT_FOUND : inode.update(asked, change.now());
+    if (inode == null || inode.isSegment()) {
+      return CommonReplies.refused(ErrorCode.NOT_FOUND);
+    }
+    ErrorCode code =
+        asked.hasLayout()
+            ? new Segments(change).changeLayout(inode, asked)
+            : inode.update(asked, change.now());
     return code.isOk() ? CommonReplies.attributes(inode) : CommonReplies.refused(code);
   }
 
@@ -180,6 +199,19 @@ public final class Namespace {
     return found == null ? null : found.attributes();
   }
 
+  /** The segment on whose size that of the file depends, or null (P26). */
+  public @Nullable Attributes tail(KvReader state, Attributes file) {
+    Dentry entry = new SegmentRows(state).at(file.getInode(), file.getLayout().getTail());
+    return entry == null || !segmentRules.awaitsTail() ? null : attributes(state, entry.inode());
+  }
+
+  /** The inode by which people know an object: for a segment, that of its file. */
+  public long fileOf(KvReader state, long object) {
+    Rows rows = new Rows(state);
+    Inode inode = rows.inode(object);
+    return inode == null ? object : rows.fileOf(inode).id();
+  }
+
   /**
    * The directories whose leases an executed mutation concerns (P14).
    *
@@ -225,7 +257,8 @@ public final class Namespace {
 
   /**
    * Deletes an orphan and its xattrs. The master then deletes the object of the inode, if it had
-   * one. Returns null if the inode is no orphan, or if a snapshot needs its object from now on.
+   * one. Returns null if the inode is no orphan, if it has more segments than one call drops, or if
+   * a snapshot needs its object from now on.
    *
    * @param snapshots of the volume of the inode, oldest first
    */

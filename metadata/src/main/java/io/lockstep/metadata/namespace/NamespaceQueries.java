@@ -20,6 +20,7 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Walk;
 import io.lockstep.wire.message.WalkReply;
 import io.lockstep.wire.posix.EntryNames;
+import io.lockstep.wire.posix.Layouts;
 import io.lockstep.wire.posix.Positions;
 
 /** Executes lookups and listings. Confined to one query. */
@@ -43,7 +44,7 @@ final class NamespaceQueries {
 
   Reply getAttributes(GetAttributes asked) {
     Inode inode = rows.inode(asked.getInode());
-    return inode == null
+    return inode == null || inode.isSegment()
         ? CommonReplies.refused(ErrorCode.NOT_FOUND)
         : CommonReplies.attributes(inode);
   }
@@ -169,13 +170,20 @@ final class NamespaceQueries {
           if (fits) {
             reply.addRows(
                 ListSetInodesReply.Row.newBuilder()
-                    .setAttributes(inode.attributes())
-                    .setPath(path));
+                    .setAttributes(Layouts.ofObject(inode.attributes()))
+                    .setPath(path)
+                    .setFile(rows.fileOf(inode).id())
+                    .setOffset(offsetInFile(inode)));
           }
           return fits;
         });
     reply.setEnd(!page.isFull());
     return Reply.newBuilder().setListSetInodes(reply).build();
+  }
+
+  private long offsetInFile(Inode inode) {
+    Rows.Link link = inode.isSegment() ? rows.firstLink(inode.id()) : null;
+    return link == null ? 0 : SegmentRows.offset(link.name());
   }
 
   Reply findPaths(FindPaths asked) {
@@ -189,6 +197,8 @@ final class NamespaceQueries {
               : FindPathsReply.Row.newBuilder()
                   .setVolume(inode.volume())
                   .setPath(rows.path(inode))
+                  .setFile(rows.fileOf(inode).id())
+                  .setOffset(offsetInFile(inode))
                   .build();
       if (!page.take(ENTRY_BYTES + row.getPath().size())) {
         break;

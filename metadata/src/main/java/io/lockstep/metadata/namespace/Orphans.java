@@ -45,7 +45,8 @@ final class Orphans {
       List<SnapshotRecord> snapshots,
       Timestamp now,
       SnapshotRules rules) {
-    if (state.get(KeyLayout.orphan(id)) == null) {
+    if (state.get(KeyLayout.orphan(id)) == null
+        || !tryDropSegments(KeptRows.over(state, snapshots, rules), id, now)) {
       return null;
     }
     if (new KeptObjects(state, snapshots, now, rules).takeOver(new Rows(state).inode(id))) {
@@ -67,6 +68,24 @@ final class Orphans {
     change.addUsage(
         inode.volume(), Usage.NONE.minus(inode.usage()), Usage.NONE.minus(inode.exempt()));
     return new Collected(id, inode.volume(), inode.set());
+  }
+
+  /**
+   * Returns false if some are left. The file is empty meanwhile, so that it shows no false holes.
+   */
+  private static boolean tryDropSegments(KvTransaction state, long id, Timestamp now) {
+    Change change = new Change(state, now);
+    Inode file = change.inode(id);
+    if (!file.hasLayout()) {
+      return true;
+    }
+    if (new Segments(change).tryDropAll(file, 0)) {
+      file.change().clearLayout();
+    } else {
+      file.change().getLayoutBuilder().clearFloor().clearTail();
+    }
+    change.save();
+    return !file.hasLayout();
   }
 
   /** Deletes all xattrs of an inode at once, because their number is limited. */

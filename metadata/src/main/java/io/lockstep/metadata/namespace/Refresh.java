@@ -3,6 +3,7 @@ package io.lockstep.metadata.namespace;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
+import io.lockstep.core.SegmentRules;
 import io.lockstep.core.Token;
 import io.lockstep.metadata.kv.StoredLevel;
 import io.lockstep.wire.Convert;
@@ -19,7 +20,7 @@ final class Refresh {
   private Refresh() {}
 
   /** Applies all updates, or none if one is malformed. Skips old tokens and deleted inodes. */
-  static Reply refresh(Change change, RefreshInodes asked) {
+  static Reply refresh(Change change, RefreshInodes asked, SegmentRules rules) {
     for (Update update : asked.getUpdatesList()) {
       if (!isValid(update)) {
         return CommonReplies.refused(
@@ -31,7 +32,13 @@ final class Refresh {
       Inode inode = change.inode(update.getInode());
       Token token = Convert.token(update.getToken());
       if (inode != null && inode.isRegular() && !token.isOlderThan(inode.sizeToken())) {
+        long formerBytes = inode.objectBytes();
         take(inode, outlivesCopy(inode, update) ? keepingTimes(inode, update) : update);
+        if (inode.isSegment()) {
+          new Segments(change).onReported(inode, formerBytes, rules);
+        } else if (inode.hasLayout() && !rules.keepsLayoutAtReport()) {
+          inode.change().getLayoutBuilder().setFloor(update.getSize()).setTail(0);
+        }
       }
     }
     for (long closed : asked.getClosedList()) {

@@ -59,7 +59,7 @@ final class Replacements {
       return !replacement.getWhole();
     }
     Inode former = new Rows(view).inode(id);
-    if (former == null || former.isDead() || !former.isRegular()) {
+    if (!new Rows(view).isNamed(former) || !former.isRegular()) {
       return false;
     }
     Inode present = new Rows(state).inode(id);

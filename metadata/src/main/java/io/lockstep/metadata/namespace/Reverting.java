@@ -148,7 +148,8 @@ public final class Reverting {
 
   private void complete(FileCopy copy) {
     if (replacements.tryComplete(copy)) {
-      revert.setCopiedFiles(revert.getCopiedFiles() + 1);
+      revert.setCopiedFiles(
+          revert.getCopiedFiles() + new Rows(view).inode(copy.getFile()).usage().inodes());
       revert.setCopiedBytes(revert.getCopiedBytes() + copy.getSize());
     }
   }
@@ -192,12 +193,13 @@ public final class Reverting {
   private void rollBack(byte[] key) {
     long id = owner(key);
     Inode former = new Rows(view).inode(id);
-    boolean stays = former != null && !former.isDead() && replacements.of(id) == null;
+    boolean named = new Rows(view).isNamed(former);
+    boolean stays = named && replacements.of(id) == null;
     if (key[0] == KeyLayout.INODE && stays) {
       makeLike(id, former);
     } else if (key[0] == KeyLayout.INODE) {
       maybeOrphan(id);
-    } else if (key[0] != KeyLayout.XATTR || stays) {
+    } else if (key[0] == KeyLayout.XATTR ? stays : named || !isOfMap(key, former)) {
       byte[] value = view.get(key);
       if (value == null) {
         state.delete(key);
@@ -207,11 +209,19 @@ public final class Reverting {
     }
   }
 
+  /**
+   * Whether the row joins a file and a segment. The map of a deleted file is left to the reaper.
+   */
+  private static boolean isOfMap(byte[] key, Inode owner) {
+    return owner != null && (key[0] == KeyLayout.LINK ? owner.isSegment() : owner.isRegular());
+  }
+
   private void replace() {
     List<Long> files = replacements.files(cursorInode(), rowsLeft);
     for (long file : files) {
       long replacement = replacements.of(file).getObject();
-      if (!tryEach(KeyLayout.links(file), link -> moveName(link, replacement))) {
+      if (!tryEach(KeyLayout.links(file), link -> moveName(link, replacement))
+          || !tryEach(KeyLayout.names(file), name -> moveSegment(name, replacement))) {
         return;
       }
       // The xattrs of one inode are limited, so one step takes them all.
@@ -249,6 +259,12 @@ public final class Reverting {
     Dentry old = new Rows(state).dentry(directory, KeyLayout.nameInLink(link));
     new Dentry(old.name(), file, old.type(), old.position()).put(state, directory);
     state.delete(link);
+  }
+
+  private void moveSegment(byte[] name, long file) {
+    Dentry entry = Dentry.ofName(KeyLayout.nameIn(name), state.get(name));
+    entry.delete(state, owner(name));
+    entry.put(state, file);
   }
 
   /** An inode without an object, such as a directory, comes back even if it was deleted. */

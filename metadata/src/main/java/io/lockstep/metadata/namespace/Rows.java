@@ -77,14 +77,27 @@ final class Rows {
     return true;
   }
 
-  /** One path of the inode from the root of its volume; empty for an orphan. */
+  /** The file of which this is a segment; any other inode, and a dropped segment, is its own. */
+  Inode fileOf(Inode inode) {
+    Link link = inode.isSegment() && !inode.isDead() ? firstLink(inode.id()) : null;
+    Inode file = link == null ? null : inode(link.directory());
+    return file == null ? inode : file;
+  }
+
+  /** Whether the inode exists, and it or its file has a name. */
+  boolean isNamed(Inode inode) {
+    return inode != null && !fileOf(inode).isDead();
+  }
+
+  /** One path of the inode, or of its file, from the root of its volume; empty for an orphan. */
   ByteString path(Inode inode) {
     if (inode.isVolumeRoot()) {
       return SLASH;
     }
     List<ByteString> parts = new ArrayList<>();
     int bytes = 0;
-    Link link = firstLink(inode.id());
+    Inode file = fileOf(inode);
+    Link link = file.isSegment() ? null : firstLink(file.id());
     while (link != null && bytes < PATH_BYTES_SHOWN_MAX) {
       parts.add(link.name());
       parts.add(SLASH);

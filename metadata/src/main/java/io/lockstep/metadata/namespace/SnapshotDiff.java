@@ -128,6 +128,7 @@ public final class SnapshotDiff {
     Inode after = new Rows(to).inode(id);
     if (before == null
         || after == null
+        || before.isSegment()
         || differ(before.attributes(), after.attributes()) != changed) {
       return;
     }

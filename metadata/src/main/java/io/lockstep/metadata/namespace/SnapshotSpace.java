@@ -38,8 +38,9 @@ public final class SnapshotSpace {
           }
           long object = KeptObjects.decode(KeptRows.decode(value)).getObject();
           if (object != 0) {
-            long bytes = new Rows(state).inode(object).usageBytes();
-            sum.setKeptFiles(sum.getKeptFiles() + 1)
+            Inode kept = new Rows(state).inode(object);
+            long bytes = kept.usageBytes();
+            sum.setKeptFiles(sum.getKeptFiles() + kept.usage().inodes())
                 .setKeptBytes(sum.getKeptBytes() + bytes)
                 .setOwnBytes(sum.getOwnBytes() + (isShared(file) ? 0 : bytes));
           }

@@ -6,6 +6,7 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.KeptObjectRecord;
 import io.lockstep.wire.message.SnapshotRecord;
+import io.lockstep.wire.posix.Layouts;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -69,7 +70,7 @@ public final class SnapshotView implements KvReader {
    * @param file as of the snapshot
    */
   public long objectOf(Attributes file) {
-    if (file.getType() != FileType.REGULAR || file.getSize() == 0) {
+    if (file.getType() != FileType.REGULAR || Layouts.objectSize(file) == 0) {
       return 0;
     }
     KeptObjectRecord kept = KeptObjects.decode(get(KeyLayout.object(file.getInode())));

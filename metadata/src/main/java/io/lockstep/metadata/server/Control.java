@@ -162,6 +162,7 @@ final class Control {
             .setRenewSession(
                 RenewSessionReply.newBuilder()
                     .setLevel(context.level())
+                    .setGrowth(lead.growth.terms(sessions.volume(session)))
                     .setLeaseBudget(
                         context.level() < FeatureLevel.SECOND ? 0 : openTable.leaseBudget())
                     .setWantsOpenInodes(!openTable.isComplete(session))

@@ -28,6 +28,7 @@ final class MasterRequests {
           BodyCase.LIST_SNAPSHOTS,
           BodyCase.DIFF_SNAPSHOTS,
           BodyCase.LOCATE_OBJECTS,
+          BodyCase.FIND_SEGMENTS,
           BodyCase.MEASURE_SNAPSHOT);
 
   static final Set<BodyCase> MUTATIONS = EnumSet.copyOf(MasterClient.MUTATIONS);
@@ -70,14 +71,20 @@ final class MasterRequests {
 
   private MasterRequests() {}
 
-  /** Whether it would bring a provisioner, an owner or an exclusive mount into the log (P19). */
+  /**
+   * Whether it would bring a provisioner, an owner, segments or an exclusive mount into the log
+   * (P19).
+   */
   static boolean needsThirdLevel(Request request) {
     return request.getOpenSession().getExclusive()
+        || request.hasAddSegment()
+        || request.getSetAttributes().hasLayout()
         || request.getCloneSnapshot().hasOptions()
         || Ownership.provisions(request.getCreateToken().getGrantsList())
         || Stream.of(
                 request.getCreateVolume().getOptions(), request.getConfigureVolume().getOptions())
-            .anyMatch(options -> options.hasOwner() || options.hasSource());
+            .anyMatch(
+                options -> options.hasOwner() || options.hasSource() || options.hasSegmentBytes());
   }
 
   static Set<BodyCase> all() {

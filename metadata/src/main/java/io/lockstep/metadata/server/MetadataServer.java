@@ -31,6 +31,7 @@ import io.lockstep.metadata.server.sessions.DelegationRecalls;
 import io.lockstep.metadata.server.sessions.OpenTable;
 import io.lockstep.metadata.server.sessions.Sessions;
 import io.lockstep.metadata.server.sets.ForeignDaemons;
+import io.lockstep.metadata.server.sets.Growth;
 import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerDirectory;
@@ -92,7 +93,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
   private final Build build;
   private final Clock clock;
   private final AgentThread.FailureHandler failures;
-  private final Namespace namespace = new Namespace();
+  private final Namespace namespace;
   private final MasterState state;
   private final MasterAgents agents;
   private final Agent agent;
@@ -188,6 +189,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       AgentThread.FailureHandler failures)
       throws IOException {
     this.build = Build.current(options.version());
+    this.namespace = new Namespace(keeperRules.sizes().segments());
     this.state = new MasterState(namespace, keeperRules.placement());
     this.agents = agents;
     this.agent = agents.control();
@@ -333,14 +335,15 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       lasting.queries().onQuery(request, responder);
     } else if (request.getSnapshot() != 0) {
       responder.fail(ErrorCode.READ_ONLY, "a snapshot cannot be changed");
-    } else if (MasterRequests.MUTATIONS.contains(kind)) {
+    } else if (MasterRequests.needsThirdLevel(request) && raft.level() < FeatureLevel.THIRD) {
+      responder.fail(
+          ErrorCode.NOT_SUPPORTED, "this needs feature level 3: run lockstep cluster upgrade");
+    } else if (MasterRequests.MUTATIONS.contains(kind) && kind != BodyCase.ADD_SEGMENT) {
       mutations.onRequest(request, responder);
     } else if (kind == BodyCase.CLOSE_INODES) {
       openTable.close(request.getSession(), request.getCloseInodes().getInodesList());
       responder.ok();
-    } else if (MasterRequests.needsThirdLevel(request) && raft.level() < FeatureLevel.THIRD) {
-      responder.fail(
-          ErrorCode.NOT_SUPPORTED, "this needs feature level 3: run lockstep cluster upgrade");
+
     } else if (kind == BodyCase.OPEN_SESSION) {
       openSession(request, responder);
     } else if (Certificates.KINDS.contains(kind)) {
@@ -353,6 +356,12 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
   private void serve(Request request, Responder responder) {
     if (control == null) {
       refuseSession(request, responder);
+    } else if (request.hasAddSegment()) {
+      lead.growth
+          .place(request.getAddSegment())
+          .ifPresentOrElse(
+              set -> mutations.onRequest(request, set, responder),
+              () -> responder.fail(ErrorCode.BUSY, "the volume is getting another replica set"));
     } else {
       control.serve(request, responder);
     }
@@ -419,6 +428,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
           if (Replies.isOk(reply)) {
             SessionReply.Builder session =
                 reply.getSession().toBuilder().setCluster(cluster()).setLevel(raft.level());
+            session.setGrowth(Growth.terms(lasting.context(), session.getVolume()));
             session.clearSets().addAllSets(newest(reply.getSession().getSetsList()));
             afterReplacing(
                 reply.getSession(),

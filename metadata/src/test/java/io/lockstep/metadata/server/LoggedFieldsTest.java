@@ -36,6 +36,7 @@ class LoggedFieldsTest {
           "remove_entry",
           "rename_entry",
           "delegate",
+          "segments",
           "apply_changes");
 
   private static boolean isLogged(FieldDescriptor field) {

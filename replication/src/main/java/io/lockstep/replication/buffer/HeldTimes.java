@@ -30,8 +30,12 @@ final class HeldTimes {
    */
   private long untoldAt;
 
+  /** Whether a segment was written since the master last had the right times. */
+  private boolean segmentWritten;
+
   /** The times of the master are right. */
   void clear() {
+    segmentWritten = false;
     changedAtNs = 0;
     mtime = null;
     atime = null;
@@ -75,6 +79,15 @@ final class HeldTimes {
     }
     changedAtNs = wallTimeNs;
     mtime = Convert.timestamp(wallTimeNs);
+  }
+
+  /**
+   * An earlier holder may have chosen the mtime, which the settling of a segment would keep (P26).
+   */
+  void segmentWritten(long wallTimeNs, long version) {
+    mtimeChosen |= !segmentWritten;
+    segmentWritten = true;
+    written(wallTimeNs, version);
   }
 
   /**

@@ -11,6 +11,7 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongConsumer;
+import java.util.function.LongUnaryOperator;
 
 /**
  * Holds what only this mount knows of a file: bytes that the members have not received, and size
@@ -100,13 +101,24 @@ public final class WriteBuffer {
    * send the bytes, under the lock.
    */
   public Written tryAppend(ByteBuffer source, long wallTimeNs, LongConsumer at) {
+    return tryPlace(
+        end -> {
+          at.accept(end);
+          return end;
+        },
+        source,
+        wallTimeNs);
+  }
+
+  /**
+   * As {@link #tryWrite}. {@code place} turns the size into the offset, under the lock, or refuses
+   * with -1.
+   */
+  public Written tryPlace(LongUnaryOperator place, ByteBuffer source, long wallTimeNs) {
     lock.lock();
     try {
-      if (!open) {
-        return null;
-      }
-      at.accept(size);
-      return put(size, source, wallTimeNs);
+      long offset = open ? place.applyAsLong(size) : -1;
+      return offset < 0 ? null : put(offset, source, wallTimeNs);
     } finally {
       lock.unlock();
     }
@@ -147,6 +159,17 @@ public final class WriteBuffer {
       version++;
       times.set(set, wallTimeNs, version);
       return true;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** A segment of this file was written. The times of a large file are kept here, with its head. */
+  public void onSegmentWritten(long wallTimeNs) {
+    lock.lock();
+    try {
+      version++;
+      times.segmentWritten(wallTimeNs, version);
     } finally {
       lock.unlock();
     }

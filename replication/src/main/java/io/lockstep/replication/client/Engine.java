@@ -77,10 +77,8 @@ final class Engine {
   /**
    * @param caches drops the kernel's pages of the file
    * @param leaseBase the ids of its leases are above this one
-   * @param onClose runs when a descriptor is closed
    */
-  InodeContent open(
-      FileId file, CacheDropper caches, QuotaBudget quota, long leaseBase, Runnable onClose) {
+  ObjectContent open(FileId file, CacheDropper caches, QuotaBudget quota, long leaseBase) {
     KernelPages pages = new KernelPages(session, hooks.coherence(), file.inode(), caches);
     FileLease lease = new FileLease(session, leases, hooks, file, pages, leaseBase);
     FileWrites written = new FileWrites(writes, lease, pages, busy);
@@ -88,6 +86,6 @@ final class Engine {
         new ReadSource(session, members, lease, written.buffer(), chunks, writtenFiles);
     FileReads reads = new FileReads(source, pages, hooks.coherence());
     written.writeBack().listen(reads::onWrittenWhole);
-    return new InodeContent(written, reads, quota, directBudget, hooks, onClose);
+    return new ObjectContent(written, reads, quota, directBudget, null);
   }
 }

@@ -188,7 +188,8 @@ public interface FileContent {
 
   /**
    * The epoch of the oldest write that all members have received, and that is neither durable nor
-   * counted in {@link #losses}; 0 = none. Never blocks.
+   * counted in {@link #losses}; 0 = none. A negative number stands for writes in several sets.
+   * Never blocks.
    */
   default long unsyncedEpoch() {
     return 0;

@@ -4,22 +4,18 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
-import io.lockstep.replication.buffer.BufferBudget;
-import io.lockstep.replication.buffer.Written;
 import io.lockstep.replication.eagerlock.EagerLock;
 import io.lockstep.replication.eagerlock.LockEffect;
 import io.lockstep.replication.leases.EagerLockHooks;
-import io.lockstep.replication.leases.LockOp;
 import io.lockstep.replication.pages.WritesUnderWay;
 import io.lockstep.replication.reads.FileReads;
+import io.lockstep.replication.segments.Piece;
+import io.lockstep.replication.segments.SegmentedFile;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
-import io.lockstep.replication.writes.BufferedWrite;
 import io.lockstep.replication.writes.Descriptor;
-import io.lockstep.replication.writes.DirectWrite;
 import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.Losses;
-import io.lockstep.replication.writes.Resize;
 import io.lockstep.replication.writes.SetTimes;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AllocateObject;
@@ -36,16 +32,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
- * Executes the operations of callers on one file, and blocks their threads. Writes into an open
- * buffer run on the caller's thread, and {@link FileReads} reads. Everything else runs on the
- * agent, with private copies, because the caller may give up while it runs. Immutable.
+ * One file as its descriptors and the kernel see it: reports losses, and keeps track of pages.
+ * {@link SegmentedFile} passes each call on to the objects that it concerns. Immutable.
  */
-final class InodeContent implements FileContent, Allocation.Content {
+final class InodeContent implements FileContent {
   private static final int NANOS = 1_000_000_000;
   private static final int SYNC_TRIES_MAX = 100;
-
-  /** Direct writes of this size need no budget, even if every thread of the mount has one. */
-  private static final int SMALL_BYTES = 64 << 10;
 
   /** Longer than {@code KernelPages} tries. */
   private static final long DROP_NS = TimeUnit.SECONDS.toNanos(2);
@@ -55,31 +47,30 @@ final class InodeContent implements FileContent, Allocation.Content {
   private final MountSession session;
   private final FileWrites file;
   private final FileReads reads;
-  private final BufferBudget budget;
-  private final BufferBudget directBudget;
-  private final QuotaBudget quota;
+  private final ObjectContent head;
+  private final SegmentedFile pieces;
   private final EagerLockHooks hooks;
   private final Runnable onClose;
 
-  InodeContent(
-      FileWrites file,
-      FileReads reads,
-      QuotaBudget quota,
-      BufferBudget directBudget,
-      EagerLockHooks hooks,
-      Runnable onClose) {
-    this.quota = quota;
-    this.directBudget = directBudget;
+  InodeContent(ObjectContent head, Piece.Table segments, EagerLockHooks hooks, Runnable onClose) {
+    this.head = head;
+    this.pieces = new SegmentedFile(head, segments);
+    this.file = head.file();
     this.session = file.shared().session();
-    this.file = file;
-    this.reads = reads;
-    this.budget = file.shared().budget();
+    this.reads = head.reads();
     this.hooks = hooks;
     this.onClose = onClose;
   }
 
-  @Override
-  public FileWrites file() {
+  ObjectContent object() {
+    return head;
+  }
+
+  void onOpened(Attributes attributes) {
+    pieces.onOpened(attributes);
+  }
+
+  FileWrites file() {
     return file;
   }
 
@@ -128,14 +119,12 @@ final class InodeContent implements FileContent, Allocation.Content {
   @Override
   public int read(long offset, ByteBuffer target) throws Outcome {
     file.awaitFirstLease();
-    return reads.read(offset, target);
+    return reads.read(offset, target, pieces::read);
   }
 
   @Override
   public long seek(long offset, boolean hole) throws Outcome {
-    file.awaitFirstLease();
-    flushBuffer();
-    return reads.seek(offset, hole);
+    return pieces.seek(offset, hole);
   }
 
   @Override
@@ -162,19 +151,20 @@ final class InodeContent implements FileContent, Allocation.Content {
     if (offset > Limits.FILE_BYTES_MAX - source.remaining()) {
       throw new Outcome(ErrorCode.FILE_TOO_BIG, "");
     }
-    if (file.shared().transactions().areMembersTooFew(file.lease().file().set())) {
-      // Many programs ignore the error of close, so a write that cannot be sent must not return.
-      throw new Outcome(ErrorCode.NOT_ENOUGH_REPLICAS, "");
-    }
+
     // Appends bypass the kernel's pages, or have announced theirs.
     WritesUnderWay.Write underWay =
         offset < 0 ? null : file.pages().writes().begin(offset, source.remaining());
     try {
-      if (!mapped) {
-        awaitRenewal(offset, source.remaining());
-        charge(offset, source.remaining());
+      if (mapped) {
+        return writeAll(offset, source, sync, /* charged= */ true, begun);
       }
-      return writeAll(offset, source, sync, begun);
+      awaitRenewal(offset, source.remaining());
+      boolean inHead = pieces.fitsHead(offset, source.remaining());
+      if (inHead) {
+        head.charge(offset, source.remaining());
+      }
+      return writeAll(offset, source, sync, inHead, begun);
     } finally {
       if (underWay != null) {
         file.pages().writes().end(underWay);
@@ -188,7 +178,7 @@ final class InodeContent implements FileContent, Allocation.Content {
       return;
     }
     CompletableFuture<Void> decided = new CompletableFuture<>();
-    addWaitingWrite(decided, offset, length);
+    head.addWaitingWrite(decided, offset, length);
     try {
       completeAtRenewal(decided);
       session.waits().await(decided, session.operationLeftNs());
@@ -211,139 +201,26 @@ final class InodeContent implements FileContent, Allocation.Content {
     return hooks.coherence().holdsWriteBack(session.leaseLeftNs(), session.times());
   }
 
-  /**
-   * Takes the blocks that a range adds to the file from the quota, or throws QUOTA_EXCEEDED.
-   *
-   * @param offset -1 = at the end of the file
-   */
-  private void charge(long offset, int length) throws Outcome {
-    if (!quota.isLimited()) {
-      return;
-    }
-    long added = file.buffer().addedAtMost(offset, length);
-    if (added <= 0) {
-      return;
-    }
-    Object waiter = new Object();
-    addWaitingWrite(waiter, offset, length);
-    try {
-      if (quota.tryTake(added)) {
-        return;
-      }
-      long vacant = quota.rules().charged(added, vacantBytes(offset, length));
-      if (vacant > 0 && !quota.tryTakeExactly(vacant)) {
-        throw new Outcome(ErrorCode.QUOTA_EXCEEDED, "");
-      }
-    } finally {
-      file.pages().waiters().remove(waiter);
-    }
-  }
-
-  /** How many bytes a write of this range would add to the blocks of the file. */
-  @Override
-  public long vacantBytes(long offset, long length) throws Outcome {
-    file.awaitFirstLease();
-    flushBuffer();
-    return reads.vacantBytes(offset, length);
-  }
-
-  private long writeAll(long at, ByteBuffer source, boolean sync, Descriptor.Begun begun)
+  private long writeAll(
+      long at, ByteBuffer source, boolean sync, boolean charged, Descriptor.Begun begun)
       throws Outcome {
     Descriptor descriptor = begun.descriptor();
-    boolean buffered =
-        !sync && !descriptor.direct() && session.options().writeback() && !file.isWrittenThrough();
+
     long offset = at;
     long first = -1;
     do {
-      ByteBuffer piece =
+      ByteBuffer part =
           source.slice().limit(Math.min(source.remaining(), Limits.PAYLOAD_BYTES_MAX));
-      int length = piece.remaining();
-      // The later pieces of an append follow its first one. If another writer appends meanwhile,
-      // they are not at the end of the file. One piece is always whole.
-      long put =
-          buffered
-              ? writeBuffered(offset, piece, begun)
-              : writeDirectly(offset, piece, sync, begun);
+      int length = part.remaining();
+      // The later parts of an append follow its first one. If another writer appends meanwhile,
+      // they are not at the end of the file. One part is always whole.
+      long put = pieces.write(offset, part, sync, charged, begun);
       first = first < 0 ? put : first;
       offset = put + length;
       descriptor.wrote(offset, length);
       source.position(source.position() + length);
     } while (source.hasRemaining());
     return first;
-  }
-
-  private long writeBuffered(long offset, ByteBuffer piece, Descriptor.Begun begun) throws Outcome {
-    int length = piece.remaining();
-    long deadlineNs = session.operationDeadlineNs();
-    budget.take(file.lease().file().set(), length, deadlineNs - session.nowNs());
-    // Waiting for the budget may have taken a while.
-    if (session.isLeaseValid() && begun.hasItsLocks()) {
-      Written written =
-          offset < 0
-              ? file.buffer().tryAppend(piece, session.wallTimeNs(), begun.descriptor()::appendsAt)
-              : file.buffer().tryWrite(offset, piece, session.wallTimeNs());
-      if (written != null) {
-        session.counters().add(Counters.Phase.BUFFERED_WRITES);
-        budget.give(file.lease().file().set(), length - written.grownBytes());
-        if (written.requestReady()) {
-          file.onRequestReady();
-        }
-        return written.offset();
-      }
-    }
-    try {
-      file.awaitFirstLease();
-    } catch (Outcome e) {
-      budget.give(file.lease().file().set(), length);
-      throw e;
-    }
-    byte[] bytes = new byte[length];
-    piece.get(bytes);
-    BufferedWrite write =
-        new BufferedWrite(
-            offset, ByteBuffer.wrap(bytes), begun, deadlineNs, new CompletableFuture<>());
-    addWaitingWrite(write, offset, length);
-    session.run(() -> file.writeBack().write(write));
-    return session.await(write.writtenAt());
-  }
-
-  /** Each direct write has a copy of its bytes on the heap, so large ones take turns. */
-  private long writeDirectly(long offset, ByteBuffer piece, boolean sync, Descriptor.Begun begun)
-      throws Outcome {
-    int length = piece.remaining();
-    if (length <= SMALL_BYTES) {
-      return perform(directWrite(offset, piece, sync, begun));
-    }
-    long set = file.lease().file().set();
-    addWaitingWrite(piece, offset, length);
-    try {
-      directBudget.take(set, length, session.operationLeftNs());
-    } finally {
-      file.pages().waiters().remove(piece);
-    }
-    try {
-      return perform(directWrite(offset, piece, sync, begun));
-    } finally {
-      directBudget.give(set, length);
-    }
-  }
-
-  private DirectWrite directWrite(
-      long offset, ByteBuffer piece, boolean sync, Descriptor.Begun begun) throws Outcome {
-    // Before the write counts as waiting: nothing would remove it if this fails.
-    file.awaitFirstLease();
-    byte[] bytes = new byte[piece.remaining()];
-    piece.get(bytes);
-    DirectWrite write = new DirectWrite(file, offset, bytes, sync, begun);
-    addWaitingWrite(write, offset, bytes.length);
-    return write;
-  }
-
-  /** Appends bypass the kernel's pages, so they lock none. */
-  private void addWaitingWrite(Object write, long offset, int length) {
-    if (offset >= 0) {
-      file.pages().waiters().addWrite(write, new Range(offset, offset + length));
-    }
   }
 
   @Override
@@ -357,7 +234,7 @@ final class InodeContent implements FileContent, Allocation.Content {
     } finally {
       file.pages().waiters().remove(dropped);
     }
-    return file.buffer().size();
+    return pieces.size();
   }
 
   @Override
@@ -384,7 +261,7 @@ final class InodeContent implements FileContent, Allocation.Content {
 
   @Override
   public long knownSize() {
-    return file.buffer().size();
+    return pieces.size();
   }
 
   @Override
@@ -400,12 +277,12 @@ final class InodeContent implements FileContent, Allocation.Content {
       if (request.getSize() < 0 || request.getSize() > Limits.FILE_BYTES_MAX) {
         throw new Outcome(ErrorCode.FILE_TOO_BIG, "");
       }
-      return perform(new Resize(file, request, descriptor.begin()));
+      return pieces.truncate(request, descriptor.begin());
     }
     boolean times =
         request.hasMtime() || request.hasAtime() || request.getMtimeNow() || request.getAtimeNow();
     if (times || Inodes.maySetPrivileges(request)) {
-      return perform(new SetTimes(file, request));
+      return head.perform(new SetTimes(file, request));
     }
     file.awaitFirstLease();
     CompletableFuture<Reply> reply = new CompletableFuture<>();
@@ -461,12 +338,13 @@ final class InodeContent implements FileContent, Allocation.Content {
             .setPunchHole(punch)
             .setZeroRange(zero)
             .build();
-    new Allocation(this, quota, what, descriptor.begin()).run();
+    pieces.allocate(what, descriptor.begin());
   }
 
   @Override
   public void flush(Descriptor descriptor) throws Outcome {
-    flushBuffer();
+    head.flushBuffer();
+    pieces.flush();
     hooks.onFlush(inode(), this::runEvent);
     throwLoss(descriptor);
   }
@@ -477,7 +355,10 @@ final class InodeContent implements FileContent, Allocation.Content {
     throwLoss(descriptor);
     long upTo = file.buffer().lastWrite();
     CompletableFuture<Boolean> received = new CompletableFuture<>();
-    session.run(() -> file.writeBack().flush(upTo, () -> received.complete(losses() == losses)));
+    session.run(
+        () ->
+            file.writeBack()
+                .flush(upTo, () -> pieces.flush(() -> received.complete(losses() == losses))));
     return received;
   }
 
@@ -490,9 +371,10 @@ final class InodeContent implements FileContent, Allocation.Content {
   @Override
   public void fsync(Descriptor descriptor, boolean times) throws Outcome {
     file.awaitFirstLease();
+    pieces.recallWriter();
     long upTo = file.buffer().lastWrite();
     CompletableFuture<ErrorCode> synced = new CompletableFuture<>();
-    session.run(() -> file.sync(upTo, times, synced::complete));
+    session.run(() -> pieces.sync(upTo, times, synced::complete));
     ErrorCode code = session.await(synced);
     throwLoss(descriptor);
     if (!code.isOk()) {
@@ -500,29 +382,19 @@ final class InodeContent implements FileContent, Allocation.Content {
     }
   }
 
-  private void flushBuffer() throws Outcome {
-    long upTo = file.buffer().lastWrite();
-    if (!file.buffer().isReceived(upTo)) {
-      file.awaitFirstLease();
-      CompletableFuture<Void> received = new CompletableFuture<>();
-      session.run(() -> file.writeBack().flush(upTo, () -> received.complete(null)));
-      session.await(received);
-    }
-  }
-
   @Override
   public Attributes attributes(Attributes fromMaster) {
-    return file.buffer().overlay(fromMaster);
+    return pieces.overlay(fromMaster);
   }
 
   @Override
   public boolean hasUnsentWrites() {
-    return !file.buffer().isEmpty();
+    return !file.buffer().isEmpty() || pieces.hasUnsentWrites();
   }
 
   @Override
   public long unsyncedEpoch() {
-    return file.unsyncedEpoch();
+    return pieces.unsyncedEpoch();
   }
 
   @Override
@@ -530,8 +402,7 @@ final class InodeContent implements FileContent, Allocation.Content {
     CompletableFuture<Void> taken = new CompletableFuture<>();
     session.run(
         () -> {
-          file.inheritUnsynced(epoch);
-          file.onConfigChanged(file.shared().transactions().config(file.lease().file().set()));
+          pieces.inheritUnsynced(epoch);
           taken.complete(null);
           syncInherited(SYNC_TRIES_MAX);
         });
@@ -540,8 +411,8 @@ final class InodeContent implements FileContent, Allocation.Content {
 
   /** After the last try, the writes count as unsynced until a program syncs them. */
   private void syncInherited(int triesLeft) {
-    if (triesLeft > 0 && file.unsyncedEpoch() != 0) {
-      file.sync(
+    if (triesLeft > 0 && pieces.unsyncedEpoch() != 0) {
+      pieces.sync(
           0,
           false,
           code -> {
@@ -572,12 +443,5 @@ final class InodeContent implements FileContent, Allocation.Content {
   private Outcome lost(Losses.Loss loss) {
     return new Outcome(
         loss.code(), "writes to inode " + Long.toUnsignedString(inode()) + " were lost");
-  }
-
-  @Override
-  public <T> T perform(LockOp<T> op) throws Outcome {
-    file.awaitFirstLease();
-    session.run(() -> file.lease().arrive(op));
-    return session.await(op.result);
   }
 }

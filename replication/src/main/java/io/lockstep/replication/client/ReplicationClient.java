@@ -15,6 +15,7 @@ import io.lockstep.replication.pages.CacheDropper;
 import io.lockstep.replication.pages.WaitingRequests;
 import io.lockstep.replication.reads.ObjectReads;
 import io.lockstep.replication.reads.WholeFiles;
+import io.lockstep.replication.segments.Piece;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.session.ReplicationOptions;
@@ -27,9 +28,11 @@ import io.lockstep.wire.SessionEvents;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.DumpLocksReply;
 import io.lockstep.wire.message.EagerLockRow;
+import io.lockstep.wire.message.GrowthTerms;
 import io.lockstep.wire.message.LeaseGrant;
 import io.lockstep.wire.message.LeaseMode;
 import io.lockstep.wire.message.Push;
+import io.lockstep.wire.message.Segment;
 import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.SetEpoch;
@@ -76,6 +79,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   private volatile LongConsumer attributesListener = inode -> {};
 
   private final PiggybackedLeases rides = new PiggybackedLeases();
+  private final Segments segments = new Segments();
 
   /** The newest known term of lockd. */
   private long term;
@@ -165,12 +169,18 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
    * ended by one {@link FileContent#close}.
    */
   public FileContent open(Attributes attributes) {
+    InodeContent content = open(new FileId(attributes.getInode(), attributes.getSet()), false);
+    content.onOpened(attributes);
+    return content;
+  }
+
+  private InodeContent open(FileId file, boolean segment) {
     return entries.compute(
-            attributes.getInode(),
+            file.inode(),
             (inode, entry) -> {
               quota.onOpened(inode);
               return entry == null
-                  ? new Entry(create(inode, attributes.getSet()), 1)
+                  ? new Entry(create(file, segment), 1)
                   : new Entry(entry.content, entry.users + 1);
             })
         .content;
@@ -283,16 +293,45 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     return objects;
   }
 
-  private InodeContent create(long inode, long set) {
-    return engine.open(
-        new FileId(inode, set), this::dropPages, quota, rides.base(inode), () -> release(inode));
+  private InodeContent create(FileId file, boolean segment) {
+    ObjectContent object =
+        engine.open(
+            file, segment ? CacheDropper.NONE : this::dropPages, quota, rides.base(file.inode()));
+    if (segment) {
+      object.file().lease().becomeSegment();
+    }
+    return new InodeContent(object, segments, engine.hooks, () -> release(file.inode()));
+  }
+
+  /**
+   * Segments are among the files, so their leases are recalled, reported and swept like all others.
+   */
+  private final class Segments implements Piece.Table {
+    private volatile long reopenings;
+
+    @Override
+    public Piece open(Segment segment) {
+      return ReplicationClient.this
+          .open(new FileId(segment.getInode(), segment.getSet()), true)
+          .object();
+    }
+
+    @Override
+    public void close(Segment segment) {
+      release(segment.getInode());
+    }
+
+    @Override
+    public long reopenings() {
+      return reopenings;
+    }
   }
 
   private void release(long inode) {
     entries.computeIfPresent(
         inode,
         (i, entry) -> {
-          if (entry.users == 1) {
+          if (entry.users == 1 && !entry.content.file().lease().isSegment()) {
             entry.content.file().pages().kept().onAllClosed();
             quota.onClosed(entry.content.file().buffer());
           }
@@ -365,6 +404,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   }
 
   private void learnSets(SessionReply opened) {
+    session.onGrowthTerms(opened.getGrowth());
     session.run(() -> opened.getSetsList().forEach(engine.members.configs()::learn));
   }
 
@@ -419,6 +459,11 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   }
 
   @Override
+  public void onGrowthTerms(GrowthTerms terms) {
+    session.onGrowthTerms(terms);
+  }
+
+  @Override
   public void onPush(Push push) {
     session.run(
         () -> {
@@ -452,6 +497,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
             file.onConfigChanged(config);
           }
         });
+    segments.reopenings = engine.members.configs().reopenings();
     sweepKeptLeases();
   }
 
@@ -502,7 +548,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     entries.computeIfPresent(
         lease.file().inode(),
         (id, entry) -> {
-          if (entry.users > 0) {
+          if (entry.users > 0 || !entry.content.file().piece().tryForget()) {
             return entry;
           }
           rides.onForgotten(id, lease.lastLease());

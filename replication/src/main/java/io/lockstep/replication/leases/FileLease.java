@@ -58,6 +58,7 @@ public final class FileLease implements LeaseChannel.Holder {
   private final Map<Long, LockOp<?>> ops = new HashMap<>();
   private final ArrayDeque<Supplier<List<LockEffect>>> events = new ArrayDeque<>();
   private LeaseUser user;
+  private boolean segment;
   private long lastOp;
   private boolean executing;
   private Agent.Timer timer;
@@ -103,6 +104,16 @@ public final class FileLease implements LeaseChannel.Holder {
   /** Sets what the lease protects. Called once, before the first operation. */
   public void protect(LeaseUser protectedUser) {
     user = protectedUser;
+  }
+
+  /** Says that the inode is a segment of a large file. Called before the first operation. */
+  public void becomeSegment() {
+    segment = true;
+  }
+
+  @Override
+  public boolean isSegment() {
+    return segment;
   }
 
   /** By any thread. */
@@ -194,7 +205,7 @@ public final class FileLease implements LeaseChannel.Holder {
     if (op.kind != Kind.READ) {
       expectsWriteUntilNs = askedToRead ? nowNs + EXPECTS_WRITE_NS : expectsWriteUntilNs;
       askedToRead = false;
-    } else if (lock.isIdle()) {
+    } else if (lock.isIdle() && !segment) {
       boolean expected = expectsWriteUntilNs - nowNs > 0;
       if (expected) {
         arrive(new ExpectedWrite(op.deadlineNs));
@@ -227,6 +238,16 @@ public final class FileLease implements LeaseChannel.Holder {
     event(() -> lock.onArriveUnder(owner.tx, op.tx));
   }
 
+  /** The same for any kind. A read does not become an owner itself. */
+  public void arriveUnder(LockOp<?> owner, LockEffect.Start started, LockOp<?> op) {
+    if (op.kind == Kind.READ) {
+      pages.begins(op);
+      op.start(started);
+    } else {
+      arriveUnder(owner, op);
+    }
+  }
+
   private void add(LockOp<?> op) {
     lastOp++;
     op.tx = lastOp;
@@ -236,8 +257,10 @@ public final class FileLease implements LeaseChannel.Holder {
 
   /** The operation was started and is done. */
   public void finish(LockOp<?> op, Result result) {
-    ops.remove(op.tx);
-    event(() -> lock.onDone(op.tx, result));
+    if (op.tx != 0) {
+      ops.remove(op.tx);
+      event(() -> lock.onDone(op.tx, result));
+    }
   }
 
   /** Fails the operation unless it runs already. */
@@ -571,11 +594,12 @@ public final class FileLease implements LeaseChannel.Holder {
     if (!release.clean()) {
       user.onUncleanEnd();
     }
+    Runnable next = () -> user.beforeRelease(() -> release(release));
     if (pages.mayBeThere()) {
       // Operations that joined since the last drop may have left new pages.
-      pages.drop(() -> release(release));
+      pages.drop(next);
     } else {
-      release(release);
+      next.run();
     }
   }
 

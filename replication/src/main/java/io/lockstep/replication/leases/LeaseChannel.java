@@ -37,6 +37,11 @@ public final class LeaseChannel {
   public interface Holder {
     FileId file();
 
+    /** Whether the inode is a segment of a large file. */
+    default boolean isSegment() {
+      return false;
+    }
+
     /** Whether operations still wait for this lease. */
     boolean isAwaited(long lease);
 
@@ -93,6 +98,7 @@ public final class LeaseChannel {
             .setLease(lease)
             .setMode(message(mode))
             .setSet(holder.file().set())
+            .setSegment(holder.isSegment())
             .build();
     int generation = session.generation();
     session.ask(

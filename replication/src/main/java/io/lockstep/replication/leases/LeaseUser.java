@@ -33,6 +33,11 @@ public interface LeaseUser {
   /** The lease will end unclean: the members settle on a size. */
   void onUncleanEnd();
 
+  /** No operation runs under the lease any more. Its release waits for {@code then}. */
+  default void beforeRelease(Runnable then) {
+    then.run();
+  }
+
   /**
    * Sends size and times to the master. {@code then} gets false if the master does not take them.
    */

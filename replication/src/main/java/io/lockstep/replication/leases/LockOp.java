@@ -14,7 +14,10 @@ import java.util.concurrent.CompletableFuture;
  * @param <T> what the caller gets
  */
 public abstract class LockOp<T> {
-  /** Its number among the operations on the file. Set when it arrives. */
+  /**
+   * Its number among the operations on the file. Set when it arrives; 0 for a read under another
+   * one.
+   */
   long tx;
 
   final Kind kind;

@@ -45,6 +45,11 @@ public final class ConfigCache {
     return view == null ? new SetView(UNKNOWN_CLOSED, Map.of()) : view;
   }
 
+  /** A number that rises whenever any known set reopens (P3). */
+  public long reopenings() {
+    return views.values().stream().mapToLong(view -> view.config().reopenedEpoch()).sum();
+  }
+
   /**
    * Takes a configuration that a peer sent. Returns the newest one, or null if the message is
    * malformed.

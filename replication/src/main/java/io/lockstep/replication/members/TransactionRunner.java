@@ -35,6 +35,11 @@ public final class TransactionRunner {
     default boolean hasLostItsLease() {
       return false;
     }
+
+    /** Whether a full member is asked again for a while, because its replica may move (P26). */
+    default boolean waitsForRoom() {
+      return false;
+    }
   }
 
   /**
@@ -183,7 +188,24 @@ public final class TransactionRunner {
       return;
     }
     message.onReply(reply);
-    run(transaction.onReply(send.round(), send.member(), codeOf(reply), newer));
+    run(
+        transaction.onReply(
+            send.round(),
+            send.member(),
+            waitsForRoom(reply) ? ErrorCode.BUSY : codeOf(reply),
+            newer));
+  }
+
+  /** The last third of the time is left for reporting the member, or for failing. */
+  private boolean waitsForRoom(Reply reply) {
+    boolean waits =
+        Replies.code(reply) == ErrorCode.NO_SPACE
+            && message.waitsForRoom()
+            && deadlineNs - session.nowNs() > session.times().operationNs() / 3;
+    if (waits) {
+      RareBranch.SEGMENT_WAITS_FOR_ROOM.reach();
+    }
+    return waits;
   }
 
   /** A member that could not sync an object has failed. */

@@ -12,6 +12,7 @@ import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
@@ -20,18 +21,39 @@ import java.util.function.Supplier;
  * give up while it runs. Immutable.
  */
 public final class FileReads {
+  /** Reads at most one payload. The position of the target may move or not. */
+  public interface Step {
+    int read(long offset, ByteBuffer target, int length, long deadlineNs) throws Outcome;
+  }
+
   private final ReadSource source;
   private final MountSession session;
   private final KernelPages pages;
   private final CoherenceRules rules;
   private final QuickRead quick;
+  private final Consumer<LockOp<?>> arrival;
 
   public FileReads(ReadSource source, KernelPages pages, CoherenceRules rules) {
+    this(source, pages, rules, new QuickRead(source, rules), source.lease()::arrive);
+  }
+
+  /** The same reads as parts of an operation that owns the lease, and starts them on the agent. */
+  public FileReads under(Consumer<LockOp<?>> owner) {
+    return new FileReads(source, pages, rules, quick, owner);
+  }
+
+  private FileReads(
+      ReadSource source,
+      KernelPages pages,
+      CoherenceRules rules,
+      QuickRead quick,
+      Consumer<LockOp<?>> arrival) {
     this.source = source;
     this.session = source.session();
     this.pages = pages;
     this.rules = rules;
-    this.quick = new QuickRead(source, rules);
+    this.quick = quick;
+    this.arrival = arrival;
   }
 
   /**
@@ -39,10 +61,15 @@ public final class FileReads {
    * bytes: fewer than asked only at the end of the file.
    */
   public int read(long offset, ByteBuffer target) throws Outcome {
+    return read(offset, target, this::readNow);
+  }
+
+  /** The same for a file whose bytes need not all be in its own object. */
+  public int read(long offset, ByteBuffer target, Step step) throws Outcome {
     int total = 0;
     while (target.hasRemaining()) {
       int wanted = Math.min(target.remaining(), Limits.PAYLOAD_BYTES_MAX);
-      int count = readOnce(offset + total, target, wanted);
+      int count = readOnce(offset + total, target, wanted, step);
       total += count;
       if (count < wanted) {
         break;
@@ -64,13 +91,13 @@ public final class FileReads {
    * Reads. If writes of the same pages were under way meanwhile, waits for them and reads again:
    * else the kernel would keep outdated pages.
    */
-  private int readOnce(long offset, ByteBuffer target, int length) throws Outcome {
+  private int readOnce(long offset, ByteBuffer target, int length, Step step) throws Outcome {
     long deadlineNs = session.operationDeadlineNs();
     WritesUnderWay.Watch watch = pages.writes().watch(offset, length);
     int count;
     CompletableFuture<Void> writes;
     try {
-      count = readNow(offset, target.duplicate(), length, deadlineNs);
+      count = step.read(offset, target.duplicate(), length, deadlineNs);
     } finally {
       writes = pages.writes().unwatch(watch);
     }
@@ -84,14 +111,14 @@ public final class FileReads {
       } finally {
         pages.waiters().remove(reader);
       }
-      count = readNow(offset, target.duplicate(), length, deadlineNs);
+      count = step.read(offset, target.duplicate(), length, deadlineNs);
     }
     target.position(target.position() + count);
     return count;
   }
 
-  /** Reads into {@code target} from its position on. The position may move or not. */
-  private int readNow(long offset, ByteBuffer target, int length, long deadlineNs) throws Outcome {
+  /** The {@link Step} that reads the object. */
+  public int readNow(long offset, ByteBuffer target, int length, long deadlineNs) throws Outcome {
     pages.countUse();
     if (session.isLeaseValid()) {
       ByteBuffer window = target.duplicate().limit(target.position() + length);
@@ -145,7 +172,7 @@ public final class FileReads {
     while (true) {
       try {
         LockOp<T> op = newOp.get();
-        session.run(() -> source.lease().arrive(op));
+        session.run(() -> arrival.accept(op));
         return session.await(op.result);
       } catch (Outcome e) {
         if (e.code() != ErrorCode.STALE_LEASE || deadlineNs - session.nowNs() <= 0) {

@@ -5,6 +5,8 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.wire.Peer;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.GrowthTerms;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.concurrent.CompletableFuture;
@@ -42,6 +44,7 @@ public final class MountSession {
   private volatile long reportedTerm;
 
   private volatile int leaseBudget;
+  private volatile GrowthTerms growth = GrowthTerms.getDefaultInstance();
   private final AtomicInteger generation = new AtomicInteger();
 
   public MountSession(
@@ -134,6 +137,14 @@ public final class MountSession {
         });
   }
 
+  /** The same for a caller's thread, which waits. Throws unless the answer is OK. */
+  public Reply askAndWait(Request.Builder request) throws Outcome {
+    CompletableFuture<Reply> reply = new CompletableFuture<>();
+    long timeoutNs = operationLeftNs();
+    run(() -> ask(request.build(), timeoutNs, reply::complete));
+    return Replies.orThrow(await(reply));
+  }
+
   // ---- the life of leases
 
   /** Whether the leases that this mount holds are still valid. */
@@ -210,5 +221,14 @@ public final class MountSession {
 
   public void onLeaseBudget(int leases) {
     leaseBudget = leases;
+  }
+
+  /** How files may grow (P26), as the master has last told. */
+  public GrowthTerms growth() {
+    return growth;
+  }
+
+  public void onGrowthTerms(GrowthTerms terms) {
+    growth = terms;
   }
 }

@@ -33,8 +33,13 @@ public final class Allocate extends LockOp<Void> {
 
   @Override
   public void start(LockEffect.Start start) {
-    if (!begun.hasItsLocks()) {
-      fail(ErrorCode.IO_ERROR);
+    long end =
+        what.getPunchHole()
+            ? 0
+            : Math.max(what.getOffset() + what.getLength(), what.getReserveEnd());
+    ErrorCode admitted = begun.checkReshape(end, file.buffer().size());
+    if (!admitted.isOk()) {
+      fail(admitted);
       file.lease().finish(this, Result.OK);
       return;
     }

@@ -1,5 +1,6 @@
 package io.lockstep.replication.writes;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
@@ -21,7 +22,37 @@ public final class Descriptor {
    *
    * @param locksLost how many losses of locks were reported when it began
    */
-  public record Begun(Descriptor descriptor, long locksLost) {
+  public record Begun(Descriptor descriptor, long locksLost, Scope scope) {
+    public Begun(Descriptor descriptor, long locksLost) {
+      this(descriptor, locksLost, Scope.ANY);
+    }
+
+    public Begun within(Scope narrower) {
+      return new Begun(descriptor, locksLost, narrower);
+    }
+
+    /** Whether the operation still has its locks, and the lease of its file. */
+    public boolean mayGoOn() {
+      return hasItsLocks() && scope.isValid();
+    }
+
+    /** See {@link Scope#place}. Tells the descriptor where an append goes. */
+    public long place(long offset, long length, long size) {
+      long at = scope.place(offset, length, size);
+      if (offset < 0 && at >= 0) {
+        descriptor.appendsAt(scope.base() + at);
+      }
+      return at;
+    }
+
+    /** OK if a truncation or allocation up to {@code end} may begin in an object of this size. */
+    ErrorCode checkReshape(long end, long size) {
+      if (!mayGoOn()) {
+        return ErrorCode.IO_ERROR;
+      }
+      return scope.mayReshape(end, size) ? ErrorCode.OK : Scope.ELSEWHERE;
+    }
+
     /**
      * Whether all locks on which the operation may rely are still held. If not, the operation must
      * fail, even if the application has taken new locks meanwhile.

@@ -48,15 +48,14 @@ public final class DirectWrite extends LockOp<Long> {
 
   @Override
   public void start(LockEffect.Start start) {
-    long at = offset < 0 ? file.buffer().size() : offset;
-    boolean fits = at + bytes.length <= Limits.FILE_BYTES_MAX;
-    if (!fits || !begun.hasItsLocks()) {
-      fail(fits ? ErrorCode.IO_ERROR : ErrorCode.FILE_TOO_BIG);
-      file.lease().finish(this, Result.OK);
+    if (!begun.mayGoOn()) {
+      refuse(ErrorCode.IO_ERROR);
       return;
     }
-    if (offset < 0) {
-      begun.descriptor().appendsAt(at);
+    long at = begun.place(offset, bytes.length, file.buffer().size());
+    if (at < 0 || at + bytes.length > Limits.FILE_BYTES_MAX) {
+      refuse(at < 0 ? Scope.ELSEWHERE : ErrorCode.FILE_TOO_BIG);
+      return;
     }
     session.counters().add(Counters.Phase.DIRECT_WRITES);
     long doneBefore = file.cycles().durable().done();
@@ -102,6 +101,11 @@ public final class DirectWrite extends LockOp<Long> {
     } else {
       fail(ErrorCode.TIMED_OUT);
     }
+    file.lease().finish(this, Result.OK);
+  }
+
+  private void refuse(ErrorCode code) {
+    fail(code);
     file.lease().finish(this, Result.OK);
   }
 }

@@ -21,6 +21,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.SyncObjects;
 import io.lockstep.wire.posix.Inodes;
+import io.lockstep.wire.posix.Layouts;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -67,8 +68,14 @@ public final class FileWrites implements LeaseUser {
     this.pages = pages;
     this.busy = busy;
     this.buffer = new WriteBuffer(lease.file().inode());
-    this.losses = new Losses(shared.session().counters(), buffer, shared.attributesListener());
+
     this.cycles = new WriteCycles(shared.session(), shared.transactions(), lease, buffer);
+    this.losses =
+        new Losses(
+            shared.session().counters(),
+            buffer,
+            shared.attributesListener(),
+            code -> piece().onLoss(code));
     this.writeBack = new WriteBack(shared, lease, pages, cycles, losses);
     this.throughUntilNs = shared.session().nowNs();
     lease.protect(this);
@@ -102,6 +109,22 @@ public final class FileWrites implements LeaseUser {
 
   public WriteBack writeBack() {
     return writeBack;
+  }
+
+  /** By any thread. Sets who hears of this inode as a piece of a large file. */
+  public void listen(PieceEvents listener) {
+    cycles.listen(listener);
+  }
+
+  /** By any thread. */
+  public PieceEvents piece() {
+    return cycles.piece();
+  }
+
+  /** Writes to a segment of this file are lost, so its size and its pages here are outdated. */
+  public void onSegmentLoss(ErrorCode code) {
+    losses.add(code);
+    lease.abandon();
   }
 
   /** No lease, no operation and no write to sync: this file can be forgotten. */
@@ -201,7 +224,9 @@ public final class FileWrites implements LeaseUser {
   }
 
   @Override
-  public void onGranted(Attributes attributes, Token token, boolean exclusive) {
+  public void onGranted(Attributes whole, Token token, boolean exclusive) {
+    piece().onGranted(whole, exclusive);
+    Attributes attributes = Layouts.ofObject(whole);
     setuid = Inodes.hasSetId(attributes.getMode());
     capability = !attributes.getCapability().isEmpty();
     cycles.durable().onGranted();
@@ -269,6 +294,7 @@ public final class FileWrites implements LeaseUser {
   @Override
   public void endBuffering() {
     writeBack.end();
+    piece().onWanted();
   }
 
   @Override
@@ -284,6 +310,7 @@ public final class FileWrites implements LeaseUser {
   @Override
   public void onLost() {
     writeBack.drop();
+    piece().onLost();
   }
 
   @Override
@@ -293,14 +320,25 @@ public final class FileWrites implements LeaseUser {
       losses.add(ErrorCode.IO_ERROR);
     }
     buffer.leaveSizeToMembers();
+    piece().onUncleanEnd();
+  }
+
+  @Override
+  public void beforeRelease(Runnable then) {
+    piece().beforeRelease(then);
   }
 
   @Override
   public void tellMaster(Consumer<Boolean> then) {
+    piece().beforeReport(() -> tellOwn(then));
+  }
+
+  /** As {@link #tellMaster}, without the segments. */
+  public void tellOwn(Consumer<Boolean> then) {
     Runnable report = () -> shared.refresher().refresh(List.of(cycles), then);
     NewFile created = unleased;
     if (created != null) {
-      CompletableFuture<?> unused = created.leased().thenRun(() -> tellMaster(then));
+      CompletableFuture<?> unused = created.leased().thenRun(() -> tellOwn(then));
     } else if (cycles.rules().reportedSize(buffer.receivedSize(), buffer.size()) < buffer.size()) {
       writeBack.flush(buffer.lastWrite(), report);
     } else {
@@ -347,7 +385,7 @@ public final class FileWrites implements LeaseUser {
         losses.add(ErrorCode.IO_ERROR);
       }
     }
-    pages.drop(then);
+    pages.drop(() -> beforeRelease(then));
   }
 
   public void onConfigChanged(SetConfig config) {
@@ -385,7 +423,7 @@ public final class FileWrites implements LeaseUser {
       members.run();
       return;
     }
-    tellMaster(
+    tellOwn(
         told -> {
           if (told) {
             members.run();

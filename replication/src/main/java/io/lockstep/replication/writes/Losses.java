@@ -4,6 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.replication.buffer.WriteBuffer;
 import io.lockstep.replication.session.Counters;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 
 /**
@@ -22,12 +23,18 @@ public final class Losses {
   private final Counters counters;
   private final WriteBuffer buffer;
   private final LongConsumer attributesListener;
+  private final Consumer<ErrorCode> onLoss;
   private final AtomicReference<Loss> loss = new AtomicReference<>(new Loss(0, ErrorCode.IO_ERROR));
 
   /**
    * @param attributesListener is told when the size of the file is no longer known here
    */
-  Losses(Counters counters, WriteBuffer buffer, LongConsumer attributesListener) {
+  Losses(
+      Counters counters,
+      WriteBuffer buffer,
+      LongConsumer attributesListener,
+      Consumer<ErrorCode> onLoss) {
+    this.onLoss = onLoss;
     this.counters = counters;
     this.buffer = buffer;
     this.attributesListener = attributesListener;
@@ -45,5 +52,6 @@ public final class Losses {
     loss.updateAndGet(before -> new Loss(before.count + 1, told));
     buffer.leaveSizeToMembers();
     attributesListener.accept(buffer.inode());
+    onLoss.accept(told);
   }
 }

@@ -10,6 +10,7 @@ import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
+import io.lockstep.wire.posix.Layouts;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.Iterator;
@@ -86,7 +87,8 @@ final class Refresher {
           Request.newBuilder().setSetAttributes(change),
           reply -> {
             if (Replies.isOk(reply)) {
-              file.buffer().setByMaster(change, reply.getAttributes().getAttributes());
+              file.buffer()
+                  .setByMaster(change, Layouts.ofObject(reply.getAttributes().getAttributes()));
             }
             then.accept(reply);
           });

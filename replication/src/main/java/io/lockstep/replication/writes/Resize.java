@@ -25,19 +25,35 @@ public final class Resize extends LockOp<Attributes> {
   private final FileWrites file;
   private final SetAttributes request;
   private final Descriptor.Begun begun;
+  private final boolean objectOnly;
 
   public Resize(FileWrites file, SetAttributes request, Descriptor.Begun begun) {
+    this(file, request, begun, false);
+  }
+
+  /**
+   * Resizes a piece of a large file, and has no result. The master learns the size as after a
+   * write.
+   */
+  public static Resize ofPiece(FileWrites piece, long size, Descriptor.Begun begun) {
+    return new Resize(piece, SetAttributes.newBuilder().setSize(size).build(), begun, true);
+  }
+
+  private Resize(
+      FileWrites file, SetAttributes request, Descriptor.Begun begun, boolean objectOnly) {
     super(Kind.WRITE, Range.ALL, file.shared().session().operationDeadlineNs());
     this.session = file.shared().session();
     this.file = file;
     this.request = request;
     this.begun = begun;
+    this.objectOnly = objectOnly;
   }
 
   @Override
   public void start(LockEffect.Start start) {
-    if (!begun.hasItsLocks()) {
-      fail(ErrorCode.IO_ERROR);
+    ErrorCode admitted = begun.checkReshape(request.getSize(), file.buffer().size());
+    if (!admitted.isOk()) {
+      fail(admitted);
       file.lease().finish(this, Result.OK);
       return;
     }
@@ -62,14 +78,21 @@ public final class Resize extends LockOp<Attributes> {
                 file.cycles().wrote(start.cycle(), done);
                 file.buffer().onFreed(cut, end);
                 file.buffer().reshaped(request.getSize(), session.wallTimeNs());
-                file.finishAtMaster(
-                    this,
-                    start.token(),
-                    request.toBuilder().setAllocated(file.buffer().allocated()).build());
+                onResized(start);
               } else {
                 fail(done.code());
                 file.lease().finish(this, WriteCycles.result(done));
               }
             });
+  }
+
+  private void onResized(LockEffect.Start start) {
+    if (objectOnly) {
+      result.complete(Attributes.getDefaultInstance());
+      file.lease().finish(this, Result.OK);
+    } else {
+      file.finishAtMaster(
+          this, start.token(), request.toBuilder().setAllocated(file.buffer().allocated()).build());
+    }
   }
 }

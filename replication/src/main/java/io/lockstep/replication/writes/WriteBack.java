@@ -193,16 +193,21 @@ public final class WriteBack {
   }
 
   private void accept(BufferedWrite write) {
-    if (!write.begun().hasItsLocks()) {
+    if (!write.begun().mayGoOn()) {
       refuse(write, ErrorCode.IO_ERROR);
+      return;
+    }
+    Written written =
+        buffer.tryPlace(
+            size -> write.begun().place(write.offset(), write.length(), size),
+            write.bytes(),
+            session.wallTimeNs());
+    if (written == null) {
+      refuse(write, Scope.ELSEWHERE);
       return;
     }
     session.counters().add(Counters.Phase.BUFFERED_WRITES);
     pages.begins(write);
-    Written written = buffer.write(write.offset(), write.bytes(), session.wallTimeNs());
-    if (write.offset() < 0) {
-      write.begun().descriptor().appendsAt(written.offset());
-    }
     budget.give(lease.file().set(), write.length() - written.grownBytes());
     write.writtenAt().complete(written.offset());
   }

@@ -15,6 +15,7 @@ import io.lockstep.replication.transaction.TransactionEffect;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.message.ObjectContext;
+import io.lockstep.wire.message.PieceLabel;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SyncObjectsReply;
@@ -37,6 +38,7 @@ final class WriteCycles {
   private final FileLease lease;
   private final WriteBuffer buffer;
   private final DurableWrites durable = new DurableWrites();
+  private volatile PieceEvents piece = PieceEvents.NONE;
 
   /**
    * For each cycle whose marks are not cleared: the oldest epoch at which one of its transactions
@@ -71,6 +73,14 @@ final class WriteCycles {
 
   DurableWrites durable() {
     return durable;
+  }
+
+  PieceEvents piece() {
+    return piece;
+  }
+
+  void listen(PieceEvents listener) {
+    piece = listener;
   }
 
   SizeRules rules() {
@@ -129,6 +139,11 @@ final class WriteCycles {
           public boolean hasLostItsLease() {
             return !lease.mayFinishWrite(start.lease());
           }
+
+          @Override
+          public boolean waitsForRoom() {
+            return piece.isPiece() && session.growth().getHasRoom();
+          }
         },
         payload,
         done -> {
@@ -139,7 +154,12 @@ final class WriteCycles {
 
   /** Adds what this mount relies on, so that the members can check it (I15, P5). */
   private ObjectContext guarded(ObjectContext context) {
-    return context.toBuilder()
+    ObjectContext.Builder guarded = context.toBuilder();
+    PieceLabel label = piece.label();
+    if (label != null) {
+      guarded.setLabel(label);
+    }
+    return guarded
         .setTerm(Math.max(context.getToken().getTerm(), session.reportedTerm()))
         .setSize(buffer.receivedSize())
         .build();
@@ -173,7 +193,8 @@ final class WriteCycles {
     note(cycle, done);
   }
 
-  private void note(long cycle, TransactionEffect.Done done) {
+  /** All members have the mark of that cycle. */
+  void note(long cycle, TransactionEffect.Done done) {
     firstEpochs.merge(cycle, done.epoch(), Math::min);
     lastWriteNs = session.nowNs();
   }

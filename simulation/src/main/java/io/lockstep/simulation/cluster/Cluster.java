@@ -1,5 +1,6 @@
 package io.lockstep.simulation.cluster;
 
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
@@ -40,6 +41,7 @@ public final class Cluster implements AutoCloseable {
   private final SimHost people;
   private final PeerDirectory admin;
   private final PeerDirectory master;
+  private final Variants variants;
 
   /** With one master. */
   public Cluster(long seed, int storageCount, int mountCount, Variants variants) {
@@ -48,6 +50,7 @@ public final class Cluster implements AutoCloseable {
 
   public Cluster(long seed, int masterCount, int storageCount, int mountCount, Variants variants) {
     this.random = new Random(seed);
+    this.variants = variants;
     this.network = new SimNetwork(time, fork(), variants.lines);
     this.masters = new MasterNodes(masterCount, this::newHost, network, this::fork, variants);
     for (int i = 1; i <= storageCount; i++) {
@@ -116,6 +119,11 @@ public final class Cluster implements AutoCloseable {
     return mounts;
   }
 
+  /** The size of tiny segments; 0 = files stay in one piece. */
+  public long segmentBytes() {
+    return variants.segmentBytes();
+  }
+
   /** A host without faults, for requests from outside. */
   public SimHost people() {
     return people;
@@ -135,7 +143,10 @@ public final class Cluster implements AutoCloseable {
         "the daemons to register",
         10,
         () -> storages.stream().allMatch(node -> node.daemon().isRegistered()));
-    CreateVolume create = CreateVolume.newBuilder().setName(VOLUME).setReplicas(replicas).build();
+    CreateVolume.Builder create = CreateVolume.newBuilder().setName(VOLUME).setReplicas(replicas);
+    if (segmentBytes() > 0 && variants.firstLevel >= FeatureLevel.THIRD) {
+      create.getOptionsBuilder().setSegmentBytes(segmentBytes());
+    }
     boolean[] made = {false};
     ask(
         masters.leaderAddress(),

@@ -58,6 +58,10 @@ public final class Variants {
   private boolean tinySets;
   private boolean moves;
   boolean history;
+
+  /** 0 = as in production. */
+  private long segmentBytes;
+
   private PlacementRules placement = PlacementRules.PRODUCTION;
 
   /** Null = the mounts answer no change themselves. */
@@ -172,6 +176,16 @@ public final class Variants {
     moves = true;
     placement = rules;
     return withTinySets();
+  }
+
+  /** Files go on in segments of this size (P26), if the cluster begins at a level that has them. */
+  public Variants withSegments(long bytes) {
+    segmentBytes = bytes;
+    return this;
+  }
+
+  public long segmentBytes() {
+    return segmentBytes;
   }
 
   public boolean hasNamesBehind() {

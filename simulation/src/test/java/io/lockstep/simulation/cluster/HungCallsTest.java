@@ -45,7 +45,14 @@ class HungCallsTest {
       EnumSet.of(BodyCase.BODY_NOT_SET, BodyCase.RENEW_CERTIFICATE, BodyCase.GET_VOLUME);
 
   private final Cluster cluster =
-      new Cluster(1, 3, 2, Variants.production().withNamesBehind().withPeers(this::wrap));
+      new Cluster(
+          1,
+          3,
+          2,
+          Variants.production()
+              .withNamesBehind()
+              .withSegments(SystemCallPrograms.SEGMENT_BYTES)
+              .withPeers(this::wrap));
   private final MountNode mount = cluster.mounts().get(0);
   private SystemCallPrograms programs;
   private SystemCallPrograms rival;

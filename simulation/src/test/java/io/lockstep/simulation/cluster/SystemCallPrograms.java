@@ -32,6 +32,8 @@ import java.util.concurrent.TimeUnit;
 final class SystemCallPrograms {
   static final long CALL_MAX_NS = TimeUnit.SECONDS.toNanos(35);
 
+  static final int SEGMENT_BYTES = 64 << 10;
+
   /** A file on which another mount holds a lock. */
   static final String LOCKED = "locked";
 
@@ -102,6 +104,7 @@ final class SystemCallPrograms {
     start(() -> list(lookup(".snapshots")));
     start(() -> run(Kind.STATFS, vfs::statFilesystem));
     start(() -> withFile(newName(), this::changeBytes));
+    start(() -> withFile(newName(), this::changeSegments));
     start(() -> withFile(newName(), this::write));
     start(() -> withFile(newName(), this::lockAndUnlock));
     start(() -> withFile(newName(), (inode, handle) -> lock(inode, handle, true)));
@@ -207,6 +210,12 @@ final class SystemCallPrograms {
     run(Kind.FALLOCATE, () -> files.allocate(handle, 0, BYTES, true, true, false));
     run(Kind.WRITE, () -> files.write(handle, Files.APPEND, ByteBuffer.allocate(1), true));
     run(Kind.SETATTR, () -> vfs.setAttributes(ROOT, inode, handle, new AttributeChange().size(1)));
+  }
+
+  private void changeSegments(long inode, long handle) throws Outcome {
+    run(Kind.WRITE, () -> files.write(handle, SEGMENT_BYTES - 1, ByteBuffer.allocate(2), false));
+    run(Kind.READ, () -> files.read(handle, SEGMENT_BYTES - 1, ByteBuffer.allocate(2)));
+    changeBytes(inode, handle);
   }
 
   private void openAndTruncate() throws Outcome {

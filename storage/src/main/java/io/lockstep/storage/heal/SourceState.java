@@ -3,6 +3,7 @@ package io.lockstep.storage.heal;
 import io.lockstep.core.Token;
 import io.lockstep.storage.marks.DirtyMark;
 import io.lockstep.storage.marks.Regions;
+import io.lockstep.wire.message.PieceLabel;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -24,7 +25,8 @@ public record SourceState(
     Regions unsettled,
     Regions missed,
     long stamp,
-    @Nullable DirtyMark dirty) {
+    @Nullable DirtyMark dirty,
+    PieceLabel label) {
   /** Stands for a source that did not answer. */
   public static final SourceState NONE = new SourceState(false, false, 0, Token.NONE, Set.of());
 
@@ -38,8 +40,33 @@ public record SourceState(
     this(exists, tombstone, size, newest, missedBy, Regions.ALL, Regions.ALL, 0, null);
   }
 
+  /** A source without a label. */
+  public SourceState(
+      boolean exists,
+      boolean tombstone,
+      long size,
+      Token newest,
+      Set<Integer> missedBy,
+      Regions unsettled,
+      Regions missed,
+      long stamp,
+      @Nullable DirtyMark dirty) {
+    this(
+        exists,
+        tombstone,
+        size,
+        newest,
+        missedBy,
+        unsettled,
+        missed,
+        stamp,
+        dirty,
+        PieceLabel.getDefaultInstance());
+  }
+
   SourceState withoutRegions() {
-    return new SourceState(exists, tombstone, size, newest, missedBy);
+    return new SourceState(
+        exists, tombstone, size, newest, missedBy, Regions.ALL, Regions.ALL, 0, null, label);
   }
 
   /** The number of bytes to copy. */

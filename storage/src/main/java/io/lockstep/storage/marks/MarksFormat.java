@@ -4,6 +4,8 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Token;
+import io.lockstep.wire.message.FileLayout;
+import io.lockstep.wire.message.PieceLabel;
 import java.nio.ByteBuffer;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -14,13 +16,14 @@ import java.util.TreeMap;
  * <pre>
  * u8  version: 1, or 2 if regions follow (from feature level 2 on)
  * u8  flags: 1 tombstone, 2 present, 4 healing, 8 dirty, 16 lost (beside healing),
- *            32 missing (beside healing; from feature level 2 on)
+ *            32 missing (beside healing; from feature level 2 on), 64 labelled (from level 3 on)
  * u64 newest.term   u64 newest.sequence
  * u64 versions      u64 size
  * if dirty:  u64 token.term  u64 token.sequence  u64 cycle  u32 layer
  * u8  count of pending marks, each:  u32 member  u64 version  u64 epoch
  * if version 2, the regions of the intent, and then the missed ones:
  *   u16 count of ranges, each:  u32 first block  u32 block behind the last (2^32 - 1 = no end)
+ * if labelled: u64 file  u64 its set  u64 offset  u64 head bytes  u64 segment bytes  u64 floor  u64 changes
  * </pre>
  *
  * <p>The marks of version 1 speak of the whole object.
@@ -36,6 +39,8 @@ public final class MarksFormat {
   private static final int DIRTY = 8;
   private static final int LOST = 16;
   private static final int MISSING = 32;
+  private static final int LABELLED = 64;
+  private static final int LABEL_BYTES = 7 * 8;
   private static final int FIXED_BYTES = 2 + 4 * 8 + 1;
   private static final int DIRTY_BYTES = 3 * 8 + 4;
   private static final int PENDING_BYTES = 4 + 2 * 8;
@@ -53,13 +58,15 @@ public final class MarksFormat {
             FIXED_BYTES
                 + (dirty == null ? 0 : DIRTY_BYTES)
                 + marks.pending().size() * PENDING_BYTES
-                + regions.length);
+                + regions.length
+                + (marks.hasLabel() ? LABEL_BYTES : 0));
     int flags =
         (marks.tombstone() ? TOMBSTONE : 0)
             | (marks.present() ? PRESENT : 0)
             | (marks.healing() ? HEALING : 0)
             | (marks.copy() == Copy.LOST ? LOST : 0)
             | (marks.isMissing() ? MISSING : 0)
+            | (marks.hasLabel() ? LABELLED : 0)
             | (dirty != null ? DIRTY : 0);
     bytes.put((byte) (regions.length == 0 ? PLAIN : WITH_REGIONS)).put((byte) flags);
     putToken(bytes, marks.newest());
@@ -73,7 +80,35 @@ public final class MarksFormat {
         .pending()
         .forEach(
             (member, mark) -> bytes.putInt(member).putLong(mark.version()).putLong(mark.epoch()));
-    return bytes.put(regions).array();
+    bytes.put(regions);
+    if (marks.hasLabel()) {
+      putLabel(bytes, marks.label());
+    }
+    return bytes.array();
+  }
+
+  private static void putLabel(ByteBuffer bytes, PieceLabel label) {
+    FileLayout layout = label.getLayout();
+    bytes.putLong(label.getFile()).putLong(label.getFileSet()).putLong(label.getOffset());
+    bytes.putLong(layout.getHeadBytes()).putLong(layout.getSegmentBytes());
+    bytes.putLong(layout.getFloor()).putLong(layout.getChanges());
+  }
+
+  private static PieceLabel label(ByteBuffer bytes) throws Outcome {
+    if (bytes.remaining() < LABEL_BYTES) {
+      throw new Outcome(ErrorCode.CORRUPT, "a record of marks ends in its label");
+    }
+    return PieceLabel.newBuilder()
+        .setFile(bytes.getLong())
+        .setFileSet(bytes.getLong())
+        .setOffset(bytes.getLong())
+        .setLayout(
+            FileLayout.newBuilder()
+                .setHeadBytes(bytes.getLong())
+                .setSegmentBytes(bytes.getLong())
+                .setFloor(bytes.getLong())
+                .setChanges(bytes.getLong()))
+        .build();
   }
 
   /** Empty if version 1 says the same. */
@@ -129,6 +164,9 @@ public final class MarksFormat {
             size);
     if (version == WITH_REGIONS) {
       marks = marks.withRegions(MarkedRegions.stored(Regions.decode(bytes), Regions.decode(bytes)));
+    }
+    if ((flags & LABELLED) != 0) {
+      marks = marks.withLabel(label(bytes));
     }
     if (bytes.hasRemaining()) {
       throw new Outcome(

@@ -1,6 +1,7 @@
 package io.lockstep.storage.marks;
 
 import io.lockstep.core.Token;
+import io.lockstep.wire.message.PieceLabel;
 import java.util.Collections;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -18,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param present whether a file with the object's bytes belongs to this record
  * @param size of that file when the last mark was cleared; valid only if the object is settled
  * @param regions the bytes that the marks speak of
+ * @param label which piece of a large file this is (P26); the default instance if it is none
  */
 public record ObjectMarks(
     Token newest,
@@ -28,7 +30,8 @@ public record ObjectMarks(
     Copy copy,
     boolean present,
     long size,
-    MarkedRegions regions) {
+    MarkedRegions regions,
+    PieceLabel label) {
   /** The marks of an object that was never written. */
   public static final ObjectMarks NONE =
       new ObjectMarks(
@@ -41,6 +44,30 @@ public record ObjectMarks(
 
   public ObjectMarks {
     pending = Collections.unmodifiableSortedMap(pending);
+  }
+
+  /** Marks without a label. */
+  public ObjectMarks(
+      Token newest,
+      @Nullable DirtyMark dirty,
+      SortedMap<Integer, Pending> pending,
+      long versions,
+      boolean tombstone,
+      Copy copy,
+      boolean present,
+      long size,
+      MarkedRegions regions) {
+    this(
+        newest,
+        dirty,
+        pending,
+        versions,
+        tombstone,
+        copy,
+        present,
+        size,
+        regions,
+        PieceLabel.getDefaultInstance());
   }
 
   /** Marks that speak of the whole object. */
@@ -90,18 +117,19 @@ public record ObjectMarks(
 
   ObjectMarks withNewest(Token token) {
     return new ObjectMarks(
-        token, dirty, pending, versions, tombstone, copy, present, size, regions);
+        token, dirty, pending, versions, tombstone, copy, present, size, regions, label);
   }
 
   /** The mark's token counts as known, also if a heal has brought it. */
   ObjectMarks withDirty(@Nullable DirtyMark mark) {
     Token known = mark != null && newest.isOlderThan(mark.token()) ? mark.token() : newest;
-    return new ObjectMarks(known, mark, pending, versions, tombstone, copy, present, size, regions);
+    return new ObjectMarks(
+        known, mark, pending, versions, tombstone, copy, present, size, regions, label);
   }
 
   ObjectMarks withPending(SortedMap<Integer, Pending> marks, long lastVersion) {
     return new ObjectMarks(
-        newest, dirty, marks, lastVersion, tombstone, copy, present, size, regions);
+        newest, dirty, marks, lastVersion, tombstone, copy, present, size, regions, label);
   }
 
   ObjectMarks withoutPending(int member) {
@@ -113,29 +141,44 @@ public record ObjectMarks(
   ObjectMarks withRegions(MarkedRegions now) {
     return now.equals(regions)
         ? this
-        : new ObjectMarks(newest, dirty, pending, versions, tombstone, copy, present, size, now);
+        : new ObjectMarks(
+            newest, dirty, pending, versions, tombstone, copy, present, size, now, label);
   }
 
   /** The same marks, about the whole object. */
   public ObjectMarks withoutRegions() {
-    return new ObjectMarks(newest, dirty, pending, versions, tombstone, copy, present, size);
+    return new ObjectMarks(newest, dirty, pending, versions, tombstone, copy, present, size)
+        .withLabel(label);
   }
 
   /** A missing copy may differ anywhere. A failed sync harms only regions that are marked. */
   ObjectMarks withCopy(Copy now) {
     MarkedRegions where = now == Copy.MISSING ? regions.onRepair(Regions.ALL) : regions;
-    return new ObjectMarks(newest, dirty, pending, versions, tombstone, now, present, size, where);
+    return new ObjectMarks(
+        newest, dirty, pending, versions, tombstone, now, present, size, where, label);
   }
 
   /** The same marks, with or without a file on the disk. */
   public ObjectMarks withPresent(boolean nowPresent) {
     return new ObjectMarks(
-        newest, dirty, pending, versions, tombstone, copy, nowPresent, size, regions);
+        newest, dirty, pending, versions, tombstone, copy, nowPresent, size, regions, label);
   }
 
   /** The same marks, with the size of the file now that no write or repair is in flight. */
   public ObjectMarks withSize(long sizeBytes) {
     return new ObjectMarks(
-        newest, dirty, pending, versions, tombstone, copy, present, sizeBytes, regions);
+        newest, dirty, pending, versions, tombstone, copy, present, sizeBytes, regions, label);
+  }
+
+  public boolean hasLabel() {
+    return label.getFile() != 0;
+  }
+
+  /** The same marks with this label, unless it is none. */
+  public ObjectMarks withLabel(PieceLabel now) {
+    return now.getFile() == 0
+        ? this
+        : new ObjectMarks(
+            newest, dirty, pending, versions, tombstone, copy, present, size, regions, now);
   }
 }

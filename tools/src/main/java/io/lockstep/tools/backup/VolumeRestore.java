@@ -47,6 +47,12 @@ public final class VolumeRestore {
 
   public void run(Repository repository, StoredBackup backup, int replicas)
       throws UserError, IOException, Outcome {
+    run(repository, backup, replicas, VolumeOptions.getDefaultInstance());
+  }
+
+  /** The same, with options for the new volume. */
+  public void run(Repository repository, StoredBackup backup, int replicas, VolumeOptions chosen)
+      throws UserError, IOException, Outcome {
     cluster.connection().requireLevel(FeatureLevel.SECOND, "a restore into a volume");
     Path top =
         ClusterDirectory.state()
@@ -55,7 +61,7 @@ public final class VolumeRestore {
     try (Workspace workspace = Workspace.take(top, "restore of " + name)) {
       String place = PrivateMount.place(workspace, backup.volume());
       deletePartial(place);
-      VolumeOptions.Builder options = VolumeOptions.newBuilder().setRestoredAt(place);
+      VolumeOptions.Builder options = chosen.toBuilder().setRestoredAt(place);
       CreateVolume.Builder create =
           CreateVolume.newBuilder()
               .setName(name)

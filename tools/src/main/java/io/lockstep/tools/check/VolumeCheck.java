@@ -1,13 +1,12 @@
 package io.lockstep.tools.check;
 
-import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.FileNames;
 import io.lockstep.wire.message.Attributes;
-import io.lockstep.wire.message.GetAttributes;
+import io.lockstep.wire.message.FindPaths;
 import io.lockstep.wire.message.ListMarksReply;
 import io.lockstep.wire.message.ListSetInodes;
 import io.lockstep.wire.message.ListSetInodesReply;
@@ -17,6 +16,7 @@ import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRow;
+import io.lockstep.wire.posix.Layouts;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
@@ -210,7 +210,7 @@ public final class VolumeCheck {
 
     private void compareFile(Attributes attributes, String name) throws Outcome {
       long inode = attributes.getInode();
-      files++;
+      files += attributes.getSegment() ? 0 : 1;
       try {
         FileComparison comparison = new FileComparison(set, members, inode, name);
         for (long at = 0; at == 0 || at < comparison.end(); at += FileComparison.STEP_BYTES) {
@@ -273,7 +273,8 @@ public final class VolumeCheck {
     private @Nullable List<Difference> compareLeased(
         FileComparison comparison, Attributes file, long offset) throws Outcome {
       List<Difference> found =
-          leases.under(file.getInode(), set, now -> comparison.step(offset, now.getSize()));
+          leases.under(
+              file.getInode(), set, now -> comparison.step(offset, Layouts.objectSize(now)));
       return found.isEmpty() || config().getEpoch() == epoch ? found : null;
     }
 
@@ -382,24 +383,19 @@ public final class VolumeCheck {
     }
 
     private boolean hasInode(long inode) throws Outcome {
-      try {
-        GetAttributes get = GetAttributes.newBuilder().setInode(inode).build();
-        connection.ask(Request.newBuilder().setGetAttributes(get).build(), ASK_NS);
-        return true;
-      } catch (Outcome e) {
-        if (GONE.contains(e.code())) {
-          return false;
-        }
-        throw e;
-      }
+      FindPaths.Builder find = FindPaths.newBuilder().addInodes(inode);
+      return connection
+              .ask(Request.newBuilder().setFindPaths(find).build(), ASK_NS)
+              .getFindPaths()
+              .getRows(0)
+              .getVolume()
+          != 0;
     }
   }
 
   /** The path of the file in the volume, for display. */
   static String name(ListSetInodesReply.Row row) {
-    ByteString path = row.getPath();
-    return path.isEmpty()
-        ? FileNames.nameless(row.getAttributes().getInode())
-        : path.toStringUtf8();
+    return FileNames.shown(row.getPath(), row.getAttributes().getInode(), row.getFile())
+        + FileNames.part(row.getOffset());
   }
 }

@@ -19,6 +19,7 @@ import io.lockstep.tools.backup.VolumeRestore;
 import io.lockstep.tools.cli.options.Bounds;
 import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.options.CommandGroup;
+import io.lockstep.tools.cli.options.SegmentSizeOption;
 import io.lockstep.tools.cli.options.TargetOptions;
 import io.lockstep.tools.cli.options.VolumeName;
 import io.lockstep.tools.cli.output.ExitCodes;
@@ -32,6 +33,7 @@ import io.lockstep.tools.cluster.RootOwner;
 import io.lockstep.tools.config.Entries;
 import io.lockstep.wire.message.NoteBackup;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.VolumeOptions;
 import io.lockstep.wire.message.VolumeRow;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -237,6 +239,8 @@ final class BackupCommand extends CommandGroup {
   static final class Restore implements Callable<Integer> {
     private static final int REPLICAS = 3;
 
+    @Mixin private SegmentSizeOption segmentSize;
+
     @Mixin private ClusterOptions cluster;
     @Mixin private OutputOptions output;
     @Mixin private TargetOptions target;
@@ -283,6 +287,10 @@ final class BackupCommand extends CommandGroup {
       if (into == null && !paths.isEmpty()) {
         throw UserError.misuse("--path needs --into DIR");
       }
+      VolumeOptions options = segmentSize.options();
+      if (into != null && options.hasSegmentBytes()) {
+        throw UserError.misuse("--into makes no volume: leave out --segment-size");
+      }
       if (into != null && (as != null || replicas != null)) {
         throw UserError.misuse("--into makes no volume: leave out --as and --replicas");
       }
@@ -298,8 +306,9 @@ final class BackupCommand extends CommandGroup {
       if (into == null) {
         ClusterAddress address = cluster.find();
         try (AdminConnection connection = cluster.connect(address)) {
+          segmentSize.check(connection);
           new VolumeRestore(new ClusterAccess(address, connection), name, messages)
-              .run(repository, backup, copies);
+              .run(repository, backup, copies, options);
         }
       } else {
         PathRestore.run(repository, backup, paths, into.toAbsolutePath(), messages);

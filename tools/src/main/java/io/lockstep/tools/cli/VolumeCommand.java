@@ -5,6 +5,7 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.Bounds;
 import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.options.CommandGroup;
+import io.lockstep.tools.cli.options.SegmentSizeOption;
 import io.lockstep.tools.cli.options.VolumeName;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.Table;
@@ -24,6 +25,7 @@ import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RootDirectory;
 import io.lockstep.wire.message.SetConfigMessage;
+import io.lockstep.wire.message.VolumeOptions;
 import io.lockstep.wire.message.VolumeRow;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -94,6 +96,8 @@ final class VolumeCommand extends CommandGroup {
         description = "permissions of the root directory (default: 0755)")
     private String mode;
 
+    @Mixin private SegmentSizeOption segmentSize;
+
     @Override
     public Integer call() throws UserError, Outcome {
       Bounds.within("--replicas", replicas, 1, REPLICAS_MAX);
@@ -101,15 +105,19 @@ final class VolumeCommand extends CommandGroup {
         Bounds.within("--min-replicas", minReplicas, 1, replicas);
       }
       RootDirectory root = RootOwner.of(owner, mode);
+      VolumeOptions options = segmentSize.options();
       try (AdminConnection connection = cluster.connect()) {
-        CreateVolume create =
+        segmentSize.check(connection);
+        CreateVolume.Builder create =
             CreateVolume.newBuilder()
                 .setName(volume.name().text())
                 .setReplicas(replicas)
                 .setMinReplicas(minReplicas == null ? 0 : minReplicas)
                 .setRoot(root)
-                .setRequestId(AdminConnection.newRequestId())
-                .build();
+                .setRequestId(AdminConnection.newRequestId());
+        if (options.hasSegmentBytes()) {
+          create.setOptions(options);
+        }
         VolumeRow row =
             connection
                 .ask(Request.newBuilder().setCreateVolume(create).build(), CHANGE_NS)
@@ -174,6 +182,9 @@ final class VolumeCommand extends CommandGroup {
         if (!output.isJson()) {
           VolumeViews.table(List.of(row), wide).print(output.out());
           row.getBackupsList().forEach(each -> output.out().println(BackupViews.line(each)));
+          if (row.getOptions().hasSegmentBytes()) {
+            output.out().println("segments of " + Words.bytes(row.getOptions().getSegmentBytes()));
+          }
           output.out().println("created " + Words.time(row.getCreatedMs()) + "\n");
         }
         VolumeView view = VolumeView.of(row);

@@ -7,6 +7,7 @@ import io.lockstep.core.Times;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.Bounds;
 import io.lockstep.tools.cli.options.ClusterOptions;
+import io.lockstep.tools.cli.options.SegmentSizeOption;
 import io.lockstep.tools.cli.options.VolumeName;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.WideOption;
@@ -42,6 +43,7 @@ final class VolumeSetCommand implements Callable<Integer> {
   @Mixin private ClusterOptions cluster;
   @Mixin private OutputOptions output;
   @Mixin private WideOption wide;
+  @Mixin private SegmentSizeOption segmentSize;
   @Mixin private VolumeName.Parameter volume;
 
   @Option(
@@ -100,6 +102,7 @@ final class VolumeSetCommand implements Callable<Integer> {
       if (configures) {
         connection.requireLevel(FeatureLevel.SECOND, "this option");
       }
+      segmentSize.check(connection);
       if (owner != null) {
         connection.requireLevel(FeatureLevel.THIRD, "--owner");
       }
@@ -146,7 +149,7 @@ final class VolumeSetCommand implements Callable<Integer> {
   }
 
   private VolumeOptions options() throws UserError {
-    VolumeOptions.Builder options = VolumeOptions.newBuilder();
+    VolumeOptions.Builder options = segmentSize.options().toBuilder();
     if (quota != null) {
       options.setQuotaBytes(QuotaText.bytes("--quota", quota));
     }

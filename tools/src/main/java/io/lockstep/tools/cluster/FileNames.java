@@ -1,5 +1,6 @@
 package io.lockstep.tools.cluster;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
 import io.lockstep.wire.message.FindPaths;
 import io.lockstep.wire.message.FindPathsReply;
@@ -45,8 +46,7 @@ public final class FileNames {
               .getRowsList();
       for (int i = 0; i < rows.size(); i++) {
         FindPathsReply.Row row = rows.get(i);
-        String path =
-            row.getPath().isEmpty() ? nameless(rest.get(i)) : row.getPath().toStringUtf8();
+        String path = shown(row.getPath(), rest.get(i), row.getFile());
         names.put(rest.get(i), new Name(volumes.getOrDefault(row.getVolume(), ""), path));
       }
     }
@@ -60,6 +60,18 @@ public final class FileNames {
       names.put(row.getVolume(), row.getName());
     }
     return names;
+  }
+
+  /**
+   * @param file of which the inode is a piece; 0 = an older master has not told
+   */
+  public static String shown(ByteString path, long inode, long file) {
+    return path.isEmpty() ? nameless(file == 0 ? inode : file) : path.toStringUtf8();
+  }
+
+  /** Follows a path if sizes and offsets are those within the segment that begins here. */
+  public static String part(long offset) {
+    return offset == 0 ? "" : " (its part from byte " + offset + " on)";
   }
 
   /** What to call a file that was deleted, or has no name because it is only open. */

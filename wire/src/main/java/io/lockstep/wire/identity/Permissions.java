@@ -43,6 +43,8 @@ public final class Permissions {
           LIST_XATTR,
           GET_QUOTA_ROOM,
           LOCATE_OBJECTS,
+          FIND_SEGMENTS,
+          ADD_SEGMENT,
           OPEN_INODE,
           OPEN_AHEAD,
           READ_DIRECTORIES,

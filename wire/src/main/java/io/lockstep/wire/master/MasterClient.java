@@ -58,6 +58,7 @@ public final class MasterClient implements Peer, AutoCloseable {
           BodyCase.LINK_INODE,
           BodyCase.SET_ATTRIBUTES,
           BodyCase.REFRESH_INODES,
+          BodyCase.ADD_SEGMENT,
           BodyCase.SET_XATTR,
           BodyCase.MARK_READ,
           BodyCase.REMOVE_XATTR,
@@ -367,6 +368,7 @@ public final class MasterClient implements Peer, AutoCloseable {
       level = Math.max(level, reply.getLevel());
       way.leader().onMasters(reply.getMastersList());
       listeners.forEach(listener -> listener.onLeaseBudget(reply.getLeaseBudget()));
+      listeners.forEach(listener -> listener.onGrowthTerms(reply.getGrowth()));
       listeners.forEach(
           listener -> listener.onRenewed(sentNs, reply.getLockdTerm(), reply.getEpochsList()));
     }

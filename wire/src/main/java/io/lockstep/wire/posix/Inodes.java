@@ -148,7 +148,10 @@ public final class Inodes {
   /** Whether a mount may read all of this file before a program asks (P20). */
   public static boolean isSmallFile(Attributes file) {
     long size = file.getSize();
-    return file.getType() == FileType.REGULAR && size > 0 && size <= Limits.AHEAD_FILE_BYTES_MAX;
+    return file.getType() == FileType.REGULAR
+        && !file.hasLayout()
+        && size > 0
+        && size <= Limits.AHEAD_FILE_BYTES_MAX;
   }
 
   /** Whether a write by some user removes a bit of this mode. */

@@ -38,6 +38,7 @@ final class LeasedListings {
 
   private final Function<Request, Reply> state;
   private final Lockd lockd;
+  private final HeldSizes sizes;
   private final AtomicLong applied;
   private final QueryThreads threads;
 
@@ -46,9 +47,10 @@ final class LeasedListings {
    *     delegation
    */
   LeasedListings(
-      Function<Request, Reply> state, Lockd lockd, AtomicLong applied, QueryThreads threads) {
+      Function<Request, Reply> state, HeldSizes sizes, AtomicLong applied, QueryThreads threads) {
     this.state = state;
-    this.lockd = lockd;
+    this.sizes = sizes;
+    this.lockd = sizes.lockd();
     this.applied = applied;
     this.threads = threads;
   }
@@ -129,7 +131,7 @@ final class LeasedListings {
         withoutAttributes(
             listing,
             FileType.REGULAR,
-            file -> lockd.isHeldElsewhere(request.getSession(), file.getInode()));
+            file -> sizes.isHeldElsewhere(request.getSession(), file.getAttributes()));
     if (applied.get() == before) {
       return unheld;
     }

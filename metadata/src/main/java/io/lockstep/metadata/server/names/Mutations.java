@@ -94,6 +94,11 @@ public final class Mutations {
 
   /** Called on any thread. */
   public void onRequest(Request request, Responder responder) {
+    onRequest(request, 0, responder);
+  }
+
+  /** The same, with the set for a segment that the request adds. */
+  public void onRequest(Request request, long set, Responder responder) {
     Id id = new Id(request.getSession(), request.getSequence());
     if (id.session == 0 || id.sequence == 0) {
       responder.fail(ErrorCode.BAD_REQUEST, "a change needs a session and a sequence number");
@@ -103,7 +108,7 @@ public final class Mutations {
       return;
     }
     if (!request.hasDelegate()) {
-      submit(id, request);
+      submit(id, request, set);
       return;
     }
     delegations.admit(
@@ -120,8 +125,13 @@ public final class Mutations {
   }
 
   private void submit(Id id, Request request) {
+    submit(id, request, 0);
+  }
+
+  private void submit(Id id, Request request, long set) {
     LogOperation.Builder operation =
         LogOperation.newBuilder()
+            .setSet(set)
             .setSession(id.session)
             .setSequence(id.sequence)
             .setLowWater(request.getLowWater())
@@ -461,6 +471,7 @@ public final class Mutations {
           case CREATE_INODE -> reply.getCreateInode().getAttributes();
           default -> Attributes.getDefaultInstance();
         };
-    return shown.getType() == FileType.REGULAR && lockd.isHeldElsewhere(session, shown.getInode());
+    return shown.getType() == FileType.REGULAR
+        && new HeldSizes(ports::pin, namespace, lockd).isHeldElsewhere(session, shown);
   }
 }

@@ -56,8 +56,6 @@ import java.util.function.Consumer;
  * <p>Guarded by what it uses.
  */
 public final class Queries {
-  /** How long a new lease waits for others to release the directory leases that cover its file. */
-  private static final long RECALL_NS = TimeUnit.SECONDS.toNanos(4);
 
   private final ReplicatedLog log;
   private final Namespace namespace;
@@ -69,6 +67,7 @@ public final class Queries {
   private final SnapshotReads snapshots;
   private final LeasedListings listings;
   private final OpensAhead opensAhead;
+  private final HeldSizes sizes;
 
   /**
    * @param applied index of the newest state that can be read
@@ -89,7 +88,8 @@ public final class Queries {
     this.applied = applied;
     this.threads = threads;
     this.snapshots = new SnapshotReads(namespace);
-    this.listings = new LeasedListings(this::read, lockd, applied, threads);
+    this.sizes = new HeldSizes(log::snapshot, namespace, lockd);
+    this.listings = new LeasedListings(this::read, sizes, applied, threads);
     this.opensAhead = new OpensAhead(log, namespace, openTable, lockd);
   }
 
@@ -102,16 +102,21 @@ public final class Queries {
           code -> responder.fail(code, "the master cannot answer this now"));
       return;
     }
-    execute(new Work(request, responder::reply, false));
+    execute(new Work(request, responder::reply, Settled.NONE));
   }
 
-  /**
-   * One query on its way through the pool. Immutable.
-   *
-   * @param settled whether the holder of the file has sent its size and times; for a listing,
-   *     whether the holders were asked
-   */
-  private record Work(Request request, Consumer<Reply> then, boolean settled) {
+  /** Whose size and times the log has got for a query. */
+  private enum Settled {
+    /** Nobody was asked. */
+    NONE,
+    /** Those of the file's holder; for a listing, the holders were asked. */
+    FILE,
+    /** Also those of the tail of a large file. */
+    TAIL
+  }
+
+  /** One query on its way through the pool. Immutable. */
+  private record Work(Request request, Consumer<Reply> then, Settled settled) {
     void fail(ErrorCode code, String message) {
       then.accept(Replies.failure(code, message));
     }
@@ -142,7 +147,8 @@ public final class Queries {
 
   private void query(Work work) {
     Request request = work.request;
-    NamesGrant.Builder grant = NamesGrant.newBuilder().setHeldElsewhere(work.settled);
+    NamesGrant.Builder grant =
+        NamesGrant.newBuilder().setHeldElsewhere(work.settled != Settled.NONE);
     grant.setAsked(
         lockd.tryGrantNames(request.getSession(), asked(request), request.getNamesLease()));
     long before = applied.get();
@@ -161,26 +167,29 @@ public final class Queries {
       boolean mayCache =
           request.getReadDirectory().getWithAttributes()
               && (grant.getAsked() || request.getNamesLease() == 0);
-      if (!written.isEmpty() && !work.settled && mayCache && isAtSecondLevel()) {
+      if (!written.isEmpty() && work.settled == Settled.NONE && mayCache && isAtSecondLevel()) {
         lockd.releaseClosed(
             written,
             Set.of(LeaseMode.EXCLUSIVE),
-            () -> execute(new Work(request, work.then, true)));
+            () -> execute(new Work(request, work.then, Settled.FILE)));
         return;
       }
     }
     reply = withGrant(reply, grant);
-    long inode = work.settled ? 0 : sizeOwned(reply);
-    if (inode == 0) {
+    Attributes file = last(reply);
+    if (file == null
+        || file.getType() != FileType.REGULAR
+        || work.settled == Settled.TAIL
+        || (work.settled == Settled.FILE && !file.hasLayout())) {
       work.then.accept(reply);
     } else {
-      settle(work, inode, reply, before);
+      settle(work, file, reply, before);
     }
   }
 
   private void onRecalled(Work work, ErrorCode code) {
     if (code.isOk()) {
-      execute(new Work(work.request, work.then, false));
+      execute(new Work(work.request, work.then, Settled.NONE));
     } else {
       work.fail(code, "another mount has yet to send its changes");
     }
@@ -226,32 +235,8 @@ public final class Queries {
   /** See {@link Master#readForLease}. */
   public void readForLease(
       long session, long inode, boolean exclusive, Consumer<Master.Inode> then) {
-    threads.execute(
-        session,
-        () -> {
-          Attributes attributes;
-          Set<Long> covering;
-          try (KvStore.Snapshot state = log.snapshot()) {
-            if (state == null) {
-              then.accept(new Master.Inode(ErrorCode.CLOSING, null));
-              return;
-            }
-            boolean refused = exclusive && namespace.isKept(state, inode);
-            attributes = refused ? null : namespace.attributes(state, inode);
-            covering = exclusive ? namespace.covering(state, inode) : Set.of();
-          }
-          if (attributes == null) {
-            then.accept(new Master.Inode(ErrorCode.STALE_HANDLE, null));
-            return;
-          }
-          lockd.recallEntries(
-              session,
-              covering,
-              EntryChanges.ofAttributes(attributes),
-              RECALL_NS,
-              code -> then.accept(new Master.Inode(code, attributes)));
-        },
-        code -> then.accept(new Master.Inode(code, null)));
+    new LeasedAttributes(sizes, threads)
+        .read(new LeasedAttributes.Asked(session, inode, exclusive, then));
   }
 
   private static long timeoutNs(Request request) {
@@ -304,12 +289,6 @@ public final class Queries {
         entry -> !Delegations.ofOthers(state, session, Set.of(entry.getInode())).isEmpty());
   }
 
-  /** The regular file whose size is in the reply; 0 = none. */
-  private static long sizeOwned(Reply reply) {
-    Attributes last = last(reply);
-    return last != null && last.getType() == FileType.REGULAR ? last.getInode() : 0;
-  }
-
   private static Attributes last(Reply reply) {
     if (reply.hasAttributes()) {
       return reply.getAttributes().getAttributes();
@@ -318,14 +297,22 @@ public final class Queries {
     return found == 0 ? null : reply.getWalk().getFound(found - 1);
   }
 
-  private void settle(Work work, long inode, Reply reply, long before) {
+  private void settle(Work work, Attributes file, Reply reply, long before) {
     long session = work.request.getSession();
-    Work again = new Work(work.request, work.then, true);
-    if (lockd.isHeldElsewhere(session, inode)) {
-      lockd.settleAttributes(
+    long inode = file.getInode();
+    boolean fileHeld = work.settled == Settled.NONE && lockd.isHeldElsewhere(session, inode);
+    Attributes held = fileHeld ? file : sizes.heldTail(session, file);
+    Work again =
+        new Work(
+            work.request,
+            work.then,
+            work.settled == Settled.NONE && (fileHeld || held == null)
+                ? Settled.FILE
+                : Settled.TAIL);
+    if (held != null) {
+      sizes.await(
           session,
-          inode,
-          last(reply).getSet(),
+          held,
           timeoutNs(work.request),
           code -> {
             if (code.isOk()) {
@@ -367,7 +354,7 @@ public final class Queries {
       return;
     }
     if (work.request.getFileLease() == 0) {
-      answer(new Work(query, then, false));
+      answer(new Work(query, then, Settled.NONE));
       return;
     }
     LeaseWithAnswer.ask(
@@ -381,7 +368,7 @@ public final class Queries {
                 AttributesReply.newBuilder().setAttributes(lease.getAttributes());
             then.accept(Reply.newBuilder().setAttributes(opened).setFileLease(lease).build());
           } else {
-            execute(new Work(query, then, false));
+            execute(new Work(query, then, Settled.NONE));
           }
         });
   }

@@ -6,22 +6,34 @@ import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.PlacementRules;
 import io.lockstep.metadata.growth.DiskPool;
+import io.lockstep.metadata.growth.PromisedBytes;
 import io.lockstep.metadata.growth.SetChoice;
+import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sessions.Sessions;
+import io.lockstep.wire.message.AddSegment;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.GrowthTerms;
 import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.message.VolumeRecord;
+import io.lockstep.wire.posix.Layouts;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /**
  * Lets volumes grow with the cluster. It shows {@link SetChoice} what the daemons report, tells the
- * sessions which sets take new files, and has {@link NewSets} add those that are wanted. Confined
- * to the master agent.
+ * sessions which sets take new files, places segments, and has {@link NewSets} add those that are
+ * wanted. Confined to the master agent.
  */
 public final class Growth {
   /** For disks that have no limit of inodes. */
@@ -32,12 +44,25 @@ public final class Growth {
   /** More files than mounts make between a heartbeat and the return of their delegations. */
   private static final long ROOM_INODES_MIN = 32_768;
 
+  /** How long a segment waits for a set on disks that its volume does not use yet. */
+  private static final long NEW_SET_NS = TimeUnit.SECONDS.toNanos(3);
+
+  /** With a smaller share free, no move would make room on a full disk. */
+  private static final double ROOM_SHARE_MIN = 0.05;
+
   private final MasterContext ports;
   private final ReplicaSets.Keeping keeping;
   private final Daemons daemons;
   private final Sessions sessions;
   private final ReplicaSets board;
   private final NewSets newSets;
+  private final PromisedBytes promised = new PromisedBytes();
+
+  /** By volume: since when its segments have waited for a new set. */
+  private final Map<Long, Long> awaitingSetNs = new HashMap<>();
+
+  /** The volumes that have room on some of their disks. */
+  private final Set<Long> withRoom = new HashSet<>();
 
   /** Since when each of these sets has taken no writes. */
   private final Map<Long, Long> unwritableNs = new HashMap<>();
@@ -75,8 +100,12 @@ public final class Growth {
         .keySet()
         .removeIf(set -> board.config(set) == null || board.config(set).isWritable());
     boolean heardAll = ports.nowNs() - beganNs >= keeping.times().heardNs();
+    promised.onTick(
+        set -> board.config(set) == null ? 0 : heldBytes(board.config(set)), ports.nowNs());
+    awaitingSetNs.keySet().retainAll(mounts.keySet());
     DiskPool pool = pool();
     Map<Long, List<SetConfig>> offers = new HashMap<>();
+    withRoom.clear();
     for (VolumeRecord volume : volumes) {
       List<SetChoice.Filled> sets = configs(volume).map(this::filled).toList();
       if (sets.isEmpty()) {
@@ -85,11 +114,76 @@ public final class Growth {
       SetChoice choice =
           new SetChoice(pool, volume.getReplicas(), sets, keeping.rules().targetObjects());
       offers.put(volume.getVolume(), choice.offers());
+      DiskPool.Space space = DiskPool.space(pool.usable(), volume.getReplicas());
+      if (pool.usable().size() > volume.getReplicas()
+          && space.freeBytes() > ROOM_SHARE_MIN * space.totalBytes()) {
+        withRoom.add(volume.getVolume());
+      }
       if (heardAll && mayGrow()) {
-        newSets.tick(volume, choice.wanted(mounts.getOrDefault(volume.getVolume(), 0)));
+        newSets.tick(
+            volume,
+            choice.wanted(
+                Math.max(mounts.getOrDefault(volume.getVolume(), 0), spread(volume, pool))));
       }
     }
     sessions.onOffers(offers, ports.nowNs());
+  }
+
+  /** How many spare sets a volume wants for segments: while it gets some, one on every disk. */
+  private int spread(VolumeRecord volume, DiskPool pool) {
+    return volume.getSetsList().stream().anyMatch(promised::contains)
+        ? pool.usable().size() / volume.getReplicas()
+        : 0;
+  }
+
+  /** The set for a new segment (P26); 0 = there is none. Empty if a better one is about to come. */
+  public OptionalLong place(AddSegment asked) {
+    Attributes file = ports.read(state -> new Namespace().attributes(state, asked.getInode()));
+    VolumeRecord volume =
+        file == null ? null : ports.catalogue(catalogue -> catalogue.volume(file.getVolume()));
+    if (volume == null) {
+      return OptionalLong.of(0);
+    }
+    Map<UUID, Long> coming = new HashMap<>();
+    for (SetConfig set : configs(volume).toList()) {
+      long bytes = promised.open(set.set(), heldBytes(set));
+      set.members().forEach(member -> coming.merge(member.daemon(), bytes, Long::sum));
+    }
+    DiskPool pool = pool();
+    SetChoice choice =
+        new SetChoice(
+            pool,
+            volume.getReplicas(),
+            configs(volume).map(this::filled).toList(),
+            keeping.rules().targetObjects());
+    if (coming.keySet().containsAll(choice.wanted(spread(volume, pool)))) {
+      awaitingSetNs.remove(volume.getVolume());
+    } else if (ports.nowNs()
+            - awaitingSetNs.computeIfAbsent(volume.getVolume(), id -> ports.nowNs())
+        < NEW_SET_NS) {
+      return OptionalLong.empty();
+    }
+    long segmentBytes = file.getLayout().getSegmentBytes();
+    Optional<SetConfig> chosen = choice.forSegment(segmentBytes, coming);
+    if (keeping.rules().sizes().segments().countsPromisedBytes()) {
+      chosen.ifPresent(set -> promised.add(set.set(), heldBytes(set), segmentBytes, ports.nowNs()));
+    }
+    return OptionalLong.of(chosen.map(SetConfig::set).orElse(0L));
+  }
+
+  /** By any thread. What the log alone says of how the files of a volume grow. */
+  public static GrowthTerms terms(MasterContext ports, long id) {
+    VolumeRecord volume =
+        ports.level() < FeatureLevel.THIRD
+            ? null
+            : ports.catalogue(catalogue -> catalogue.volume(id));
+    return GrowthTerms.newBuilder()
+        .setSegmentBytes(volume == null ? 0 : Layouts.segmentBytes(volume.getOptions()))
+        .build();
+  }
+
+  public GrowthTerms terms(long volume) {
+    return terms(ports, volume).toBuilder().setHasRoom(withRoom.contains(volume)).build();
   }
 
   private boolean mayGrow() {
@@ -137,13 +231,21 @@ public final class Growth {
         .filter(daemon -> daemon != null && daemon.capacityBytes() > 0);
   }
 
+  private long heldBytes(SetConfig config) {
+    return reporting(config.members())
+        .filter(daemon -> daemon.replica(config.set()) != null)
+        .mapToLong(daemon -> daemon.bytes(config.set()))
+        .max()
+        .orElse(0);
+  }
+
   private SetChoice.Filled filled(SetConfig config) {
-    long bytes = 0;
+    long bytes = heldBytes(config);
     long objects = 0;
     for (Daemons.Daemon daemon : reporting(config.members()).toList()) {
       ReplicaRow row = daemon.replica(config.set());
       if (row != null) {
-        bytes = Math.max(bytes, daemon.bytes(config.set()));
+
         objects = Math.max(objects, row.getObjects());
       }
     }
@@ -151,7 +253,10 @@ public final class Growth {
     long sinceNs =
         config.isWritable() ? nowNs : unwritableNs.computeIfAbsent(config.set(), set -> nowNs);
     return new SetChoice.Filled(
-        config, bytes, objects, nowNs - sinceNs > ports.times().operationNs());
+        config,
+        bytes + promised.open(config.set(), bytes),
+        objects,
+        nowNs - sinceNs > ports.times().operationNs());
   }
 
   private DiskPool pool() {

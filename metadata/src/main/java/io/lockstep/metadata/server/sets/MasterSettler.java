@@ -23,6 +23,7 @@ import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
@@ -105,6 +106,11 @@ public final class MasterSettler {
         }
       }
     }
+  }
+
+  /** The inode that the log names for an object: for a segment, that of its file. */
+  public long fileOf(long object) {
+    return Objects.requireNonNullElse(ports.read(state -> namespace.fileOf(state, object)), object);
   }
 
   private boolean isHalfCopy(long inode) {
@@ -229,7 +235,8 @@ public final class MasterSettler {
     @Override
     public void onProgress(long nowLeftBytes) {
       if (hasPlace) {
-        LOG.info("inode {} is being settled: {} bytes left to compare", inode, nowLeftBytes);
+        LOG.info(
+            "inode {} is being settled: {} bytes left to compare", fileOf(inode), nowLeftBytes);
       }
       if (nowLeftBytes < leftBytes) {
         ports.stalls().onAdvanced(config.set(), inode);

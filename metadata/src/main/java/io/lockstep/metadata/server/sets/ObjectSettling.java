@@ -22,6 +22,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SealObject;
 import io.lockstep.wire.message.SettleObject;
 import io.lockstep.wire.message.SyncObjects;
+import io.lockstep.wire.posix.Layouts;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -283,7 +284,9 @@ final class ObjectSettling {
     ObjectState state = states.get(member.id());
     Attributes known =
         state.getDiskFull() ? ports.read(rows -> namespace.attributes(rows, inode)) : null;
-    return known != null && state.getSize() >= known.getSize() ? -state.getSize() : Long.MIN_VALUE;
+    return known != null && state.getSize() >= Layouts.objectSize(known)
+        ? -state.getSize()
+        : Long.MIN_VALUE;
   }
 
   private Token dirtyToken(Member member) {
@@ -384,7 +387,7 @@ final class ObjectSettling {
     // A chmod or rename raises the ctime alone, and an application may choose a future mtime.
     long knownNs = Math.min(Convert.nanos(now.getMtime()), Convert.nanos(now.getCtime()));
     boolean newer = settled.hasMtime() && Convert.nanos(settled.getMtime()) > knownNs;
-    if (!rules.logsSettledSize(wasDirty, now.getSize(), settled.getSize())) {
+    if (!rules.logsSettledSize(wasDirty, Layouts.objectSize(now), settled.getSize())) {
       next.run();
       return;
     }
@@ -392,7 +395,7 @@ final class ObjectSettling {
       LOG.warn(
           "inode {} had the wrong size {}: its replicas have {} bytes, which is its size now",
           inode,
-          now.getSize(),
+          Layouts.objectSize(now),
           settled.getSize());
     }
     Token writer = members.stream().map(this::dirtyToken).max(Token::compareTo).orElseThrow();

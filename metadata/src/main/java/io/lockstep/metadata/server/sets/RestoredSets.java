@@ -433,15 +433,21 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
               item(object)
                   .setMtime(
                       object.hasMtime() ? object.getMtime() : row.getAttributes().getMtime()));
+        } else if (hasOtherFloor(object)) {
+          adopt.addItems(item(object).setMtime(row.getAttributes().getMtime()));
         }
       }
       for (ObjectState object : objects.values()) {
         boolean dead =
             Boolean.TRUE.equals(
                 ports.catalogue(catalogue -> catalogue.isDead(config.set(), object.getInode())));
-        if (!dead && (object.getExists() || size(object) > 0 || object.getTombstone())) {
+        if (!dead
+            && (object.getExists()
+                || object.hasLabel()
+                || size(object) > 0
+                || object.getTombstone())) {
           RareBranch.RESTORE_FINDS_NAMELESS_FILE.reach();
-          nameless += object.getTombstone() ? 0 : 1;
+          nameless += object.getTombstone() || object.getLabel().getOffset() > 0 ? 0 : 1;
           adopt.addItems(item(object));
         }
       }
@@ -477,6 +483,17 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
           || (modifiedNs > record.getRestoredNs() && modifiedNs > Convert.nanos(known.getMtime()));
     }
 
+    /** Whether this is the head of a large file whose layout has changed since the backup. */
+    private boolean hasOtherFloor(ObjectState object) {
+      if (!pass().first() || object.getLabel().getFile() != object.getInode()) {
+        return false;
+      }
+      Attributes known = ports.read(state -> namespace.attributes(state, object.getInode()));
+      return known != null
+          && (!known.getLayout().hasTail()
+              || known.getLayout().getFloor() != object.getLabel().getLayout().getFloor());
+    }
+
     private static long size(ObjectState object) {
       return object.hasSettledSize() ? object.getSettledSize() : object.getSize();
     }
@@ -501,8 +518,11 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
     }
 
     private static AdoptObjects.Item.Builder item(ObjectState object) {
-      return AdoptObjects.Item.newBuilder()
-          .setInode(object.getInode())
+      AdoptObjects.Item.Builder item = AdoptObjects.Item.newBuilder();
+      if (object.hasLabel()) {
+        item.setLabel(object.getLabel());
+      }
+      return item.setInode(object.getInode())
           .setSize(size(object))
           .setMtime(object.getMtime())
           .setToken(object.getNewestToken())

@@ -18,6 +18,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.ScrubSizesReply;
 import io.lockstep.wire.message.StatObject;
 import io.lockstep.wire.message.WrongSizeRow;
+import io.lockstep.wire.posix.Layouts;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -191,6 +192,6 @@ final class SizeComparison {
   /** Null if the file is deleted, or only a snapshot has it. No repair changes such a file. */
   @Nullable Attributes named(long inode) {
     Attributes file = ports.read(state -> namespace.attributes(state, inode));
-    return file == null || file.getNlink() == 0 ? null : file;
+    return file == null || file.getNlink() == 0 ? null : Layouts.ofObject(file);
   }
 }

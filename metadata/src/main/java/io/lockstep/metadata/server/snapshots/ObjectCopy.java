@@ -231,7 +231,9 @@ public final class ObjectCopy {
 
   private void copyFromOthers(long offset) {
     if (!tryChooseSources()) {
-      LOG.warn("inode {} is damaged on all members, so it cannot be copied", order.from());
+      LOG.warn(
+          "inode {} is damaged on all members, so it cannot be copied",
+          settler.fileOf(order.from()));
       then.accept(ErrorCode.CORRUPT);
     } else {
       copyFrom(offset);
@@ -253,7 +255,10 @@ public final class ObjectCopy {
         continue;
       }
       LOG.info(
-          "inode {} is not copied yet: member {} answered {}", order.from(), member.id(), code);
+          "inode {} is not copied yet: member {} answered {}",
+          settler.fileOf(order.from()),
+          member.id(),
+          code);
       switch (code) {
         case STALE_TOKEN, STALE_EPOCH, BUSY, SET_CLOSED, OBJECT_DELETED, NO_SPACE ->
             then.accept(code);

@@ -22,6 +22,7 @@ import io.lockstep.storage.store.ReplicaDb;
 import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.storage.store.StoreFailure;
 import io.lockstep.storage.store.StoredObject;
+import io.lockstep.wire.message.PieceLabel;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
@@ -228,6 +229,16 @@ public final class DiskAgent {
     replica.onMarks(object.marks(), next);
     replica.missing.onMarks(object.key().inode(), object.marks(), next);
     object.setMarks(next);
+  }
+
+  /**
+   * The marks with this label. Refuses until the directory has recorded the level of labels (P19).
+   */
+  public ObjectMarks labelled(ObjectMarks marks, PieceLabel label) throws Outcome {
+    if (label.getFile() != 0 && tools.data().level() < FeatureLevel.THIRD) {
+      throw new Outcome(ErrorCode.BUSY, "this daemon has not heard of feature level 3 yet");
+    }
+    return marks.withLabel(label);
   }
 
   /** Whether marks name regions. If not, each mark means the whole object. */

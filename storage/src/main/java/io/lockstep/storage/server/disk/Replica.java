@@ -287,6 +287,9 @@ public final class Replica {
             .setMissing(marks.isMissing())
             .setSize(size)
             .setNewestToken(Convert.message(marks.newest()));
+    if (marks.hasLabel()) {
+      state.setLabel(marks.label());
+    }
     marks
         .pending()
         .forEach(

@@ -9,6 +9,7 @@ import io.lockstep.core.SizeRules;
 import io.lockstep.core.Token;
 import io.lockstep.storage.heal.TakenRanges;
 import io.lockstep.storage.marks.Decision;
+import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.marks.WriteContext;
 import io.lockstep.storage.server.disk.DiskAgent;
@@ -126,8 +127,9 @@ abstract class ChangeOperation extends RequestOperation {
     }
     checkObject(agent);
     Decision.Admit admit = (Decision.Admit) decision;
-    if (admit.persist()) {
-      agent.putMarks(replica(), object, admit.marks(), batch, true);
+    ObjectMarks next = agent.labelled(admit.marks(), context.getLabel());
+    if (admit.persist() || !next.label().equals(object.marks().label())) {
+      agent.putMarks(replica(), object, next, batch, true);
     } else {
       object.setMarks(admit.marks());
     }

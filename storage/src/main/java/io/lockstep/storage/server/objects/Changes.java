@@ -94,7 +94,7 @@ public final class Changes {
     return new ChangeOperation(call, request.getContext()) {
       @Override
       boolean touchesData() {
-        return false;
+        return request.getContext().hasLabel();
       }
 
       @Override
@@ -111,7 +111,11 @@ public final class Changes {
       void checkArguments() {}
 
       @Override
-      void apply(StoredObject target) {}
+      void apply(StoredObject target) throws Outcome {
+        if (touchesData() && !target.exists()) {
+          target.truncate(0);
+        }
+      }
     };
   }
 

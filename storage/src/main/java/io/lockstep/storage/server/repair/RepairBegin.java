@@ -92,6 +92,10 @@ final class RepairBegin extends RepairOperation {
       throw new Outcome(refuse.code(), "object " + object().key() + " is dead here");
     }
     ObjectMarks next = ((Decision.Admit) decision).marks();
+    // A mount may have sent a newer label since the source was asked.
+    if (source.label().getLayout().getChanges() >= next.label().getLayout().getChanges()) {
+      next = agent.labelled(next, source.label());
+    }
 
     if (!next.equals(object().marks())) {
       agent.putMarks(owner.replica(), object(), next, batch, true);

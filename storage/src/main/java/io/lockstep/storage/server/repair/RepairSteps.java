@@ -1,5 +1,6 @@
 package io.lockstep.storage.server.repair;
 
+
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
@@ -278,7 +279,8 @@ final class RepairSteps {
                   regions(state.getUnsettledRegions()),
                   regions(state.getMissedRegions()),
                   state.getStamp(),
-                  takenOver(state)));
+                  takenOver(state),
+                  state.getLabel()));
         });
   }
 

@@ -6,6 +6,7 @@ import io.lockstep.tools.cli.output.Words;
 import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRow;
+import io.lockstep.wire.posix.Layouts;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -49,6 +50,7 @@ public final class VolumeViews {
       long chargedFiles,
       boolean acl,
       String owner,
+      long segmentBytes,
       List<BackupViews.BackupView> backups,
       long createdMs,
       List<SetView> sets) {
@@ -67,6 +69,7 @@ public final class VolumeViews {
           row.getChargedFiles(),
           row.getOptions().getAcl(),
           row.getOptions().getOwner(),
+          Layouts.segmentBytes(row.getOptions()),
           row.getBackupsList().stream().map(BackupViews.BackupView::of).toList(),
           row.getCreatedMs(),
           row.getSetsList().stream().map(SetView::of).toList());

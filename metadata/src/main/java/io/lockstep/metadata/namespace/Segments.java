@@ -1,0 +1,169 @@
+package io.lockstep.metadata.namespace;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.SegmentRules;
+import io.lockstep.core.Token;
+import io.lockstep.core.coverage.RareBranch;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.message.AddSegment;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.FileLayout;
+import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.SegmentsReply;
+import io.lockstep.wire.message.SetAttributes;
+import io.lockstep.wire.posix.Layouts;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Changes the layouts and maps of large files (P26). Confined to one mutation. */
+final class Segments {
+  static final int DROPS_MAX = 512;
+  private static final int MODE = 0600;
+
+  private final Change change;
+  private final SegmentRows map;
+
+  Segments(Change change) {
+    this.change = change;
+    this.map = new SegmentRows(change.transaction());
+  }
+
+  /**
+   * @param set for the segment, if it is new; 0 = none has an inode left
+   */
+  Reply add(AddSegment asked, long set) {
+    Inode file = change.inode(asked.getInode());
+    long offset = asked.getOffset();
+    if (file == null || !file.hasLayout()) {
+      return SegmentRows.noLayout(asked.getInode());
+    }
+    if (!Layouts.isSegmentOffset(file.layout(), offset)) {
+      return CommonReplies.refused(ErrorCode.BAD_REQUEST, "no segment begins at " + offset);
+    }
+    Inode segment = at(file, offset);
+    if (segment == null && set == 0) {
+      return CommonReplies.refused(ErrorCode.NO_SPACE);
+    }
+    if (segment == null) {
+      RareBranch.SEGMENT_ADDED.reach();
+      segment = change.create(file.volume(), FileType.REGULAR);
+      attach(file, offset, segment, set);
+    }
+    return Reply.newBuilder()
+        .setSegments(SegmentsReply.newBuilder().addSegments(SegmentRows.describe(offset, segment)))
+        .build();
+  }
+
+  @Nullable Inode at(Inode file, long offset) {
+    Dentry entry = map.at(file.id(), offset);
+    return entry == null ? null : change.inode(entry.inode());
+  }
+
+  /** Makes a new, empty inode a segment. */
+  void attach(Inode file, long offset, Inode segment, long set) {
+    segment.change().setSegment(true).setMode(MODE).setSet(set);
+    change.transaction().put(KeyLayout.setIndex(set, segment.id()), KeyLayout.NOTHING);
+    SegmentRows.entry(offset, segment.id()).put(change.transaction(), file.id());
+  }
+
+  /** Executes a request with a {@code LayoutChange}. The head keeps its size. */
+  ErrorCode changeLayout(Inode file, SetAttributes asked) {
+    FileLayout next = asked.getLayout().getLayout();
+    boolean fits =
+        file.hasLayout()
+            ? Layouts.geometry(next).equals(Layouts.geometry(file.layout()))
+            : file.size() <= next.getHeadBytes();
+    if (Convert.token(asked.getToken()).isOlderThan(file.sizeToken())) {
+      return ErrorCode.STALE_TOKEN;
+    }
+    if (!file.isRegular() || !fits || !Layouts.isValid(next)) {
+      return ErrorCode.BAD_REQUEST;
+    }
+    Attributes whole = file.attributes();
+    Attributes head = Layouts.ofObject(whole);
+    // The rules of POSIX judge a truncation by the size that programs see.
+    file.change().setSize(whole.getSize());
+    ErrorCode code = file.update(asked, change.now());
+    if (!code.isOk()) {
+      return code;
+    }
+    file.setAllocated(head.hasAllocated(), head.getAllocated());
+    file.change()
+        .setSize(head.getSize())
+        .setSizeToken(asked.getToken())
+        .setLayout(
+            Layouts.geometry(next).toBuilder()
+                .setFloor(next.getFloor())
+                .setAllocated(file.layout().getAllocated())
+                .setChanges(file.layout().getChanges() + 1));
+    if (asked.getLayout().getDrop() && !tryDropAll(file, next.getFloor())) {
+      file.change().getLayoutBuilder().setDropping(true);
+    } else if (next.hasTail()) {
+      setTail(file, next.getTail());
+    }
+    return ErrorCode.OK;
+  }
+
+  void setTail(Inode file, long offset) {
+    Inode tail = at(file, offset);
+    file.change().getLayoutBuilder().setTail(offset).setTailSize(tail == null ? 0 : tail.size());
+  }
+
+  /** Leaves some segments from this offset on to the reaper. Returns false if more may follow. */
+  boolean tryDropAll(Inode file, long offset) {
+    List<Dentry> entries = map.from(file.id(), offset, DROPS_MAX);
+    for (Dentry entry : entries) {
+      Inode segment = change.inode(entry.inode());
+      entry.delete(change.transaction(), file.id());
+      if (segment != null && !segment.isDead()) {
+        RareBranch.SEGMENT_DROPPED.reach();
+        addBytes(file, -segment.objectBytes());
+        change.dropAllLinks(segment);
+      }
+    }
+    return entries.size() < DROPS_MAX;
+  }
+
+  /**
+   * Passes the size, blocks and times that a segment has just got on to its file.
+   *
+   * @param formerBytes what its object had before
+   */
+  void onReported(Inode segment, long formerBytes, SegmentRules rules) {
+    Rows.Link link = segment.isDead() ? null : change.rows().firstLink(segment.id());
+    Inode file = link == null ? null : change.inode(link.directory());
+    if (file == null || !file.hasLayout()) {
+      return;
+    }
+    addBytes(file, segment.objectBytes() - formerBytes);
+    if (file.layout().getTail() == SegmentRows.offset(link.name())) {
+      file.change().getLayoutBuilder().setTailSize(segment.size());
+    }
+    if (rules.countsChanges()) {
+      file.change().getLayoutBuilder().setChanges(file.layout().getChanges() + 1);
+      passTimes(segment.attributes(), file);
+    }
+    if (!rules.keepsTokenOfFile()) {
+      file.change().setSizeToken(segment.attributes().getSizeToken());
+    }
+  }
+
+  /**
+   * Only the head's reports are in order with a time that a program chooses, so they alone replace
+   * it.
+   */
+  private static void passTimes(Attributes segment, Inode file) {
+    file.wasChangedAt(segment.getMtime());
+    if (file.mtimeChosenUnder().equals(Token.NONE)
+        && Convert.nanos(segment.getMtime()) > Convert.nanos(file.attributes().getMtime())) {
+      file.setMtime(segment.getMtime(), Token.NONE);
+    }
+  }
+
+  static void addBytes(Inode file, long bytes) {
+    file.change()
+        .getLayoutBuilder()
+        .setAllocated(Math.max(0, file.layout().getAllocated() + bytes));
+  }
+}

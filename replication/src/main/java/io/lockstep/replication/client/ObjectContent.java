@@ -1,0 +1,255 @@
+package io.lockstep.replication.client;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
+import io.lockstep.replication.buffer.BufferBudget;
+import io.lockstep.replication.buffer.Written;
+import io.lockstep.replication.leases.LockOp;
+import io.lockstep.replication.reads.FileReads;
+import io.lockstep.replication.segments.Piece;
+import io.lockstep.replication.session.Counters;
+import io.lockstep.replication.session.MountSession;
+import io.lockstep.replication.writes.BufferedWrite;
+import io.lockstep.replication.writes.Descriptor;
+import io.lockstep.replication.writes.DirectWrite;
+import io.lockstep.replication.writes.FileWrites;
+import io.lockstep.wire.message.AllocateObject;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.StatFilesystem;
+import java.nio.ByteBuffer;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Executes the operations of callers on the object of one inode, and blocks their threads. Writes
+ * into an open buffer run on the caller's thread, and {@link FileReads} reads. Everything else runs
+ * on the agent, with private copies, because the caller may give up while it runs. Immutable.
+ */
+final class ObjectContent implements Piece, Allocation.Content {
+  /** Direct writes of this size need no budget, even if every thread of the mount has one. */
+  private static final int SMALL_BYTES = 64 << 10;
+
+  private final MountSession session;
+  private final FileWrites file;
+  private final FileReads reads;
+  private final BufferBudget budget;
+  private final BufferBudget directBudget;
+  private final QuotaBudget quota;
+  private final @Nullable Consumer<LockOp<?>> owner;
+
+  /**
+   * @param owner see {@link #under}; null = each operation asks for the lease
+   */
+  ObjectContent(
+      FileWrites file,
+      FileReads reads,
+      QuotaBudget quota,
+      BufferBudget directBudget,
+      @Nullable Consumer<LockOp<?>> owner) {
+    this.session = file.shared().session();
+    this.file = file;
+    this.reads = reads;
+    this.budget = file.shared().budget();
+    this.directBudget = directBudget;
+    this.quota = quota;
+    this.owner = owner;
+  }
+
+  @Override
+  public FileWrites file() {
+    return file;
+  }
+
+  @Override
+  public FileReads reads() {
+    return reads;
+  }
+
+  @Override
+  public Piece under(Consumer<LockOp<?>> newOwner) {
+    return new ObjectContent(file, reads.under(newOwner), quota, directBudget, newOwner);
+  }
+
+  @Override
+  public long seek(long offset, boolean hole) throws Outcome {
+    file.awaitFirstLease();
+    flushBuffer();
+    return reads.seek(offset, hole);
+  }
+
+  @Override
+  public void allocate(AllocateObject what, Descriptor.Begun begun) throws Outcome {
+    new Allocation(this, quota, what, begun).run();
+  }
+
+  @Override
+  public void checkRoom(long volume, long bytes) throws Outcome {
+    if (bytes <= 0) {
+      return;
+    }
+    if (quota.isLimited()) {
+      if (!quota.tryClaim(bytes)) {
+        throw new Outcome(ErrorCode.QUOTA_EXCEEDED, "");
+      }
+      quota.unclaim(bytes);
+    }
+    Reply space =
+        session.askAndWait(
+            Request.newBuilder().setStatFilesystem(StatFilesystem.newBuilder().setVolume(volume)));
+    // A new leader knows no disks yet.
+    if (space.getStatFilesystem().getTotalBytes() > 0
+        && space.getStatFilesystem().getAvailableBytes() < bytes) {
+      throw new Outcome(ErrorCode.NO_SPACE, "");
+    }
+  }
+
+  @Override
+  public long write(long offset, ByteBuffer bytes, boolean sync, Descriptor.Begun begun)
+      throws Outcome {
+    if (file.shared().transactions().areMembersTooFew(file.lease().file().set())) {
+      // Many programs ignore the error of close, so a write that cannot be sent must not return.
+      throw new Outcome(ErrorCode.NOT_ENOUGH_REPLICAS, "");
+    }
+    boolean buffered =
+        !sync
+            && owner == null
+            && !begun.descriptor().direct()
+            && session.options().writeback()
+            && !file.isWrittenThrough();
+    return buffered
+        ? writeBuffered(offset, bytes, begun)
+        : writeDirectly(offset, bytes, sync, begun);
+  }
+
+  @Override
+  public void charge(long offset, int length) throws Outcome {
+    if (!quota.isLimited()) {
+      return;
+    }
+    long added = file.buffer().addedAtMost(offset, length);
+    if (added <= 0) {
+      return;
+    }
+    Object waiter = new Object();
+    addWaitingWrite(waiter, offset, length);
+    try {
+      if (quota.tryTake(added)) {
+        return;
+      }
+      long vacant = quota.rules().charged(added, vacantBytes(offset, length));
+      if (vacant > 0 && !quota.tryTakeExactly(vacant)) {
+        throw new Outcome(ErrorCode.QUOTA_EXCEEDED, "");
+      }
+    } finally {
+      file.pages().waiters().remove(waiter);
+    }
+  }
+
+  /** How many bytes a write of this range would add to the blocks of the file. */
+  @Override
+  public long vacantBytes(long offset, long length) throws Outcome {
+    file.awaitFirstLease();
+    flushBuffer();
+    return reads.vacantBytes(offset, length);
+  }
+
+  private long writeBuffered(long offset, ByteBuffer piece, Descriptor.Begun begun) throws Outcome {
+    int length = piece.remaining();
+    long deadlineNs = session.operationDeadlineNs();
+    budget.take(file.lease().file().set(), length, deadlineNs - session.nowNs());
+    // Waiting for the budget may have taken a while.
+    if (session.isLeaseValid() && begun.mayGoOn()) {
+      Written written =
+          file.buffer()
+              .tryPlace(size -> begun.place(offset, length, size), piece, session.wallTimeNs());
+      if (written != null) {
+        session.counters().add(Counters.Phase.BUFFERED_WRITES);
+        budget.give(file.lease().file().set(), length - written.grownBytes());
+        if (written.requestReady()) {
+          file.onRequestReady();
+        }
+        return written.offset();
+      }
+    }
+    try {
+      file.awaitFirstLease();
+    } catch (Outcome e) {
+      budget.give(file.lease().file().set(), length);
+      throw e;
+    }
+    byte[] bytes = new byte[length];
+    piece.get(bytes);
+    BufferedWrite write =
+        new BufferedWrite(
+            offset, ByteBuffer.wrap(bytes), begun, deadlineNs, new CompletableFuture<>());
+    addWaitingWrite(write, offset, length);
+    session.run(() -> file.writeBack().write(write));
+    return session.await(write.writtenAt());
+  }
+
+  /** Each direct write has a copy of its bytes on the heap, so large ones take turns. */
+  private long writeDirectly(long offset, ByteBuffer piece, boolean sync, Descriptor.Begun begun)
+      throws Outcome {
+    int length = piece.remaining();
+    if (length <= SMALL_BYTES) {
+      return perform(directWrite(offset, piece, sync, begun));
+    }
+    long set = file.lease().file().set();
+    addWaitingWrite(piece, offset, length);
+    try {
+      directBudget.take(set, length, session.operationLeftNs());
+    } finally {
+      file.pages().waiters().remove(piece);
+    }
+    try {
+      return perform(directWrite(offset, piece, sync, begun));
+    } finally {
+      directBudget.give(set, length);
+    }
+  }
+
+  private DirectWrite directWrite(
+      long offset, ByteBuffer piece, boolean sync, Descriptor.Begun begun) throws Outcome {
+    // Before the write counts as waiting: nothing would remove it if this fails.
+    file.awaitFirstLease();
+    byte[] bytes = new byte[piece.remaining()];
+    piece.get(bytes);
+    DirectWrite write = new DirectWrite(file, offset, bytes, sync, begun);
+    addWaitingWrite(write, offset, bytes.length);
+    return write;
+  }
+
+  /** Appends bypass the kernel's pages, so they lock none. */
+  void addWaitingWrite(Object write, long offset, int length) {
+    if (offset >= 0) {
+      file.pages().waiters().addWrite(write, new Range(offset, offset + length));
+    }
+  }
+
+  void flushBuffer() throws Outcome {
+    long upTo = file.buffer().lastWrite();
+    if (!file.buffer().isReceived(upTo)) {
+      file.awaitFirstLease();
+      CompletableFuture<Void> received = new CompletableFuture<>();
+      session.run(() -> file.writeBack().flush(upTo, () -> received.complete(null)));
+      session.await(received);
+    }
+  }
+
+  @Override
+  public <T> T perform(LockOp<T> op) throws Outcome {
+    file.awaitFirstLease();
+    session.run(
+        () -> {
+          if (owner == null) {
+            file.lease().arrive(op);
+          } else {
+            owner.accept(op);
+          }
+        });
+    return session.await(op.result);
+  }
+}

@@ -1,0 +1,125 @@
+package io.lockstep.replication.segments;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.SegmentRules;
+import io.lockstep.replication.members.FileId;
+import io.lockstep.replication.session.MountSession;
+import io.lockstep.replication.writes.FileWrites;
+import io.lockstep.replication.writes.PieceEvents;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.FileLayout;
+import io.lockstep.wire.message.FindSegments;
+import io.lockstep.wire.message.PieceLabel;
+import io.lockstep.wire.message.Request;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+
+/** What the calls on one large file share. It hears the lease of the head. Immutable. */
+record FileParts(
+    Piece head,
+    Piece.Table table,
+    HeldLayout layout,
+    SegmentMap map,
+    Holds holds,
+    WrittenSegments written,
+    AtomicLong volume)
+    implements PieceEvents {
+  static FileParts of(Piece head, Piece.Table table) {
+    FileWrites file = head.file();
+    SegmentMap map =
+        new SegmentMap(
+            offset ->
+                file.shared()
+                    .session()
+                    .askAndWait(
+                        Request.newBuilder()
+                            .setFindSegments(
+                                FindSegments.newBuilder()
+                                    .setInode(file.buffer().inode())
+                                    .setOffset(offset)))
+                    .getSegments());
+    return new FileParts(
+        head,
+        table,
+        new HeldLayout(file),
+        map,
+        new Holds(file),
+        new WrittenSegments(file),
+        new AtomicLong());
+  }
+
+  MountSession session() {
+    return head.file().shared().session();
+  }
+
+  SegmentRules rules() {
+    return head.file().lease().coherence().sizes().segments();
+  }
+
+  PieceLabel label(long offset, FileLayout told) {
+    FileId file = head.file().lease().file();
+    return PieceLabel.newBuilder()
+        .setFile(file.inode())
+        .setFileSet(file.set())
+        .setOffset(offset)
+        .setLayout(told)
+        .build();
+  }
+
+  /** Runs a step on the agent, and blocks the caller until it has ended well. */
+  void await(Consumer<Consumer<ErrorCode>> step) throws Outcome {
+    CompletableFuture<ErrorCode> ended = new CompletableFuture<>();
+    session().run(() -> step.accept(ended::complete));
+    ErrorCode code = session().await(ended);
+    if (!code.isOk()) {
+      throw new Outcome(code, "");
+    }
+  }
+
+  @Override
+  public boolean isPiece() {
+    return layout.isLogged();
+  }
+
+  @Override
+  public void onGranted(Attributes attributes, boolean exclusive) {
+    volume.set(attributes.getVolume());
+    map.clear();
+    written.count(attributes.getLayout());
+    layout.take(attributes);
+  }
+
+  @Override
+  public void onWanted() {
+    holds.onWanted();
+  }
+
+  @Override
+  public void onLost() {
+    holds.onWanted();
+    written.lose();
+  }
+
+  /** A failed report ends the lease of the head unclean, too. */
+  @Override
+  public void beforeReport(Runnable then) {
+    written.report(0, code -> then.run());
+  }
+
+  @Override
+  public void beforeRelease(Runnable then) {
+    if (rules().releasesSegmentsFirst()) {
+      written.release(code -> then.run());
+    } else {
+      then.run();
+    }
+  }
+
+  @Override
+  public boolean tryForget() {
+    written.forget();
+    return true;
+  }
+}

@@ -1,0 +1,179 @@
+package io.lockstep.replication.segments;
+
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
+import io.lockstep.replication.eagerlock.Kind;
+import io.lockstep.replication.eagerlock.LockEffect;
+import io.lockstep.replication.eagerlock.Result;
+import io.lockstep.replication.leases.FileLease;
+import io.lockstep.replication.leases.LockOp;
+import io.lockstep.replication.session.MountSession;
+import io.lockstep.replication.writes.FileWrites;
+import java.util.ArrayDeque;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps the lease of a large file for the calls that use its pieces. A hold is an operation of the
+ * file's eager lock, so a recall waits for it. Holds that have the lease take turns in the order of
+ * their start: one that is {@link Access#ALONE}, or any number of others.
+ *
+ * <p>For a moment, further calls may join a hold without the agent, so a stream changes no threads.
+ *
+ * <p>Confined to the replication agent, but for what says otherwise.
+ */
+final class Holds {
+  private static final long JOIN_NS = TimeUnit.MILLISECONDS.toNanos(10);
+
+  enum Access {
+    /** Reads any pieces. */
+    READ,
+    /** Also writes one segment. */
+    WRITE,
+    /** Changes several pieces, or the layout. The buffer of the head is empty and closed. */
+    ALONE
+  }
+
+  private final FileWrites head;
+  private final MountSession session;
+  private final ArrayDeque<Hold> waiting = new ArrayDeque<>(1);
+  private int running;
+  private boolean alone;
+
+  /** How often the lease was wanted. A hold from before the last time cannot be joined. */
+  private long wants;
+
+  private volatile @Nullable Hold joinable;
+
+  Holds(FileWrites head) {
+    this.head = head;
+    this.session = head.shared().session();
+  }
+
+  /** By a caller's thread, which keeps these pages locked. */
+  Hold enter(Access access, Range pages) throws Outcome {
+    Hold shared = joinable;
+    if (shared != null
+        && access.compareTo(shared.access) <= 0
+        && shared.isValid()
+        && shared.tryJoin()) {
+      return shared;
+    }
+    head.awaitFirstLease();
+    Hold hold = new Hold(access);
+    if (!pages.isEmpty() && head.lease().coherence().sizes().segments().announcesWaits()) {
+      if (access == Access.READ) {
+        head.pages().waiters().addRead(hold, pages);
+      } else {
+        head.pages().waiters().addWrite(hold, pages);
+      }
+    }
+    session.run(() -> head.lease().arrive(hold));
+    session.await(hold.result);
+    return hold;
+  }
+
+  void onWanted() {
+    wants++;
+    offer(null);
+  }
+
+  private void offer(@Nullable Hold next) {
+    Hold former = joinable;
+    joinable = next;
+    if (former != null) {
+      former.close();
+    }
+  }
+
+  private void pump() {
+    while (!waiting.isEmpty()
+        && !alone
+        && (running == 0 || waiting.peek().access != Access.ALONE)) {
+      Hold hold = waiting.poll();
+      running++;
+      alone = hold.access == Access.ALONE;
+      if (!alone && hold.wantsAtStart == wants && hold.tryJoin()) {
+        offer(hold);
+        session.schedule(
+            JOIN_NS,
+            () -> {
+              if (joinable == hold) {
+                offer(null);
+              }
+            });
+      }
+      if (!hold.result.complete(null)) {
+        hold.close();
+      }
+    }
+  }
+
+  /** Any thread may use a hold that it has entered, and closes it once. */
+  final class Hold extends LockOp<Void> implements AutoCloseable {
+    private final Access access;
+    private final AtomicInteger users = new AtomicInteger(1);
+    private volatile LockEffect.Start started;
+    private long wantsAtStart;
+
+    private Hold(Access access) {
+      super(
+          access == Access.READ ? Kind.READ : Kind.HOLD,
+          access == Access.ALONE ? Range.ALL : Range.NONE,
+          session.operationDeadlineNs());
+      this.access = access;
+    }
+
+    @Override
+    protected boolean bypassesBuffer() {
+      return access == Access.ALONE;
+    }
+
+    @Override
+    public void start(LockEffect.Start start) {
+      if (access == Access.ALONE) {
+        onWanted();
+      }
+      started = start;
+      wantsAtStart = wants;
+      waiting.add(this);
+      // Later, because the lease shows a grant to other threads only after its effects.
+      session.run(Holds.this::pump);
+    }
+
+    private boolean tryJoin() {
+      return users.getAndUpdate(count -> count == 0 ? 0 : count + 1) > 0;
+    }
+
+    /** Whether the layout, map and size that this mount knows are still right. */
+    boolean isValid() {
+      FileLease.ReadGrant held = head.lease().readable();
+      return users.get() > 0
+          && held != null
+          && held.lease() == started.lease()
+          && session.isLeaseValid()
+          && !head.lease().isBroken(held.epoch())
+          && !head.buffer().isSizeLeftToMembers();
+    }
+
+    /** On the agent. Starts an operation on the head, even while the lease is being recalled. */
+    void run(LockOp<?> op) {
+      head.lease().arriveUnder(this, started, op);
+    }
+
+    @Override
+    public void close() {
+      if (users.decrementAndGet() == 0) {
+        session.run(this::end);
+      }
+    }
+
+    private void end() {
+      running--;
+      alone = false;
+      head.lease().finish(this, Result.OK);
+      pump();
+    }
+  }
+}

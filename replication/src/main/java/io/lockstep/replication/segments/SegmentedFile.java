@@ -1,0 +1,227 @@
+package io.lockstep.replication.segments;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
+import io.lockstep.replication.writes.Descriptor;
+import io.lockstep.replication.writes.FileWrites;
+import io.lockstep.replication.writes.Resize;
+import io.lockstep.replication.writes.Scope;
+import io.lockstep.wire.Gather;
+import io.lockstep.wire.message.AllocateObject;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.SetAttributes;
+import java.nio.ByteBuffer;
+import java.util.function.Consumer;
+
+/**
+ * Passes the calls on a file to its pieces (P26). A call is first tried on the head alone, which is
+ * all that a file of one piece needs. The head refuses it if, under its lease, the call turns out
+ * to concern others. Any thread may call; each part guards itself.
+ */
+public final class SegmentedFile {
+  private final FileParts parts;
+  private final Piece head;
+  private final HeldLayout layout;
+  private final InheritedWrites inherited;
+
+  /** Whether an open has shown a layout, perhaps before any lease. */
+  private volatile boolean expected;
+
+  public SegmentedFile(Piece head, Piece.Table table) {
+    this.parts = FileParts.of(head, table);
+    this.head = head;
+    this.layout = parts.layout();
+    this.inherited = new InheritedWrites(head.file(), table);
+    head.file().listen(parts);
+  }
+
+  public void onOpened(Attributes attributes) {
+    if (attributes.hasLayout()) {
+      expected = true;
+    }
+  }
+
+  private boolean isLarge() {
+    return expected || layout.isLogged();
+  }
+
+  // ---- reading
+
+  /** A {@link io.lockstep.replication.reads.FileReads.Step}. */
+  public int read(long offset, ByteBuffer target, int length, long deadlineNs) throws Outcome {
+    int count =
+        isLarge() ? 0 : head.reads().readNow(offset, target.duplicate(), length, deadlineNs);
+    if (!isLarge()) {
+      return count;
+    }
+    head.file().pages().countUse();
+    return HeldCall.run(
+        parts,
+        Holds.Access.READ,
+        new Range(offset, offset + target.remaining()),
+        call -> call.reader().read(offset, target.slice().limit(length)));
+  }
+
+  public long seek(long offset, boolean hole) throws Outcome {
+    try {
+      long found = isLarge() ? 0 : head.seek(offset, hole);
+      if (!isLarge()) {
+        return found;
+      }
+    } catch (Outcome e) {
+      if (!isLarge()) {
+        throw e;
+      }
+    }
+    PieceReader.Sought sought = new PieceReader.Sought(offset, false);
+    while (!sought.found()) {
+      long from = sought.offset();
+      sought =
+          HeldCall.run(
+              parts, Holds.Access.READ, Range.NONE, call -> call.reader().seek(from, hole));
+      parts.session().onProgress();
+    }
+    return sought.offset();
+  }
+
+  /** Under the latest lease. Never blocks. */
+  public long size() {
+    return layout.size();
+  }
+
+  /** Returns {@code fromMaster} with what only this mount knows. Never blocks. */
+  @SuppressWarnings("ReferenceEquality") // The buffer returns its argument if the master is right.
+  public Attributes overlay(Attributes fromMaster) {
+    Attributes own = head.file().buffer().overlay(fromMaster);
+    return own == fromMaster || !layout.isLogged()
+        ? own
+        : own.toBuilder()
+            .setSize(layout.size())
+            .setAllocated(own.getAllocated() + parts.written().allocated())
+            .build();
+  }
+
+  // ---- changing
+
+  /** Whether a write will probably go to the head alone. An offset of -1 appends. */
+  public boolean fitsHead(long offset, int length) {
+    boolean unknown = !isLarge() && head.file().lease().readable() == null;
+    return unknown || layout.place(offset, length, head.file().buffer().size()) >= 0;
+  }
+
+  /**
+   * Writes at most one payload, and returns where.
+   *
+   * @param charged whether the quota has nothing more to say
+   */
+  public long write(
+      long offset, ByteBuffer bytes, boolean sync, boolean charged, Descriptor.Begun begun)
+      throws Outcome {
+    try {
+      if (!layout.isLogged() || fitsHead(offset, bytes.remaining())) {
+        return head.write(offset, bytes.slice(), sync, begun.within(layout));
+      }
+    } catch (Outcome e) {
+      throwUnlessElsewhere(e);
+    }
+    if (!bytes.hasRemaining()) {
+      return offset < 0 ? size() : offset;
+    }
+    return new SegmentedWrite(parts, offset, bytes, sync, charged, begun).run();
+  }
+
+  /** Executes a request with a size. */
+  public Attributes truncate(SetAttributes request, Descriptor.Begun begun) throws Outcome {
+    try {
+      if (!layout.isLogged()) {
+        return head.perform(new Resize(head.file(), request, begun.within(layout)));
+      }
+    } catch (Outcome e) {
+      throwUnlessElsewhere(e);
+    }
+    return HeldCall.run(
+        parts,
+        Holds.Access.ALONE,
+        Range.NONE,
+        call -> Reshape.begin(call, begun).truncate(request));
+  }
+
+  public void allocate(AllocateObject what, Descriptor.Begun begun) throws Outcome {
+    try {
+      if (!isLarge()) {
+        head.allocate(what, begun.within(layout));
+        return;
+      }
+    } catch (Outcome e) {
+      throwUnlessElsewhere(e);
+    }
+    new SegmentedAllocation(parts, what, begun).run();
+  }
+
+  private static void throwUnlessElsewhere(Outcome failure) throws Outcome {
+    if (failure.code() != Scope.ELSEWHERE) {
+      throw failure;
+    }
+  }
+
+  // ---- the segments' part of flush and fsync
+
+  public boolean hasUnsentWrites() {
+    return parts.written().any(segment -> !segment.buffer().isEmpty());
+  }
+
+  public void flush() throws Outcome {
+    if (hasUnsentWrites()) {
+      parts.await(parts.written()::flush);
+    }
+  }
+
+  /** On the agent. */
+  public void flush(Runnable then) {
+    parts.written().flush(code -> then.run());
+  }
+
+  /** Has another mount that writes the file sync its segments, as it does before a release. */
+  public void recallWriter() throws Outcome {
+    if (isLarge() && head.file().lease().readable() == null) {
+      HeldCall.run(parts, Holds.Access.READ, Range.NONE, call -> call);
+    }
+  }
+
+  /** On the agent. Syncs all pieces at once, the head up to this write. */
+  public void sync(long write, boolean times, Consumer<ErrorCode> then) {
+    if (!isLarge()) {
+      head.file().sync(write, times, then);
+      return;
+    }
+    Gather<ErrorCode> all =
+        new Gather<>(3, codes -> then.accept(WrittenSegments.firstFailure(codes)));
+    parts.written().sync(0, times, all.part(0));
+    inherited.sync(all.part(1));
+    head.file().sync(write, times, all.part(2));
+  }
+
+  /** What a successor needs to judge the unsynced writes (P17): negative if segments have some. */
+  public long unsyncedEpoch() {
+    long stamp = inherited.stamp();
+    if (stamp != 0) {
+      return stamp;
+    }
+    return parts.written().any(segment -> segment.unsyncedEpoch() != 0)
+        ? InheritedWrites.presentStamp(parts.table())
+        : head.file().unsyncedEpoch();
+  }
+
+  /** On the agent. Takes over the {@link #unsyncedEpoch} of an earlier process. */
+  public void inheritUnsynced(long epoch) {
+    FileWrites file = head.file();
+    if (epoch < 0) {
+      expected = true;
+      inherited.inherit(epoch);
+    } else {
+      file.inheritUnsynced(epoch);
+      file.onConfigChanged(file.shared().transactions().config(file.lease().file().set()));
+    }
+  }
+}
