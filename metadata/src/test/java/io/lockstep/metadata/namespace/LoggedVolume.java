@@ -286,7 +286,13 @@ final class LoggedVolume {
           KeyLayout.positions(inode.id()),
           (key, value) -> {
             Dentry entry = Dentry.ofPosition(key, value);
-            open.put(path + "/" + entry.name().toStringUtf8(), entry.inode());
+            open.put(
+                path
+                    + "/"
+                    + (inode.isRegular()
+                        ? "@" + SegmentRows.offset(entry.name())
+                        : entry.name().toStringUtf8()),
+                entry.inode());
             return facts.add(entry.name());
           });
       manifest.put(path, facts);

@@ -96,7 +96,7 @@ public final class NamespaceAudit {
         rows.nextInode());
     usages.merge(
         inode.volume(),
-        new Usage(1, inode.usageBytes()),
+        new Usage(inode.isSegment() ? 0 : 1, inode.isRegular() ? inode.objectBytes() : 0),
         (a, b) -> new Usage(a.inodes() + b.inodes(), a.bytes() + b.bytes()));
     boolean orphan = state.get(KeyLayout.orphan(id)) != null || kept.containsKey(id);
     expect(orphan == inode.isDead(), "inode %d: nlink %d, orphan %b", id, inode.nlink(), orphan);
@@ -227,7 +227,7 @@ public final class NamespaceAudit {
         dentry.inode());
     Inode parent = rows.inode(directory);
     expect(
-        parent != null && parent.isDirectory() && !parent.isDead(),
+        parent != null && (parent.hasLayout() || (parent.isDirectory() && !parent.isDead())),
         "entry %s is in %d, which is no live directory",
         shown(dentry.name()),
         directory);

@@ -375,7 +375,12 @@ final class InodeContent implements FileContent {
     long upTo = file.buffer().lastWrite();
     CompletableFuture<ErrorCode> synced = new CompletableFuture<>();
     session.run(() -> pieces.sync(upTo, times, synced::complete));
-    ErrorCode code = session.await(synced);
+    ErrorCode code;
+    try {
+      code = session.await(synced);
+    } catch (Outcome late) {
+      code = late.code();
+    }
     throwLoss(descriptor);
     if (!code.isOk()) {
       throw new Outcome(code, "");

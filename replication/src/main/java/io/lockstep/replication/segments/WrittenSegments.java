@@ -74,7 +74,11 @@ final class WrittenSegments {
   void sync(long offset, boolean times, Consumer<ErrorCode> then) {
     forAll(
         link -> link.label.getOffset() >= offset && link.needsSync(times),
-        (segment, done) -> segment.sync(segment.buffer().lastWrite(), times, done),
+        (segment, done) ->
+            segment.sync(
+                segment.buffer().lastWrite(),
+                times,
+                code -> done.accept(code.isOk() ? code : ErrorCode.IO_ERROR)),
         then);
   }
 

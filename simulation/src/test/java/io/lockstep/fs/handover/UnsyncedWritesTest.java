@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
@@ -28,7 +29,8 @@ class UnsyncedWritesTest {
     void run() throws Outcome;
   }
 
-  private final Cluster cluster = new Cluster(1, 2, 1, Variants.production());
+  private final Cluster cluster =
+      new Cluster(1, 2, 1, Variants.production().withSegments(Limits.BLOCK_BYTES));
   private final MountNode mount = cluster.mounts().get(0);
   private final ByteBuffer memory = ByteBuffer.allocateDirect(1 << 20);
   private Handles handles;
@@ -41,13 +43,20 @@ class UnsyncedWritesTest {
     handles = new Handles(mount.vfs(), new EntryLog(memory));
     succeed(() -> writer = open());
     succeed(() -> beside = open());
-    succeed(request(writer, () -> files().write(writer, 0, ByteBuffer.allocate(100), false)));
+    succeed(() -> files().write(writer, offset(), ByteBuffer.allocate(1), true));
+    succeed(
+        request(writer, () -> files().write(writer, offset(), ByteBuffer.allocate(100), false)));
     succeed(request(writer, () -> files().flush(writer)));
   }
 
   @AfterEach
   void close() {
     cluster.close();
+  }
+
+  /** Where the write goes. */
+  long offset() {
+    return 0;
   }
 
   private Files files() {

@@ -5,17 +5,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Times;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 
 /**
@@ -37,9 +41,13 @@ final class SizeCase implements AutoCloseable {
   private Predicate<Request> unanswered = request -> false;
 
   SizeCase(long seed, int replicas, Variants variants) {
+    this(seed, replicas, replicas, variants);
+  }
+
+  SizeCase(long seed, int daemons, int replicas, Variants variants) {
     variants.withPeers((role, peers) -> role.equals("mount") ? delaying(peers) : backdating(peers));
-    cluster = new Cluster(seed, replicas, 2, variants);
-    cluster.start();
+    cluster = new Cluster(seed, daemons, 2, variants);
+    cluster.start(replicas);
     first = new Program(cluster.mounts().get(0));
     second = new Program(cluster.mounts().get(1));
   }
@@ -88,6 +96,17 @@ final class SizeCase implements AutoCloseable {
 
   void pass(double seconds) {
     cluster.time().runUntil(cluster.time().nowNs() + (long) (seconds * 1e9));
+  }
+
+  /** Sends a command to the leader. */
+  CompletableFuture<Reply> order(Request.Builder request) {
+    CompletableFuture<Reply> answer = new CompletableFuture<>();
+    cluster.ask(
+        cluster.masters().leaderAddress(),
+        request.build(),
+        Times.DEFAULT.operationNs(),
+        answer::complete);
+    return answer;
   }
 
   MasterNode master() {
@@ -195,8 +214,32 @@ final class SizeCase implements AutoCloseable {
 
     /** The whole file, with a dot for each zero. */
     String content() {
-      run(program -> found = Applications.read(mount, file.handle()));
+      return content(0);
+    }
+
+    /** The same from an offset on. */
+    String content(long offset) {
+      run(program -> found = new String(read(offset, 100), UTF_8));
       return found.replace('\0', '.');
+    }
+
+    byte[] read(long offset, int length) throws Outcome {
+      ByteBuffer bytes = ByteBuffer.allocate(length);
+      return Arrays.copyOf(bytes.array(), files().read(handle(), offset, bytes));
+    }
+
+    Attributes stat() {
+      Attributes[] shown = new Attributes[1];
+      run(program -> shown[0] = mount.vfs().attributes(inode()));
+      return shown[0];
+    }
+
+    Files files() {
+      return mount.vfs().files();
+    }
+
+    long handle() {
+      return file.handle();
     }
 
     long inode() {
@@ -204,8 +247,11 @@ final class SizeCase implements AutoCloseable {
     }
 
     Program append(String text) throws Outcome {
-      ByteBuffer bytes = ByteBuffer.wrap(text.getBytes(UTF_8));
-      mount.vfs().files().write(file.handle(), Files.APPEND, bytes, false);
+      return write(Files.APPEND, text);
+    }
+
+    Program write(long offset, String text) throws Outcome {
+      files().write(handle(), offset, ByteBuffer.wrap(text.getBytes(UTF_8)), false);
       return this;
     }
 

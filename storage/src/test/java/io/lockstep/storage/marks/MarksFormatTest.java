@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Token;
+import io.lockstep.wire.message.FileLayout;
+import io.lockstep.wire.message.PieceLabel;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.Map;
@@ -75,6 +77,31 @@ class MarksFormatTest {
       byte[] cut = Arrays.copyOf(bytes, length);
       assertThatThrownBy(() -> MarksFormat.decode(cut)).isInstanceOf(Outcome.class);
     }
+  }
+
+  @Test
+  void labelComesLast() throws Outcome {
+    ObjectMarks marks =
+        FULL.withLabel(
+            PieceLabel.newBuilder()
+                .setFile(1)
+                .setFileSet(2)
+                .setOffset(3)
+                .setLayout(
+                    FileLayout.newBuilder()
+                        .setHeadBytes(4)
+                        .setSegmentBytes(5)
+                        .setFloor(6)
+                        .setChanges(7))
+                .build());
+    byte[] bytes = MarksFormat.encode(marks);
+
+    assertThat(HexFormat.of().formatHex(bytes))
+        .isEqualTo(
+            "014e" + FULL_BYTES.substring(4) + "1234567".replaceAll("[1-7]", "000000000000000$0"));
+    assertThat(MarksFormat.decode(bytes)).isEqualTo(marks);
+    assertThatThrownBy(() -> MarksFormat.decode(Arrays.copyOf(bytes, bytes.length - 1)))
+        .isInstanceOf(Outcome.class);
   }
 
   @Test

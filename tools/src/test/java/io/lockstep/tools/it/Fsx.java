@@ -90,6 +90,8 @@ final class Fsx {
   private final List<String> mounts;
   private final SplittableRandom random;
   private final FsxCalls calls;
+  private final int sizeMax;
+  private final int writeMax;
   private final boolean everyCall;
   private final Map<String, Expected> names = new TreeMap<>();
   private final List<Descriptor> descriptors = new ArrayList<>();
@@ -103,6 +105,13 @@ final class Fsx {
    *     ranges
    */
   Fsx(List<String> mounts, long seed, boolean everyCall, FsxCalls calls) {
+    this(mounts, seed, everyCall, calls, 1);
+  }
+
+  /** The same with files and calls that are so many times larger. */
+  Fsx(List<String> mounts, long seed, boolean everyCall, FsxCalls calls, int scale) {
+    this.sizeMax = scale * SIZE_MAX;
+    this.writeMax = scale * WRITE_MAX;
     this.mounts = List.copyOf(mounts);
     this.random = new SplittableRandom(seed);
     this.everyCall = everyCall;
@@ -190,7 +199,7 @@ final class Fsx {
   }
 
   private byte[] bytes() {
-    byte[] bytes = new byte[1 + random.nextInt(random.nextInt(4) == 0 ? WRITE_MAX : 6_000)];
+    byte[] bytes = new byte[1 + random.nextInt(random.nextInt(4) == 0 ? writeMax : 6_000)];
     random.nextBytes(bytes);
     return bytes;
   }
@@ -198,8 +207,8 @@ final class Fsx {
   /** Returns a random offset, often near the end of the file. */
   private int offset(Expected file, int length) {
     int near = file.bytes.length - random.nextInt(9_000) + random.nextInt(9_000);
-    int offset = random.nextBoolean() ? near : random.nextInt(SIZE_MAX);
-    return Math.max(0, Math.min(offset, SIZE_MAX - length));
+    int offset = random.nextBoolean() ? near : random.nextInt(sizeMax);
+    return Math.max(0, Math.min(offset, sizeMax - length));
   }
 
   // ---- bytes and sizes
@@ -227,7 +236,7 @@ final class Fsx {
 
   private void append(Descriptor descriptor) throws Posix.Failed {
     byte[] bytes = bytes();
-    if (descriptor.file.bytes.length + bytes.length > SIZE_MAX) {
+    if (descriptor.file.bytes.length + bytes.length > sizeMax) {
       return;
     }
     note("append %d by %s".formatted(bytes.length, descriptor));
@@ -264,7 +273,7 @@ final class Fsx {
       FALLOC_ZERO_RANGE | FALLOC_KEEP_SIZE
     };
     int mode = modes[random.nextInt(everyCall ? modes.length : 3)];
-    int length = 1 + random.nextInt(WRITE_MAX);
+    int length = 1 + random.nextInt(writeMax);
     int offset = offset(descriptor.file, length);
     note("fallocate mode %d, %d at %d by %s".formatted(mode, length, offset, descriptor));
     calls.allocate(descriptor.fd, mode, offset, length);
@@ -392,7 +401,7 @@ final class Fsx {
   private void compare(Descriptor descriptor) throws Posix.Failed, Differs {
     compareStat(descriptor);
     int offset = offset(descriptor.file, 0);
-    int length = 1 + random.nextInt(WRITE_MAX);
+    int length = 1 + random.nextInt(writeMax);
     byte[] seen = calls.read(descriptor.fd, length, offset);
     compare("read by " + descriptor, descriptor.file, offset, length, seen);
   }
@@ -434,7 +443,7 @@ final class Fsx {
               name + " on mount " + mount + (file == null ? " is" : " is not") + " there");
         }
         if (file != null) {
-          compare(name + " on mount " + mount, file, 0, SIZE_MAX, calls.read(fd, SIZE_MAX, 0));
+          compare(name + " on mount " + mount, file, 0, sizeMax, calls.read(fd, sizeMax, 0));
           check("close", C.close(fd));
         }
       }

@@ -6,6 +6,7 @@ import io.lockstep.fs.fuse.Posix;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.List;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.BeforeAll;
@@ -57,10 +58,10 @@ class FsxIT extends ClusterCase {
     provesEqual();
   }
 
-  private static Path compile(String name) throws Exception {
+  static Path compile(String name) throws Exception {
     Path program = cluster.top().resolve(name);
     try (InputStream source = FsxIT.class.getResourceAsStream("/programs/" + name + ".c")) {
-      Files.copy(source, Path.of(program + ".c"));
+      Files.copy(source, Path.of(program + ".c"), StandardCopyOption.REPLACE_EXISTING);
     }
     TestCluster.shell("gcc -Wall -Wextra -Werror -O1 -o \"$1\" \"$1.c\"", program);
     return program;

@@ -55,7 +55,21 @@ class StoredClustersIT extends ClusterCase {
   @Test
   void clusterWithOneMaster() throws Exception {
     unpack("0864a65");
-    opensWhole();
+    growsInSegments(opensWhole());
+  }
+
+  /** Its largest file goes on in segments, without a conversion. */
+  private static void growsInSegments(Path demo) throws Exception {
+    assertThat(cluster.ask("volume", "set", VOLUME, "--segment-size=1MiB").exitCode()).isZero();
+    cluster.eventually("the mount knows the size", 20, () -> SegmentsIT.splits(cluster, demo));
+    script(
+        demo,
+        """
+    file=$(find . -type f -size -8M -printf '%s %p\\n' | sort -n | tail -n 1 | cut -d' ' -f2-)
+    cp "$file" ../grown
+    head -c 3M /dev/urandom | tee -a "$file" >>../grown
+    dd if="$file" bs=1M iflag=direct status=none | cmp - ../grown
+    """);
   }
 
   /** The gate checks the keys of the last release. */

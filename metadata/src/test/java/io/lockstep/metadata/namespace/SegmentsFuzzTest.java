@@ -1,0 +1,210 @@
+package io.lockstep.metadata.namespace;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Limits;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.AddSegment;
+import io.lockstep.wire.message.AdvanceClone;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.FileCopy;
+import io.lockstep.wire.message.FileLayout;
+import io.lockstep.wire.message.FindPaths;
+import io.lockstep.wire.message.GetAttributes;
+import io.lockstep.wire.message.LayoutChange;
+import io.lockstep.wire.message.LinkInode;
+import io.lockstep.wire.message.RaiseLevel;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetAttributes;
+import io.lockstep.wire.posix.Layouts;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** The maps of large files in the log (P26), beside snapshots, reverts, clones and the reaper. */
+class SegmentsFuzzTest {
+  private static final long SEGMENT = Limits.BLOCK_BYTES;
+  private static final int RUNS = Integer.getInteger("runs", 40);
+
+  private LoggedVolume volume = newVolume();
+  private Random random;
+
+  private static LoggedVolume newVolume() {
+    LoggedVolume made = new LoggedVolume(SnapshotRules.PRODUCTION);
+    Tree.ok(
+        made.log(
+            LoggedVolume.entry()
+                .setRaiseLevel(RaiseLevel.newBuilder().setLevel(FeatureLevel.THIRD))));
+    return made;
+  }
+
+  @Test
+  void snapshotsRevertsAndClonesKeepEveryPieceAndLeakNone() {
+    for (int seed = 0; seed < RUNS; seed++) {
+      volume = newVolume();
+      random = new Random(seed);
+      Map<Long, Map<String, List<Object>>> manifests = new LinkedHashMap<>();
+      for (int round = 0; round < 5; round++) {
+        changeAtRandom();
+        manifests.put(volume.snapshot("s" + round), volume.manifest());
+        changeAtRandom();
+        int chosen = random.nextInt(round + 1);
+        String result =
+            random.nextBoolean()
+                ? revert("s" + chosen, round + 1)
+                : cloneOf("s" + chosen, round + 1);
+        assertThat(volume.manifestOf(result))
+            .as("seed %d", seed)
+            .isEqualTo(List.copyOf(manifests.values()).get(chosen));
+      }
+      volume.audit();
+      manifests.forEach(
+          (snapshot, manifest) -> assertThat(volume.manifest(snapshot)).isEqualTo(manifest));
+      manifests.keySet().forEach(volume::retire);
+      IntStream.range(0, 3).forEach(file -> volume.remove(volume.root, "f" + file, false));
+      while (volume.snapshots().getSnapshotsCount() > 0) {
+        volume.prune(1000);
+      }
+      assertEmpty();
+    }
+  }
+
+  private void changeAtRandom() {
+    for (int left = random.nextInt(8); left > 0; left--) {
+      String name = "f" + random.nextInt(3);
+      Dentry entry = volume.read(state -> new Rows(state).dentry(volume.root, Tree.bytes(name)));
+      long file = entry == null ? volume.file(name, random.nextInt(2)) : entry.inode();
+      Tree.ok(volume.log(volume.beginKeeping(file)));
+      resize(file, (1 + random.nextInt(5)) * SEGMENT, random.nextInt(3) == 0);
+      if (random.nextInt(5) == 0) {
+        volume.remove(volume.root, name, false);
+      }
+      volume.write(add(file, 1 + random.nextInt(4)), random.nextInt(3));
+      volume.collect(random.nextInt(3) / 2);
+    }
+  }
+
+  private String revert(String snapshot, long request) {
+    Tree.ok(volume.revert(snapshot, request));
+    for (List<FileCopy> copies = List.of();
+        volume.isReverting();
+        volume.collect(random.nextInt(5))) {
+      copies.forEach(volume::copy);
+      copies = volume.advance(volume.step(1 + random.nextInt(4)).addAllWhole(copies));
+    }
+    return LoggedVolume.NAME;
+  }
+
+  private String cloneOf(String snapshot, long request) {
+    long made =
+        Tree.ok(volume.beginClone(snapshot, "c" + request, request))
+            .getClone()
+            .getClone()
+            .getNewVolume();
+    for (List<FileCopy> copies = List.of(); volume.isCloning(); volume.collect(random.nextInt(2))) {
+      copies.forEach(volume::copy);
+      copies =
+          volume
+              .log(
+                  LoggedVolume.entry()
+                      .setAdvanceClone(
+                          AdvanceClone.newBuilder()
+                              .setVolume(made)
+                              .setRowsMax(4)
+                              .addAllWhole(copies)))
+              .getClone()
+              .getCopiesList();
+    }
+    return "c" + request;
+  }
+
+  @Test
+  void manySegmentsAreDroppedInStepsAndFreeTheQuotaAtOnce() {
+    long file = volume.file("f", 0);
+    int count = 3 * Segments.DROPS_MAX;
+    resize(file, count * SEGMENT, false);
+    IntStream.range(1, count).forEach(index -> volume.write(add(file, index), 1));
+
+    Attributes cut = resize(file, 0, true);
+    assertThat(cut.getSize()).isZero();
+    assertThat(cut.getLayout().getDropping()).isTrue();
+
+    volume.remove(volume.root, "f", false);
+    assertThat(volume.<Usage>read(state -> volume.namespace.charged(state, volume.id)))
+        .isEqualTo(new Usage(1, 0));
+    volume.collect(1);
+    assertEmpty();
+  }
+
+  @Test
+  void segmentIsNoFileAndGoesByTheNameOfItsFile() {
+    long file = volume.file("f", 0);
+    resize(file, 2 * SEGMENT, false);
+    long segment = add(file, 1);
+
+    assertThat(add(file, 1)).isEqualTo(segment);
+    assertThat(
+            Replies.code(
+                query(
+                    Request.newBuilder()
+                        .setGetAttributes(GetAttributes.newBuilder().setInode(segment)))))
+        .isEqualTo(ErrorCode.NOT_FOUND);
+    assertThat(
+            Replies.code(
+                volume.mutate(
+                    Request.newBuilder()
+                        .setLinkInode(
+                            LinkInode.newBuilder()
+                                .setInode(segment)
+                                .setNewParent(volume.root)
+                                .setNewName(Tree.bytes("g"))))))
+        .isEqualTo(ErrorCode.NOT_PERMITTED);
+    assertThat(
+            query(Request.newBuilder().setFindPaths(FindPaths.newBuilder().addInodes(segment)))
+                .getFindPaths()
+                .getRows(0)
+                .getPath())
+        .isEqualTo(Tree.bytes("/f"));
+  }
+
+  private void assertEmpty() {
+    volume.audit();
+    assertThat(volume.<Usage>read(state -> volume.namespace.usage(state, volume.id)))
+        .isEqualTo(new Usage(1, 0));
+  }
+
+  private Reply query(Request.Builder request) {
+    return volume.read(state -> volume.namespace.query(state, request.build()));
+  }
+
+  private long add(long file, int index) {
+    return Tree.ok(
+            volume.mutate(
+                Request.newBuilder()
+                    .setAddSegment(
+                        AddSegment.newBuilder().setInode(file).setOffset(index * SEGMENT))))
+        .getSegments()
+        .getSegments(0)
+        .getInode();
+  }
+
+  private Attributes resize(long file, long size, boolean drop) {
+    FileLayout.Builder layout =
+        FileLayout.newBuilder().setHeadBytes(SEGMENT).setSegmentBytes(SEGMENT).setFloor(size);
+    layout.setTail(Layouts.lastPiece(layout.build(), size));
+    SetAttributes.Builder set =
+        SetAttributes.newBuilder()
+            .setInode(file)
+            .setSize(size)
+            .setLayout(LayoutChange.newBuilder().setLayout(layout).setDrop(drop));
+    return Tree.ok(volume.mutate(Request.newBuilder().setSetAttributes(set)))
+        .getAttributes()
+        .getAttributes();
+  }
+}

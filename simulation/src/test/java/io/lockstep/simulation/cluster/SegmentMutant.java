@@ -1,0 +1,105 @@
+package io.lockstep.simulation.cluster;
+
+import io.lockstep.core.SegmentRules;
+import io.lockstep.core.SizeRules;
+
+/** Each turns one of the {@link SegmentRules} around. */
+public enum SegmentMutant {
+  HEAD_SIZE_CUTS_FILE,
+  SEGMENT_MOVES_TOKEN,
+  HIDES_CHANGES,
+  IGNORES_TAIL,
+  COUNTS_ONLY_BYTES,
+  FREEZES_SEGMENTS,
+  WAITS_SILENTLY,
+  UNSYNCED_FLOOR,
+  NO_TRIM,
+  UNMARKED_LAYOUT,
+  RELEASES_FILE_FIRST,
+  RELEASES_UNSYNCED,
+  KEEPS_LOSSES;
+
+  public Variants variants() {
+    SegmentRules rules = new Rules(this);
+    return PlantedSizeRules.variants(
+        new SizeRules() {
+          @Override
+          public SegmentRules segments() {
+            return rules;
+          }
+        });
+  }
+
+  private static final class Rules extends SegmentRules {
+    private final SegmentMutant mutant;
+
+    Rules(SegmentMutant mutant) {
+      this.mutant = mutant;
+    }
+
+    @Override
+    public boolean keepsLayoutAtReport() {
+      return mutant != HEAD_SIZE_CUTS_FILE;
+    }
+
+    @Override
+    public boolean keepsTokenOfFile() {
+      return mutant != SEGMENT_MOVES_TOKEN;
+    }
+
+    @Override
+    public boolean countsChanges() {
+      return mutant != HIDES_CHANGES;
+    }
+
+    @Override
+    public boolean awaitsTail() {
+      return mutant != IGNORES_TAIL;
+    }
+
+    @Override
+    public boolean countsPromisedBytes() {
+      return mutant != COUNTS_ONLY_BYTES;
+    }
+
+    @Override
+    public boolean grantsDuringFreeze() {
+      return mutant != FREEZES_SEGMENTS;
+    }
+
+    @Override
+    public boolean announcesWaits() {
+      return mutant != WAITS_SILENTLY;
+    }
+
+    @Override
+    public boolean syncsBeforeFloor() {
+      return mutant != UNSYNCED_FLOOR;
+    }
+
+    @Override
+    public boolean trimsBeforeTail() {
+      return mutant != NO_TRIM;
+    }
+
+    @Override
+    public boolean marksLayoutChange() {
+      return mutant != UNMARKED_LAYOUT;
+    }
+
+    @Override
+    public boolean releasesSegmentsFirst() {
+      return mutant != RELEASES_FILE_FIRST;
+    }
+
+    @Override
+    public boolean syncsBeforeRelease() {
+      return mutant != RELEASES_UNSYNCED;
+    }
+
+    @Override
+    public boolean sharesLosses() {
+      return mutant != KEEPS_LOSSES;
+    }
+  }
+}

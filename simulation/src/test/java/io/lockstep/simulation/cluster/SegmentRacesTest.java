@@ -1,0 +1,269 @@
+package io.lockstep.simulation.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Range;
+import io.lockstep.core.Times;
+import io.lockstep.metadata.namespace.SnapshotDiff;
+import io.lockstep.wire.Peer;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.ConfigureVolume;
+import io.lockstep.wire.message.CreateSnapshot;
+import io.lockstep.wire.message.FindSegments;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.VolumeOptions;
+import io.lockstep.wire.posix.Layouts;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/**
+ * Orders of events in which the pieces of a file could fall apart (P26). Each runs with the rules
+ * of production, and without the rule that it needs. The file's head has room for three more bytes.
+ */
+class SegmentRacesTest {
+  private static final int SEGMENT = 4096;
+  private static final int START = SEGMENT - 3;
+
+  /** Chance decides whether a power cut undoes a change. */
+  private static final int SEEDS_MAX = 12;
+
+  /** How late the master's seals of segments are. */
+  private long sealDelayMs;
+
+  private SizeCase it;
+
+  @ParameterizedTest
+  @EnumSource
+  void productionIsRightWhereTheMutantIsNot(SegmentMutant mutant) {
+    for (int seed = 1; seed <= SEEDS_MAX; seed++) {
+      run(seed, Variants.production(), () -> scene(mutant));
+      try {
+        run(seed, mutant.variants(), () -> scene(mutant));
+      } catch (AssertionError caught) {
+        System.out.println(
+            mutant + ", seed " + seed + ": " + caught.getMessage().replaceAll("\\s+", " "));
+        return;
+      }
+    }
+    throw new AssertionError(mutant + " survives " + SEEDS_MAX + " seeds");
+  }
+
+  private void scene(SegmentMutant mutant) {
+    switch (mutant) {
+      case HEAD_SIZE_CUTS_FILE, SEGMENT_MOVES_TOKEN, IGNORES_TAIL -> syncedAppendOutlivesItsMount();
+      case HIDES_CHANGES -> writeOfADeadMountShowsInTheAttributes();
+      case COUNTS_ONLY_BYTES -> sparseImageSpreadsOverSets();
+      case FREEZES_SEGMENTS -> snapshotWaitsOnlyForTheCall();
+      case WAITS_SILENTLY -> recallSparesThePagesOfAWaitingRead();
+      case UNSYNCED_FLOOR -> powerCutLeavesNoGap();
+      case NO_TRIM -> cutBytesNeverReturn();
+      case UNMARKED_LAYOUT -> lateTruncationIsFenced();
+      case RELEASES_FILE_FIRST, RELEASES_UNSYNCED -> fsyncCoversTheWritesOfAnotherMount();
+      case KEEPS_LOSSES -> lossOfASegmentIsReported();
+    }
+  }
+
+  private void syncedAppendOutlivesItsMount() {
+    it.first.run(file -> file.append("abcdef").append("g").fsync());
+    it.first.mount.host().crash();
+    sealDelayMs = 2000;
+    assertThat(it.second.stat().getSize()).isEqualTo(START + 7);
+    assertThat(it.second.content(START)).isEqualTo("abcdefg");
+  }
+
+  private void writeOfADeadMountShowsInTheAttributes() {
+    writeAcross();
+    Attributes before = it.second.stat();
+    it.first.run(file -> file.write(SEGMENT, "D").files().fsync(file.handle(), false));
+    it.first.mount.host().crash();
+    it.pass(15);
+    assertThat(SnapshotDiff.differ(before, it.second.stat())).isTrue();
+  }
+
+  private void sparseImageSpreadsOverSets() {
+    long large = Layouts.SEGMENT_BYTES_DEFAULT;
+    it.order(
+        Request.newBuilder()
+            .setConfigureVolume(
+                ConfigureVolume.newBuilder()
+                    .setName(Cluster.VOLUME)
+                    .setOptions(VolumeOptions.newBuilder().setSegmentBytes(large))));
+    it.pass(2);
+    it.first.run(
+        file -> {
+          file.truncate(13 * large);
+          for (int i = 1; i <= 12; i++) {
+            file.write(i * large, "x");
+          }
+          Request find =
+              Request.newBuilder()
+                  .setFindSegments(FindSegments.newBuilder().setInode(file.inode()))
+                  .build();
+          Map<StorageNode, Long> byDisk =
+              file
+                  .mount
+                  .ask(find, Times.DEFAULT.operationNs())
+                  .getSegments()
+                  .getSegmentsList()
+                  .stream()
+                  .flatMap(
+                      segment ->
+                          it
+                              .cluster
+                              .members(it.cluster.masters().config(segment.getSet()))
+                              .stream())
+                  .collect(Collectors.groupingBy(node -> node, Collectors.counting()));
+          assertThat(byDisk.values()).hasSize(3).allMatch(count -> count >= 3);
+        });
+  }
+
+  private void snapshotWaitsOnlyForTheCall() {
+    it.hold(Request::hasAddSegment);
+    it.first.start(file -> file.append("abcdef"));
+    it.pass(0.3);
+    CompletableFuture<Reply> snapshot =
+        it.order(
+            Request.newBuilder()
+                .setCreateSnapshot(
+                    CreateSnapshot.newBuilder().setVolume(Cluster.VOLUME).setName("s")));
+    it.pass(0.1);
+    it.deliver();
+    it.pass(0.5);
+    assertThat(snapshot).isCompletedWithValueMatching(Replies::isOk);
+    assertThat(it.first.await()).isEqualTo(ErrorCode.OK);
+  }
+
+  private void recallSparesThePagesOfAWaitingRead() {
+    writeAcross();
+    it.first.content(START);
+    Range locked = new Range(SEGMENT, 2 * SEGMENT);
+    it.first.mount.cacheDropper(
+        (inode, waiting, dropped) -> {
+          if (waiting.reads().contains(locked)) {
+            dropped.run();
+          }
+        });
+    it.second.start(file -> file.append("g"));
+    it.pass(1.2);
+    it.first.run(file -> assertThat(file.read(SEGMENT, SEGMENT)).hasSize(4));
+    assertThat(it.first.mount.counters()).containsEntry("late_drops", 0L);
+  }
+
+  private void powerCutLeavesNoGap() {
+    it.first.run(file -> file.append("abc").append("def"));
+    restartAll();
+    assertThat("abcdef").startsWith(it.second.content(START));
+  }
+
+  private void cutBytesNeverReturn() {
+    writeAcross();
+    it.hold(Request::hasTruncateObject);
+    it.first.start(file -> file.truncate(START + 4));
+    it.pass(0.5);
+    it.first.mount.host().crash();
+    it.holdNoMore();
+    assertThat(it.second.content(START)).isEqualTo("abcd");
+    it.second.run(file -> file.write(START + 6, "!").fsync());
+    restartAll();
+    assertThat(it.second.content(START)).isEqualTo("abcd..!");
+  }
+
+  private void lateTruncationIsFenced() {
+    writeAcross();
+    it.hold(Request::hasSetAttributes);
+    it.first.start(file -> file.truncate(START));
+    it.pass(0.2);
+    it.loseMaster(12);
+    it.pass(5);
+    it.deliver();
+    assertThat(it.second.content(START)).isEqualTo("abcdef");
+  }
+
+  private void fsyncCoversTheWritesOfAnotherMount() {
+    writeAcross();
+    it.hold(request -> request.getSyncObjects().getAllocated());
+    it.first.run(file -> file.write(SEGMENT, "DEF").files().flush(file.handle()));
+    it.second.run(file -> file.fsync());
+    restartAll();
+    assertThat(it.second.content(START)).isEqualTo("abcDEF");
+  }
+
+  private void lossOfASegmentIsReported() {
+    writeAcross();
+    it.first.run(file -> file.append("g").files().flush(file.handle()));
+    restartAll();
+    it.first.start(file -> file.fsync());
+    assertThat(it.first.await()).isEqualTo(ErrorCode.IO_ERROR);
+  }
+
+  /** A successor then finds all of the append or nothing (P17). */
+  @Test
+  void appendAcrossABoundaryIsWholeOrAbsentWheneverItsMountDies() {
+    Set<String> found = new TreeSet<>();
+    for (int sent = 1; !found.contains("abcdef!") && sent < 100; sent++) {
+      AtomicInteger left = new AtomicInteger(sent);
+      run(
+          1,
+          Variants.production(),
+          () -> {
+            it.hold(request -> left.decrementAndGet() < 0);
+            it.first.start(file -> file.append("abcdef"));
+            it.pass(0.5);
+            it.first.mount.host().crash();
+            it.holdNoMore();
+            it.second.run(file -> file.append("!"));
+            found.add(it.second.content(START));
+          });
+    }
+    assertThat(found).containsExactly("!", "abcdef!");
+  }
+
+  private void writeAcross() {
+    it.first.run(file -> file.append("abcdef").fsync());
+    it.pass(8);
+  }
+
+  private void restartAll() {
+    it.cutPower();
+    it.holdNoMore();
+    it.restorePower();
+    it.pass(5);
+  }
+
+  private void run(long seed, Variants variants, Runnable scene) {
+    sealDelayMs = 0;
+    variants
+        .withSegments(SEGMENT)
+        .withPeers((role, peers) -> address -> sealingLate(peers.peer(address)));
+    try (SizeCase made = new SizeCase(seed, 3, 1, variants)) {
+      it = made;
+      it.first.run(file -> file.truncate(START).fsync());
+      it.pass(4);
+      scene.run();
+    }
+  }
+
+  private Peer sealingLate(Peer peer) {
+    return (request, payload, timeoutNs, onReply) -> {
+      Runnable call = () -> peer.call(request, payload, timeoutNs, onReply);
+      if (sealDelayMs > 0
+          && request.hasSealObject()
+          && request.getSealObject().getInode() != it.first.inode()) {
+        it.cluster.people().after(TimeUnit.MILLISECONDS.toNanos(sealDelayMs), "a late seal", call);
+      } else {
+        call.run();
+      }
+    };
+  }
+}

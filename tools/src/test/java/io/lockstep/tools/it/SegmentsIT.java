@@ -1,0 +1,122 @@
+package io.lockstep.tools.it;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.fs.fuse.Posix;
+import java.io.ByteArrayOutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+import java.util.UUID;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+
+/** Tests files with segments of 1 MiB (P26) through two real mounts. */
+@SharedCluster
+class SegmentsIT extends ClusterCase {
+  private static final int STEPS = Integer.getInteger("segments.steps", 80);
+  private static final long SEED = Long.getLong("chance", 1);
+  private static final int MIB = 1 << 20;
+
+  private static Path here;
+  private static Path there;
+
+  @BeforeAll
+  static void start() throws Exception {
+    here = Files.createDirectory(mounted(TestCluster.MOUNT).resolve("segments"));
+    there = mounted("mount-b").resolve("segments");
+    setSegmentSize("1MiB", true);
+  }
+
+  @AfterAll
+  static void end() throws Exception {
+    provesEqual();
+    setSegmentSize("4GiB", false);
+    TestCluster.removeTree(here);
+  }
+
+  /** Waits until both mounts have heard of it. */
+  private static void setSegmentSize(String size, boolean small) throws Exception {
+    assertThat(cluster.ask("volume", "set", VOLUME, "--segment-size", size).exitCode()).isZero();
+    for (Path mount : List.of(here, there)) {
+      cluster.eventually("the mount knows the size", 20, () -> splits(cluster, mount) == small);
+    }
+  }
+
+  /** Whether the object of a new file ends before its second MiB. */
+  static boolean splits(TestCluster of, Path directory) throws Exception {
+    Path probe = directory.resolve("probe-" + UUID.randomUUID());
+    Files.write(probe, new byte[MIB + 7777], StandardOpenOption.CREATE, StandardOpenOption.SYNC);
+    boolean whole =
+        !TestCluster.shell(
+                "find \"$1\"/storage-*/replicas -ignore_readdir_race -size \"$2\"c",
+                of.top(),
+                Files.size(probe))
+            .isEmpty();
+    Files.write(probe, new byte[0]);
+    Files.delete(probe);
+    return !whole;
+  }
+
+  @Test
+  void fsx() throws Exception {
+    Fsx fsx = new Fsx(List.of(here.toString(), there.toString()), SEED, true, new FsxCalls(), 12);
+    try {
+      fsx.run(STEPS);
+    } catch (Fsx.Differs | Posix.Failed e) {
+      throw new AssertionError(
+          e.getMessage() + " (-Dchance=" + SEED + "), after\n" + fsx.trace(), e);
+    }
+  }
+
+  @Test
+  void everyWayToMoveBytesWorksAsOnALocalFile() throws Exception {
+    TestCluster.shell(
+        "\"$@\" >\"$2.steps\" || { tail -n 30 \"$2.steps\" >&2; false; }",
+        FsxIT.compile("move-bytes"),
+        cluster.top().resolve("moved-segments"),
+        here.resolve("moved"),
+        there.resolve("moved"),
+        SEED,
+        Math.min(STEPS, 2000));
+  }
+
+  @Test
+  void appendsOfTwoMountsAreWholeAcrossBoundaries() throws Exception {
+    int batch = 500;
+    int appends = Math.min(STEPS, 1000);
+    Threads threads = new Threads();
+    for (Path mount : List.of(here, there)) {
+      int writer = mount.equals(here) ? 0 : 1;
+      int fd =
+          Posix.open(
+              mount.resolve("log").toString(), Posix.O_WRONLY | Posix.O_APPEND | Posix.O_CREAT);
+      threads.start(
+          "appender-" + writer,
+          () -> {
+            for (int n = 0; n < appends; n++) {
+              ByteArrayOutputStream records = new ByteArrayOutputStream();
+              IntStream.range(n * batch, (n + 1) * batch)
+                  .forEach(number -> records.writeBytes(AppendLog.record(writer, number)));
+              Posix.append(fd, records.toByteArray());
+            }
+            Posix.check("close", Posix.C.close(fd));
+          });
+    }
+    threads.join(300);
+
+    byte[] log = Files.readAllBytes(there.resolve("log"));
+    assertThat(log.length).isGreaterThan(3 * MIB);
+    assertThat(AppendLog.flaws(log, 2, appends * batch)).isEmpty();
+  }
+
+  @Test
+  void sizeOutOfRangeIsMisuse() {
+    TestCluster.Said said = cluster.ask("volume", "create", "tiny", "--segment-size", "64KiB");
+    assertThat(said.exitCode()).isEqualTo(2);
+    assertThat(said.err()).contains("--segment-size", "64KiB", "1MiB");
+  }
+}
