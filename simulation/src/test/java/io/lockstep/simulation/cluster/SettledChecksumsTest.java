@@ -3,6 +3,7 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.simulation.disk.SimDisk;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.store.ObjectKey;
@@ -19,9 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/**
- * A restart voids the checksums of dirty regions. After settling, each copy must have them again.
- */
+/** Restarts, failures and repairs void checksums. A settled copy must have them all again. */
 class SettledChecksumsTest {
   /** The second offset is beyond the blocks that a member reads when its mark is cleared. */
   @ParameterizedTest(name = "{0} replicas, at offset {1}")
@@ -63,6 +62,39 @@ class SettledChecksumsTest {
       delays.end(state, it);
       it.pass(10);
       assertThat(it.cluster.inStep(it.cluster.masters().config())).contains(healing);
+
+      assertThat(damageAndRead(it, 0)).isIn(ErrorCode.CORRUPT, ErrorCode.IO_ERROR);
+    }
+  }
+
+  @Test
+  void growthThatAFullDiskRefusesKeepsTheLastChecksum() throws IOException {
+    try (SizeCase it = new SizeCase(1, 1, Variants.production())) {
+      SimDisk disk = it.cluster.storages().get(0).disk();
+      it.first.run(file -> file.append("head").fsync());
+      it.pass(3);
+      disk.fillBytesAfter(0);
+      it.first.start(file -> file.truncate(10_000));
+      assertThat(it.first.await()).isEqualTo(ErrorCode.NO_SPACE);
+      disk.makeRoom();
+      it.pass(10);
+
+      assertThat(damageAndRead(it, 0)).isIn(ErrorCode.CORRUPT, ErrorCode.IO_ERROR);
+    }
+  }
+
+  /** The intent covers the whole file, but the repair compares only the written region. */
+  @Test
+  void failedSyncKeepsTheChecksumsOfOtherRegions() throws IOException {
+    try (SizeCase it = new SizeCase(1, 3, Variants.production())) {
+      SimDisk disk = it.cluster.storages().get(2).disk();
+      it.first.run(file -> file.append("head").truncate(20_000).fsync());
+      it.pass(3);
+      disk.failSyncs(1);
+      it.first.run(file -> file.append("tail").fsync());
+      it.pass(90);
+      assertThat(disk.hasFailed()).isTrue();
+      assertThat(it.cluster.inStep(it.cluster.masters().config())).hasSize(3);
 
       assertThat(damageAndRead(it, 0)).isIn(ErrorCode.CORRUPT, ErrorCode.IO_ERROR);
     }

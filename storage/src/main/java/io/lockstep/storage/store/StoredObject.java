@@ -218,7 +218,8 @@ public final class StoredObject {
   /** Lets a stopped object go on as a new run would find it. Its marks must call it lost. */
   public void reopen() throws Outcome {
     backing.reopen();
-    sums.distrust(marks.regions().intent());
+    // Not the wider intent: the repair restores only the checksums of what it compares.
+    sums.distrust(marks.regions().unsettled());
     repair.onRenewed();
   }
 
@@ -304,6 +305,7 @@ public final class StoredObject {
 
   /** Truncates or extends the object. */
   public void truncate(long newSize) throws Outcome {
+    boolean shrunk = newSize < backing.size();
     ObjectBytes open = null;
     try {
       open = backing.bytes();
@@ -314,7 +316,7 @@ public final class StoredObject {
       if (cutsBlock) {
         checks.verifyBlock(open, newSize / BLOCK, backing.size());
       }
-      boolean shrunk = newSize < backing.size();
+
       open = null;
       // A new head would lack the preallocated blocks.
       if (shrunk && !reservation.hasUnwritten(newSize)) {
@@ -335,8 +337,9 @@ public final class StoredObject {
         checks.updateFromFile(open, newSize / BLOCK);
       }
     } catch (IOException e) {
-      throw onChangeFailed(
-          e, open, Math.min(backing.size(), newSize), Math.min(backing.size(), newSize) + 1);
+      long cut = Math.min(backing.size(), newSize);
+      // Growth changes no checksum, and marks no region in which settling would restore one.
+      throw shrunk ? onChangeFailed(e, open, cut, cut + 1) : backing.onChangeFailed(e, open);
     }
   }
 
