@@ -81,12 +81,12 @@ final class Blows {
       case 0 -> killMounts();
       case 1, 2 -> clearLeases();
       case 3, 4 -> breakFiles(others, lastsNs);
-      case 5 -> cut(roles().get(0), List.of(receiver.name()), beyond(lastsNs));
+      case 5 -> cut(mountNames(), List.of(receiver.name()), beyond(lastsNs));
       case 6 ->
           cluster.storages().stream()
               .filter(node -> node.host() == receiver)
               .forEach(node -> failSyncs(node, lastsNs));
-      default -> cut(roles().get(0), bystanders, beyond(lastsNs));
+      default -> cut(mountNames(), bystanders, beyond(lastsNs));
     }
   }
 
@@ -100,7 +100,7 @@ final class Blows {
     return lastsNs + random.nextLong(pick(List.of(SECOND_NS / 100, SECOND_NS, 4 * SECOND_NS)));
   }
 
-  private void stop(StorageNode node, long downNs) {
+  void stop(StorageNode node, long downNs) {
     if (!node.host().isUp()) {
       return;
     }
@@ -116,7 +116,7 @@ final class Blows {
         });
   }
 
-  private void killMounts() {
+  void killMounts() {
     for (MountNode mount : someOf(cluster.mounts())) {
       if (mount.isMounted() && random.nextInt(4) > 0) {
         cluster.network().loseRequestsOf(mount.host());
@@ -125,7 +125,7 @@ final class Blows {
     }
   }
 
-  private void clearLeases() {
+  void clearLeases() {
     if (cluster.masters().isLeading()) {
       Request clear =
           Request.newBuilder().setClearLeases(ClearLeases.newBuilder().setOlderThanMs(1)).build();
@@ -147,7 +147,7 @@ final class Blows {
   }
 
   /** Mostly for long enough that a heal gives up (I14). */
-  private void breakFiles(List<StorageNode> nodes, long atLeastNs) {
+  void breakFiles(List<StorageNode> nodes, long atLeastNs) {
     long lastsNs = atLeastNs + random.nextLong(20 * SECOND_NS);
     int chosen = 1 << random.nextInt(16) | (random.nextInt(4) > 0 ? random.nextInt(1 << 16) : 0);
     boolean opens = random.nextBoolean();
@@ -181,6 +181,7 @@ final class Blows {
     }
     for (BodyCase kind : seen) {
       if (random.nextInt(5) == 0) {
+
         time.note("network", "no " + kind + " arrives for " + lastsNs / 1_000_000 + " ms");
         cluster.network().swallow(kind);
         endAfter(lastsNs, () -> cluster.network().deliver(kind));
@@ -200,7 +201,7 @@ final class Blows {
     }
   }
 
-  private void cut(List<String> senders, List<String> receivers, long lastsNs) {
+  void cut(List<String> senders, List<String> receivers, long lastsNs) {
     time.note(
         "network",
         "nothing gets from "
@@ -225,9 +226,17 @@ final class Blows {
   /** The names of the mounts, of the storage daemons, and of the masters. */
   private List<List<String>> roles() {
     return List.of(
-        cluster.mounts().stream().map(node -> node.host().name()).toList(),
+        mountNames(),
         cluster.storages().stream().map(node -> node.host().name()).toList(),
-        cluster.masters().nodes().stream().map(node -> node.host().name()).toList());
+        masterNames());
+  }
+
+  List<String> mountNames() {
+    return cluster.mounts().stream().map(node -> node.host().name()).toList();
+  }
+
+  List<String> masterNames() {
+    return cluster.masters().nodes().stream().map(node -> node.host().name()).toList();
   }
 
   /** One, all others, or all. */

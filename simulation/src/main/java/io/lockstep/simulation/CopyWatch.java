@@ -1,5 +1,6 @@
 package io.lockstep.simulation;
 
+import io.lockstep.core.Limits;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
@@ -11,6 +12,7 @@ import io.lockstep.storage.store.ObjectKey;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -30,6 +32,7 @@ import java.util.stream.Stream;
  *   <li>I13: two copies are equal, unless a mark says that they may differ.
  *   <li>P1: a repair only copies. It neither invents bytes nor drops any that its source has.
  *   <li>I14: a copy is given up only if it has missed something, or its own disk has failed.
+ *   <li>A settled copy has a checksum for each block with data, if its disk could read it.
  * </ul>
  *
  * <p>It cannot read layers (I12). So it leaves out the objects that have some, and stops at the
@@ -179,9 +182,26 @@ final class CopyWatch {
       report(copy, "I14 " + copy.host() + " has given up a good copy that missed nothing");
     }
     if (marks.isSettled()) {
+      checkSums(copy, marks);
       copiesOf(copy)
           .filter(other -> !other.equals(copy) && isWatched(other))
           .forEach(other -> compare(copy, marks, other, other.marks()));
+    }
+  }
+
+  private void checkSums(DiskCopy copy, ObjectMarks marks) {
+    if (!isLive(marks) || copy.wasUnreadable()) {
+      return;
+    }
+    BitSet checked = StoredRows.checkedBlocks(copy);
+    byte[] bytes = copy.bytes();
+    // A block of zeros may be a hole, which has no checksum.
+    for (int at = 0; at < bytes.length; at++) {
+      if (bytes[at] != 0 && !checked.get(at / Limits.BLOCK_BYTES)) {
+        report(
+            copy, "checksum of byte " + at + " is missing in the settled copy on " + copy.host());
+        return;
+      }
     }
   }
 

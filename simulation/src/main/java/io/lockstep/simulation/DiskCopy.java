@@ -34,10 +34,22 @@ record DiskCopy(StorageNode node, ObjectKey key) {
 
   /** The start of the head's file, which is that of the object unless it shares blocks (I12). */
   byte[] bytes() {
+    return node.disk().peek(head(), BYTES_MAX);
+  }
+
+  long length() {
+    return node.disk().peekLength(head());
+  }
+
+  boolean wasUnreadable() {
+    return node.disk().hasRefused(head());
+  }
+
+  private Path head() {
     String set = ReplicaDirectory.hex(key.set());
     String inode = ReplicaDirectory.hex(key.inode());
     String file = "replicas/" + set + "/objects/" + inode.substring(14) + "/" + inode + ".0";
-    return node.disk().peek(node.disk().root().resolve(file), BYTES_MAX);
+    return node.disk().root().resolve(file);
   }
 
   String host() {

@@ -37,6 +37,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -53,8 +54,9 @@ import org.jspecify.annotations.Nullable;
  * </ul>
  *
  * <p>{@link LeaseWatch} checks I1 at the mounts, after every event of a lease. {@link ReportWatch}
- * checks P8 at every proposal of the master. {@link SizeWatch} checks I15, and {@link CopyWatch}
- * the bytes on the disks.
+ * checks P8 at every proposal of the master. {@link SizeWatch} and {@link SenderWatch} check I15,
+ * and {@link CopyWatch} the bytes on the disks. Each {@link DaemonWatch} checks one kind of request
+ * that a member must refuse.
  *
  * <p>I9 is checked after every event: each reader of a state of the master has released it. {@link
  * Convergence} checks that nothing is left of mounts and sessions.
@@ -71,6 +73,8 @@ final class InvariantWatch {
   private final LockHistory locks;
 
   private final LeaseWatch leases = new LeaseWatch(this::violated);
+  private final SenderWatch senders = new SenderWatch(this::violated);
+  private final Map<String, List<DaemonWatch>> daemons = new HashMap<>();
   private final Map<List<Long>, SetConfig> configs = new HashMap<>();
   private final Map<String, Violation> violations = new LinkedHashMap<>();
   private Cluster cluster;
@@ -91,7 +95,18 @@ final class InvariantWatch {
     reports = new ReportWatch(built, this::violated);
     sizes = new SizeWatch(built, this::violated);
     copies = new CopyWatch(built, this::violated);
+    built.storages().forEach(this::watchDaemon);
     time.watch(this::afterEvent);
+  }
+
+  private void watchDaemon(StorageNode node) {
+    List<DaemonWatch> watches =
+        List.of(
+            new FenceWatch(node.host().name(), this::violated),
+            new FirstChangeWatch(node, this::violated),
+            new SourceWatch(node, this::violated));
+    watches.forEach(node.disk()::observe);
+    daemons.put(node.host().name(), watches);
   }
 
   List<Violation> violations() {
@@ -138,13 +153,14 @@ final class InvariantWatch {
           if (!request.hasWriteObject() || request.getWriteObject().getOffset() > 0) {
             Optional.ofNullable(change(request)).ifPresent(leases::onChangeSent);
           }
-          peers.peer(address).call(request, payload, timeoutNs, onReply);
+          peers.peer(address).call(request, payload, timeoutNs, senders.onSent(request, onReply));
         };
   }
 
   /** Wraps the handler of a storage daemon or of the master, to check its answers. */
   RequestHandler watching(String host, RequestHandler handler) {
     copies.onRestart(host);
+    daemons.getOrDefault(host, List.of()).forEach(DaemonWatch::onRestart);
     return new RequestHandler() {
       @Override
       public void onRequest(Request request, Payload payload, Responder responder) {
@@ -170,16 +186,21 @@ final class InvariantWatch {
     private final String host;
     private final Request request;
     private final Responder responder;
+    private final List<Consumer<Reply>> checks = new ArrayList<>();
     private final long arrivedNs = time.nowNs();
 
     Watching(String host, Request request, Responder responder) {
       this.host = host;
       this.request = request;
       this.responder = responder;
+      for (DaemonWatch watch : daemons.getOrDefault(host, List.of())) {
+        checks.add(watch.onArrived(request, responder.peer().role()));
+      }
     }
 
     @Override
     public void reply(Reply reply, Payload payload) {
+      checks.forEach(check -> check.accept(reply));
       ObjectContext change = change(request);
       if (change != null) {
         copies.onChangeAnswered(copy(host, change.getSet(), change.getInode()));
@@ -281,7 +302,7 @@ final class InvariantWatch {
   }
 
   /** Null unless the request changes the bytes of an object. */
-  private static @Nullable ObjectContext change(Request request) {
+  static @Nullable ObjectContext change(Request request) {
     return switch (request.getBodyCase()) {
       case WRITE_OBJECT -> request.getWriteObject().getContext();
       case TRUNCATE_OBJECT -> request.getTruncateObject().getContext();

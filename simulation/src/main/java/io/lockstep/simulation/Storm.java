@@ -24,7 +24,7 @@ import java.util.stream.LongStream;
  *
  * <p>The work stops early because more of it would hide the damage. Aftershocks and delays hit the
  * first requests of each kind, which are mostly steps of the recovery. In a race, such a step waits
- * while programs change its files.
+ * while programs change its files. A third of the storms are an {@link Ambush} instead.
  *
  * <p>Confined to the thread of the simulation.
  */
@@ -41,6 +41,7 @@ final class Storm implements SimNetwork.Stalls {
   private final AimedFaults.Outages faults;
   private final Workload workload;
   private final Blows blows;
+  private final Ambush ambush;
   private final Map<BodyCase, Integer> sent = new EnumMap<>(BodyCase.class);
   private long overNs;
   private double lagSecondsMax;
@@ -51,6 +52,7 @@ final class Storm implements SimNetwork.Stalls {
 
   Storm(Cluster cluster, Random random, AimedFaults.Outages faults, Workload workload) {
     this.blows = new Blows(cluster, random, faults);
+    this.ambush = new Ambush(cluster, random, faults, workload, blows);
     this.time = cluster.time();
     this.random = random;
     this.faults = faults;
@@ -71,9 +73,26 @@ final class Storm implements SimNetwork.Stalls {
   }
 
   void start() {
+    isDrill = workload.progress().isDone();
+    if (!isDrill && random.nextInt(3) == 0) {
+      planAmbush();
+    } else {
+      planBlows();
+    }
+  }
+
+  private void planAmbush() {
+    long startNs = soonNs();
+    struck++;
+    faults.later(startNs, ambush::start);
+    faults.later(startNs + RECOVERY_NS / 3 + soonNs(), workload.progress()::stop);
+    overNs = time.nowNs() + startNs + 2 * RECOVERY_NS;
+  }
+
+  private void planBlows() {
     long[] startsNs = new long[1 + random.nextInt(BLOWS_MAX)];
     long lastNs = 0;
-    isDrill = workload.progress().isDone();
+
     if (isDrill) {
       // The target is a drill, which takes only a moment unless its requests are slow.
       disturbRequests();
@@ -117,6 +136,10 @@ final class Storm implements SimNetwork.Stalls {
   @Override
   public Stall onSend(SimHost from, SimHost to, BodyCase kind) {
     blows.onSend(kind);
+    Stall ambushed = ambush.onSend(from, to, kind);
+    if (!ambushed.equals(Stall.NONE)) {
+      return ambushed;
+    }
     int count = sent.merge(kind, 1, Integer::sum);
     if (count == 1 && aftershocks > 0 && random.nextInt(12) == 0) {
       aftershocks--;

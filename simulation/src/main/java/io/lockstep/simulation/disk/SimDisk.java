@@ -7,8 +7,11 @@ import io.lockstep.simulation.world.VirtualTime;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /**
@@ -47,8 +50,8 @@ public final class SimDisk {
   private Runnable fill = () -> {};
   private Predicate<Path> broken = path -> false;
   private Predicate<Path> unreadable = path -> false;
-  private Observer observer = new Observer() {};
-  private boolean refused;
+  private final List<Observer> observers = new ArrayList<>();
+  private final Set<Path> refused = new HashSet<>();
   private boolean failed;
   private boolean damaged;
   private long byteNs;
@@ -90,18 +93,28 @@ public final class SimDisk {
     return files.node(file) instanceof SimFile found ? found.peek(bytesMax) : new byte[0];
   }
 
+  /** The length of a file, unnoticed by the daemon; 0 if there is no such file. */
+  public long peekLength(Path file) {
+    return files.node(file) instanceof SimFile found ? found.size() : 0;
+  }
+
   public void observe(Observer next) {
-    observer = next;
+    observers.add(next);
   }
 
   /** Whether a file could ever not be opened or read. */
   public boolean hasRefusedFiles() {
-    return refused;
+    return !refused.isEmpty();
   }
 
   /** Whether that has happened, a sync has failed, or the disk was filled. */
   public boolean hasFailed() {
-    return refused || failed;
+    return hasRefusedFiles() || failed;
+  }
+
+  /** Whether this file could ever not be opened or read. */
+  public boolean hasRefused(Path file) {
+    return refused.contains(file);
   }
 
   /** Whether a file has ever changed by itself. */
@@ -240,22 +253,22 @@ public final class SimDisk {
   }
 
   void onOpen(Path file) throws IOException {
-    refuseIf(broken.test(file));
+    refuseIf(broken, file);
   }
 
   void beforeRead(Path file) throws IOException {
-    refuseIf(unreadable.test(file));
+    refuseIf(unreadable, file);
   }
 
-  private void refuseIf(boolean bad) throws IOException {
-    if (bad) {
-      refused = true;
+  private void refuseIf(Predicate<Path> bad, Path file) throws IOException {
+    if (bad.test(file)) {
+      refused.add(file);
       throw new IOException("Input/output error");
     }
   }
 
-  Observer observer() {
-    return observer;
+  void tell(Consumer<Observer> news) {
+    observers.forEach(news);
   }
 
   void onRead(int bytes) {

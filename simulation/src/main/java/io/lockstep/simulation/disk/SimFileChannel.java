@@ -66,7 +66,7 @@ final class SimFileChannel extends FileChannel {
 
   @Override
   public FileChannel truncate(long size) throws IOException {
-    system.disk().observer().beforeChange(path);
+    system.disk().tell(observer -> observer.beforeChange(path));
     file.truncate(size);
     position = Math.min(position, size);
     return this;
@@ -99,7 +99,7 @@ final class SimFileChannel extends FileChannel {
 
   @Override
   public int write(ByteBuffer source, long at) throws IOException {
-    system.disk().observer().beforeChange(path);
+    system.disk().tell(observer -> observer.beforeChange(path));
     return file.write(source, at);
   }
 

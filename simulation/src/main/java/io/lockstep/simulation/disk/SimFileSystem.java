@@ -151,7 +151,7 @@ final class SimFileSystem extends FileSystem {
     if (node instanceof Directory directory && !directory.entries.isEmpty()) {
       throw new DirectoryNotEmptyException(path.toString());
     }
-    disk.observer().beforeChange(path);
+    disk.tell(observer -> observer.beforeChange(path));
     change(entry(path, null));
     if (node instanceof SimFile file && links(file) == 0) {
       file.onDeleted();
@@ -162,7 +162,7 @@ final class SimFileSystem extends FileSystem {
     if (node(to) instanceof Directory target && !target.entries.isEmpty()) {
       throw new DirectoryNotEmptyException(to.toString());
     }
-    disk.observer().beforeMove(from, to);
+    disk.tell(observer -> observer.beforeMove(from, to));
     change(entry(from, null), entry(to, existing(from)));
   }
 

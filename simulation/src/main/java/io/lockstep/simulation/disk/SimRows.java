@@ -138,7 +138,7 @@ final class SimRows {
         unsynced.add(changes);
         throw new IOException("the log of the rows cannot be synced: Input/output error");
       }
-      changes.forEach(change -> disk.observer().beforeChange(change.key));
+      changes.forEach(change -> disk.tell(observer -> observer.beforeChange(change.key)));
       changes.forEach(change -> change.apply(current));
       unsynced.add(changes);
       if (sync) {
