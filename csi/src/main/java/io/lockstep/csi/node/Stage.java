@@ -14,7 +14,7 @@ import java.util.List;
 @JsonIgnoreProperties(ignoreUnknown = true)
 record Stage(
     String format, String handle, long volume, String point, List<String> options, String version) {
-  private static final String FORMAT = "lockstep-stage 1";
+  static final String FORMAT = "lockstep-stage 1";
 
   /** A mount by this version. */
   static Stage of(String handle, long volume, String point, List<String> options) {

@@ -34,7 +34,15 @@ record StageFiles(Path directory) {
 
   Optional<Stage> read() throws IOException {
     try {
-      return Optional.of(JSON.readValue(Files.readAllBytes(record()), Stage.class));
+      Stage stage = JSON.readValue(Files.readAllBytes(record()), Stage.class);
+      if (stage == null || !Stage.FORMAT.equals(stage.format())) {
+        throw new IOException(
+            record()
+                + " is not of the format \""
+                + Stage.FORMAT
+                + "\": use the driver that wrote it");
+      }
+      return Optional.of(stage);
     } catch (NoSuchFileException e) {
       return Optional.empty();
     }

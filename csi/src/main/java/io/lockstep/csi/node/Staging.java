@@ -59,10 +59,18 @@ final class Staging {
     return files;
   }
 
+  /** Leaves out unreadable records, so that they hold up no other mount. */
   List<Stage> all() throws IOException {
     List<Stage> all = new ArrayList<>();
     for (Path directory : DurableFiles.list(stages)) {
-      new StageFiles(directory).read().ifPresent(all::add);
+      try {
+        new StageFiles(directory).read().ifPresent(all::add);
+      } catch (IOException e) {
+        LOG.warn(
+            "the mount of {} is neither renewed nor upgraded: {}",
+            directory,
+            Shell.oneLine(e.toString()));
+      }
     }
     return all;
   }

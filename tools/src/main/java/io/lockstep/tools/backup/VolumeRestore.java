@@ -99,7 +99,10 @@ public final class VolumeRestore {
             "there is a volume named \"%s\" already: give the new one another name, with --as NAME",
             name);
       }
-      if (!deleting && !there.getOptions().getRestoredAt().equals(place)) {
+
+      // Version 0.2 said localhost if the name of its host did not resolve.
+      List<String> own = List.of(place, "localhost" + place.substring(place.indexOf(':')));
+      if (!deleting && !own.contains(there.getOptions().getRestoredAt())) {
         throw UserError.failed(
             "volume \"%s\" is being restored at %s; if that has ended: lockstep volume delete %s --force",
             name, there.getOptions().getRestoredAt(), name);
