@@ -349,7 +349,7 @@ final class LeaseEffects {
     if (!warned || nowNs - warnedNs >= WARN_PAUSE_NS) {
       warned = true;
       warnedNs = nowNs;
-      LOG.warn("inode {} is not settled yet: {}", inode, code);
+      LOG.warn("inode {} is not settled yet: {}", master.fileOf(inode), code);
     }
   }
 

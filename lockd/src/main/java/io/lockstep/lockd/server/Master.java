@@ -30,6 +30,11 @@ public interface Master {
     return 0;
   }
 
+  /** The inode that messages name: for a segment, that of its file. */
+  default long fileOf(long inode) {
+    return inode;
+  }
+
   /** Returns OK if the session is open, else SESSION_ENDED or NOT_LEADER. */
   ErrorCode checkSession(long session);
 

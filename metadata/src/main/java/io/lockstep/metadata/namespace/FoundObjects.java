@@ -86,7 +86,7 @@ final class FoundObjects {
         || !Layouts.isValid(label.getLayout())) {
       return false;
     }
-    if (!file.hasLayout() && !file.isDead() && file.size() <= geometry.getHeadBytes()) {
+    if (!file.hasLayout() && !file.isDead()) {
       file.change().setLayout(geometry);
     }
     return Layouts.geometry(file.layout()).equals(geometry);
@@ -116,6 +116,7 @@ final class FoundObjects {
           .getLayoutBuilder()
           .setFloor(floor)
           .setDropping(true)
+          .setLabelled(label.getFile())
           .setChanges(Math.max(file.layout().getChanges(), label.getLayout().getChanges()));
       segments.setTail(file, Layouts.lastPiece(file.layout(), floor));
     }

@@ -95,6 +95,7 @@ final class Segments {
         .setLayout(
             Layouts.geometry(next).toBuilder()
                 .setFloor(next.getFloor())
+                .setLabelled(file.id())
                 .setAllocated(file.layout().getAllocated())
                 .setChanges(file.layout().getChanges() + 1));
     if (asked.getLayout().getDrop() && !tryDropAll(file, next.getFloor())) {

@@ -142,6 +142,11 @@ final class LockdHost implements Master {
   }
 
   @Override
+  public long fileOf(long inode) {
+    return settler.fileOf(inode);
+  }
+
+  @Override
   public ErrorCode checkSession(long session) {
     if (!lasting.leading().getAsBoolean()) {
       return ErrorCode.NOT_LEADER;

@@ -64,6 +64,9 @@ public final class WriteBuffer {
   @GuardedBy("lock")
   private long told;
 
+  @GuardedBy("lock")
+  private long grantedVersion;
+
   /** Written under the lock. */
   private volatile long bytesVersion;
 
@@ -202,7 +205,11 @@ public final class WriteBuffer {
     lock.lock();
     try {
       boolean masterIsBehind = Convert.token(master.getSizeToken()).isOlderThan(token);
-      if (!owned && !masterIsBehind) {
+
+      // A segment changes the size without moving the token (P26), also after a lease that was not
+      // used.
+      boolean unused = master.hasLayout() && version == grantedVersion;
+      if (!owned && (!masterIsBehind || unused)) {
         return master;
       }
       Attributes.Builder attributes = master.toBuilder().setSize(size).setAllocated(blocks.bytes());
@@ -228,6 +235,7 @@ public final class WriteBuffer {
       owned = exclusive;
       wasOwned |= exclusive;
       if (exclusive) {
+        grantedVersion = version;
         token = newToken;
       }
     } finally {

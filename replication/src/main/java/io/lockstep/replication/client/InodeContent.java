@@ -371,7 +371,7 @@ final class InodeContent implements FileContent {
   @Override
   public void fsync(Descriptor descriptor, boolean times) throws Outcome {
     file.awaitFirstLease();
-    pieces.recallWriter();
+
     long upTo = file.buffer().lastWrite();
     CompletableFuture<ErrorCode> synced = new CompletableFuture<>();
     session.run(() -> pieces.sync(upTo, times, synced::complete));
@@ -385,6 +385,7 @@ final class InodeContent implements FileContent {
     if (!code.isOk()) {
       throw new Outcome(code, "");
     }
+    pieces.recallWriter();
   }
 
   @Override

@@ -159,7 +159,7 @@ final class ObjectContent implements Piece, Allocation.Content {
   private long writeBuffered(long offset, ByteBuffer piece, Descriptor.Begun begun) throws Outcome {
     int length = piece.remaining();
     long deadlineNs = session.operationDeadlineNs();
-    budget.take(file.lease().file().set(), length, deadlineNs - session.nowNs());
+    budget.take(file.lease().budgetShare(), length, deadlineNs - session.nowNs());
     // Waiting for the budget may have taken a while.
     if (session.isLeaseValid() && begun.mayGoOn()) {
       Written written =
@@ -167,7 +167,7 @@ final class ObjectContent implements Piece, Allocation.Content {
               .tryPlace(size -> begun.place(offset, length, size), piece, session.wallTimeNs());
       if (written != null) {
         session.counters().add(Counters.Phase.BUFFERED_WRITES);
-        budget.give(file.lease().file().set(), length - written.grownBytes());
+        budget.give(file.lease().budgetShare(), length - written.grownBytes());
         if (written.requestReady()) {
           file.onRequestReady();
         }
@@ -177,7 +177,7 @@ final class ObjectContent implements Piece, Allocation.Content {
     try {
       file.awaitFirstLease();
     } catch (Outcome e) {
-      budget.give(file.lease().file().set(), length);
+      budget.give(file.lease().budgetShare(), length);
       throw e;
     }
     byte[] bytes = new byte[length];
@@ -194,10 +194,10 @@ final class ObjectContent implements Piece, Allocation.Content {
   private long writeDirectly(long offset, ByteBuffer piece, boolean sync, Descriptor.Begun begun)
       throws Outcome {
     int length = piece.remaining();
-    if (length <= SMALL_BYTES) {
+    if (length <= SMALL_BYTES || owner != null) {
       return perform(directWrite(offset, piece, sync, begun));
     }
-    long set = file.lease().file().set();
+    long set = file.lease().budgetShare();
     addWaitingWrite(piece, offset, length);
     try {
       directBudget.take(set, length, session.operationLeftNs());

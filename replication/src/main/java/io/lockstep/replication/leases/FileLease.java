@@ -122,6 +122,14 @@ public final class FileLease implements LeaseChannel.Holder {
     return file;
   }
 
+  /**
+   * By any thread. The share of a buffer budget that it uses. A write to a segment holds the lease
+   * of its file, so it must not queue behind writes that wait for that.
+   */
+  public long budgetShare() {
+    return segment ? -file.set() : file.set();
+  }
+
   /** By any thread. The lease under which callers may read from the members, or null. */
   public @Nullable ReadGrant readable() {
     return readable;

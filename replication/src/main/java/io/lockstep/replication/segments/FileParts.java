@@ -92,6 +92,11 @@ record FileParts(
   }
 
   @Override
+  public void onSeenLarge() {
+    layout.expect();
+  }
+
+  @Override
   public void onWanted() {
     holds.onWanted();
   }

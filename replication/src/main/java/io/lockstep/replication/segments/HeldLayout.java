@@ -23,6 +23,8 @@ final class HeldLayout implements Scope {
   /** Null while the file has one piece. */
   private volatile @Nullable FileLayout logged;
 
+  private volatile boolean expected;
+
   HeldLayout(FileWrites head) {
     this.head = head;
   }
@@ -34,6 +36,15 @@ final class HeldLayout implements Scope {
 
   boolean isLogged() {
     return logged != null;
+  }
+
+  /** The next lease will bring a layout. */
+  void expect() {
+    expected = true;
+  }
+
+  boolean isExpected() {
+    return expected || logged != null;
   }
 
   /** For a file of one piece, the layout that it would get now. */

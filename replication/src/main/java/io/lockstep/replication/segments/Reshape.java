@@ -21,7 +21,7 @@ import io.lockstep.wire.posix.Layouts;
  *
  * <pre>
  * write:   sync the tail -> log: no tail -> write, unseen -> sync -> log: new floor and tail
- * extend:  sync the tail -> log: new floor and tail
+ * extend:  sync the tail -> log: no tail -> log: new floor and tail
  * shrink:  sync the tail -> log: new floor, no tail, later segments dropped -> trim -> sync -> log: tail
  * </pre>
  *
@@ -105,6 +105,8 @@ final class Reshape {
 
   private Attributes extend(long size, SetAttributes request) throws Outcome {
     persist(layout.size());
+    // If the next entry is never logged, the next writer must find that out, and replace its label.
+    log(layout.size(), /* tail= */ false, /* drop= */ false, NOTHING);
     return log(size, /* tail= */ true, /* drop= */ false, request);
   }
 

@@ -25,9 +25,6 @@ public final class SegmentedFile {
   private final HeldLayout layout;
   private final InheritedWrites inherited;
 
-  /** Whether an open has shown a layout, perhaps before any lease. */
-  private volatile boolean expected;
-
   public SegmentedFile(Piece head, Piece.Table table) {
     this.parts = FileParts.of(head, table);
     this.head = head;
@@ -38,12 +35,12 @@ public final class SegmentedFile {
 
   public void onOpened(Attributes attributes) {
     if (attributes.hasLayout()) {
-      expected = true;
+      layout.expect();
     }
   }
 
   private boolean isLarge() {
-    return expected || layout.isLogged();
+    return layout.isExpected();
   }
 
   // ---- reading
@@ -217,7 +214,7 @@ public final class SegmentedFile {
   public void inheritUnsynced(long epoch) {
     FileWrites file = head.file();
     if (epoch < 0) {
-      expected = true;
+      layout.expect();
       inherited.inherit(epoch);
     } else {
       file.inheritUnsynced(epoch);

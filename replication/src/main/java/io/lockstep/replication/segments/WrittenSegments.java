@@ -1,8 +1,10 @@
 package io.lockstep.replication.segments;
 
+import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.SegmentRules;
 import io.lockstep.core.coverage.RareBranch;
+import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.PieceEvents;
 import io.lockstep.wire.Convert;
@@ -204,15 +206,22 @@ final class WrittenSegments {
         then.run();
         return;
       }
-      segment.sync(
-          0,
-          false,
-          code -> {
-            if (!code.isOk()) {
-              segment.onUncleanEnd();
-            }
-            then.run();
-          });
+      Consumer<ErrorCode> first =
+          new Gather<ErrorCode>(
+                  1,
+                  codes -> {
+                    if (!codes.get(0).isOk()) {
+                      segment.onUncleanEnd();
+                    }
+                    then.run();
+                  })
+              .part(0);
+      // Other mounts wait for the file meanwhile, also those that need no byte of this set.
+      MountSession session = segment.shared().session();
+      Agent.Timer late =
+          session.schedule(
+              session.times().operationNs() / 3, () -> first.accept(ErrorCode.TIMED_OUT));
+      segment.sync(0, false, first.andThen(code -> late.cancel()));
     }
 
     @Override

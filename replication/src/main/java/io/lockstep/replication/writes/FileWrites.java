@@ -11,12 +11,14 @@ import io.lockstep.replication.leases.FileLease;
 import io.lockstep.replication.leases.LeaseUser;
 import io.lockstep.replication.leases.LockOp;
 import io.lockstep.replication.members.FileId;
+import io.lockstep.replication.members.TransactionRunner;
 import io.lockstep.replication.pages.KernelPages;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.SyncObjects;
@@ -435,7 +437,9 @@ public final class FileWrites implements LeaseUser {
 
   private void syncMembers(boolean times, Consumer<ErrorCode> then) {
     DurableWrites durable = cycles.durable();
-    if (durable.isSynced(times)) {
+
+    // Without a lease, another mount may have written since the last sync.
+    if (durable.isSynced(times) && lease.readable() != null) {
       then.accept(ErrorCode.OK);
       return;
     }
@@ -446,8 +450,10 @@ public final class FileWrites implements LeaseUser {
         .transactions()
         .run(
             file.set(),
-            (epoch, absent) ->
-                Request.newBuilder()
+            new TransactionRunner.Message() {
+              @Override
+              public Request request(long epoch, List<Integer> absent) {
+                return Request.newBuilder()
                     .setSyncObjects(
                         SyncObjects.newBuilder()
                             .setSet(file.set())
@@ -455,7 +461,16 @@ public final class FileWrites implements LeaseUser {
                             .addInodes(file.inode())
                             .setAwaited(durable.hasUnsynced())
                             .setTimes(times))
-                    .build(),
+                    .build();
+              }
+
+              @Override
+              public void onReply(Reply reply) {
+                if (reply.getSyncObjects().getLabelled()) {
+                  piece().onSeenLarge();
+                }
+              }
+            },
             Payload.EMPTY,
             done -> {
               if (done.code().isOk()) {

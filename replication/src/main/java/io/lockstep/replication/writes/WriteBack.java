@@ -208,12 +208,12 @@ public final class WriteBack {
     }
     session.counters().add(Counters.Phase.BUFFERED_WRITES);
     pages.begins(write);
-    budget.give(lease.file().set(), write.length() - written.grownBytes());
+    budget.give(lease.budgetShare(), write.length() - written.grownBytes());
     write.writtenAt().complete(written.offset());
   }
 
   private void refuse(BufferedWrite write, ErrorCode code) {
-    budget.give(lease.file().set(), write.length());
+    budget.give(lease.budgetShare(), write.length());
     pages.waiters().remove(write);
     write.fail(code);
   }
@@ -270,7 +270,7 @@ public final class WriteBack {
     if (buffer.hasRipe(Long.MAX_VALUE)) {
       losses.add(ErrorCode.IO_ERROR);
     }
-    budget.give(lease.file().set(), buffer.drop());
+    budget.give(lease.budgetShare(), buffer.drop());
     if (hold != null) {
       ending = true;
     }
@@ -404,7 +404,7 @@ public final class WriteBack {
         }
       }
       // Only now: the notes for a successor must find these bytes unsent, unsynced or lost (P17).
-      budget.give(lease.file().set(), batch.capacity());
+      budget.give(lease.budgetShare(), batch.capacity());
       buffer.flushed(batch);
       slots.give(batch);
       // Even if nothing was sent, the size here counts bytes that no member has: they must settle.

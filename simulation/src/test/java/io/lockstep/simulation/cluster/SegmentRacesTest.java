@@ -190,7 +190,9 @@ class SegmentRacesTest {
     assertThat(it.second.content(START)).isEqualTo("abcdef");
   }
 
+  /** The second mount knows the file only from when it had one piece. */
   private void fsyncCoversTheWritesOfAnotherMount() {
+    it.second.run(file -> file.fsync());
     writeAcross();
     it.hold(request -> request.getSyncObjects().getAllocated());
     it.first.run(file -> file.write(SEGMENT, "DEF").files().flush(file.handle()));
@@ -205,6 +207,21 @@ class SegmentRacesTest {
     restartAll();
     it.first.start(file -> file.fsync());
     assertThat(it.first.await()).isEqualTo(ErrorCode.IO_ERROR);
+  }
+
+  @Test
+  void unusedLeaseHidesNoLaterSize() {
+    run(
+        1,
+        Variants.production(),
+        () -> {
+          writeAcross();
+          it.second.run(
+              file -> file.files().allocate(file.handle(), 9 * SEGMENT, 1, true, true, false));
+          it.first.run(file -> file.append("g").files().fsync(file.handle(), false));
+          it.first.mount.host().crash();
+          assertThat(it.second.stat().getSize()).isEqualTo(START + 7);
+        });
   }
 
   /** A successor then finds all of the append or nothing (P17). */

@@ -10,6 +10,7 @@ import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ConfigureVolume;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.FindSegments;
@@ -231,6 +232,7 @@ class SegmentedFileTest {
     it.pass(1);
     it.first.run(file -> file.write(full.getOffset() + BLOCK, "y").fsync());
     assertThat(RareBranch.SEGMENT_WAITS_FOR_ROOM.count()).isGreaterThan(waits);
+    it.pass(5);
     assertThat(holder(full.getSet())).isNotSameAs(node);
   }
 
@@ -254,16 +256,51 @@ class SegmentedFileTest {
     it.first.run(file -> file.append("b".repeat(3 * SEGMENT)));
     snapshot("keeps-the-dropped-segments");
     it.first.run(file -> expected = file.truncate(size).append("c").fsync().read(0, 10 * SEGMENT));
-    it.pass(8);
-
-    it.cluster.masters().restore(backup, new Restoring(0, it.cluster.time().nowNs()));
-    it.pass(20);
+    restore(backup);
 
     it.second.run(file -> check(file, file.inode(), expected));
     it.second.run(
         file ->
             check(
                 file.truncate(12 * SEGMENT), file.inode(), Arrays.copyOf(expected, 12 * SEGMENT)));
+  }
+
+  @Test
+  void restoredMasterFindsAShorterHead() {
+    configure(VolumeOptions.newBuilder().setSegmentBytes(1 << 30));
+    it.first.run(file -> file.truncate(1 << 29));
+    long backup = it.cluster.masters().appliedIndex();
+    it.first.run(file -> file.truncate(0));
+    List<Segment> all = spread();
+    StorageNode late = holder(it.first.stat().getSet());
+    late.kill(false);
+    restore(backup);
+    late.start();
+    it.pass(20);
+
+    all.forEach(each -> assertThat(it.second.content(each.getOffset())).startsWith("x"));
+  }
+
+  @Test
+  void sparseFileThatWasDeletedIsEmptyAfterARestore() {
+    spread();
+    long backup = it.cluster.masters().appliedIndex();
+    it.first.run(
+        file -> {
+          file.files().release(file.handle());
+          file.mount.vfs().unlink(BehindCase.ROOT, find(file), BehindCase.name("file"));
+        });
+    restore(backup);
+
+    assertThat(it.second.stat())
+        .returns(it.first.inode(), Attributes::getInode)
+        .returns(0L, Attributes::getSize);
+  }
+
+  private void restore(long backup) {
+    it.pass(12);
+    it.cluster.masters().restore(backup, new Restoring(0, it.cluster.time().nowNs()));
+    it.pass(20);
   }
 
   /** Writes one byte into each of some large segments. */
@@ -281,7 +318,7 @@ class SegmentedFileTest {
   }
 
   private StorageNode holder(long set) {
-    return it.cluster.inStep(it.cluster.masters().config(set)).get(0);
+    return it.cluster.members(it.cluster.masters().config(set)).get(0);
   }
 
   private List<Segment> segments() {

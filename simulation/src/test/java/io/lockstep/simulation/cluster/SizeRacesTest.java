@@ -248,6 +248,20 @@ class SizeRacesTest {
     }
   }
 
+  @Test
+  void repeatedFsyncCoversWhatAnotherMountHasClosedSince() {
+    for (int seed = 1; seed <= 4; seed++) {
+      try (SizeCase it = new SizeCase(seed, 1, Variants.production())) {
+        it.second.run(file -> file.fsync());
+        it.first.run(file -> file.append("closed").files().flush(file.handle()));
+        it.second.run(file -> file.fsync());
+        it.cutPower();
+        it.restorePower();
+        assertThat(it.second.content()).isEqualTo("closed");
+      }
+    }
+  }
+
   private static String readAndAppend(SizeCase it) {
     String found = it.first.content();
     it.second.start(file -> file.append("!").fsync());

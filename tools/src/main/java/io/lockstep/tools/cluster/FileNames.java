@@ -46,7 +46,7 @@ public final class FileNames {
               .getRowsList();
       for (int i = 0; i < rows.size(); i++) {
         FindPathsReply.Row row = rows.get(i);
-        String path = shown(row.getPath(), rest.get(i), row.getFile());
+        String path = shown(row.getPath(), rest.get(i), row.getFile()) + part(row.getOffset());
         names.put(rest.get(i), new Name(volumes.getOrDefault(row.getVolume(), ""), path));
       }
     }

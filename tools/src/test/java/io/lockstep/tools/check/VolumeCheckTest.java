@@ -12,7 +12,7 @@ import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
-import io.lockstep.wire.message.AttributesReply;
+import io.lockstep.wire.message.FindPathsReply;
 import io.lockstep.wire.message.HashObject;
 import io.lockstep.wire.message.HashObjectReply;
 import io.lockstep.wire.message.ListMarksReply;
@@ -390,13 +390,13 @@ class VolumeCheckTest {
           Reply.newBuilder()
               .setListVolumes(ListVolumesReply.newBuilder().addVolumes(volume()))
               .build();
-      case GET_ATTRIBUTES -> {
-        Attributes found = namespace.get(request.getGetAttributes().getInode());
-        yield found == null
-            ? Replies.failure(ErrorCode.NOT_FOUND, "no such inode")
-            : Reply.newBuilder()
-                .setAttributes(AttributesReply.newBuilder().setAttributes(found))
-                .build();
+      case FIND_PATHS -> {
+        long volume = namespace.containsKey(request.getFindPaths().getInodes(0)) ? 1 : 0;
+        yield Reply.newBuilder()
+            .setFindPaths(
+                FindPathsReply.newBuilder()
+                    .addRows(FindPathsReply.Row.newBuilder().setVolume(volume)))
+            .build();
       }
       default -> Replies.failure(ErrorCode.BAD_REQUEST, request.getBodyCase().name());
     };

@@ -502,7 +502,11 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
     private void onMissing(ListSetInodesReply.Row row, AdoptObjects.Builder adopt) {
       Attributes known = row.getAttributes();
       long size = known.getSize();
-      if (size == 0 || row.getPath().isEmpty()) {
+      Attributes file =
+          size > 0 ? null : ports.read(state -> namespace.attributes(state, known.getInode()));
+      boolean hadObject =
+          size > 0 || (file != null && file.getLayout().getLabelled() == known.getInode());
+      if (!hadObject || row.getPath().isEmpty()) {
         return;
       }
       adopt.addItemsBuilder().setInode(known.getInode()).setSize(0).setMtime(known.getMtime());
@@ -513,7 +517,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
                 + " or truncated, and is empty now",
             config.set(),
             size,
-            row.getPath().toStringUtf8());
+            (known.getSegment() ? "a segment of " : "") + row.getPath().toStringUtf8());
       }
     }
 
