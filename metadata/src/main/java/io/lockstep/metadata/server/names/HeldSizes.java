@@ -1,6 +1,5 @@
 package io.lockstep.metadata.server.names;
 
-
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.lockd.server.Lockd;

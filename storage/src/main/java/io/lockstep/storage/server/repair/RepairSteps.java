@@ -1,6 +1,5 @@
 package io.lockstep.storage.server.repair;
 
-
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
