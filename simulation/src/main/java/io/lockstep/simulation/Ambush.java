@@ -24,6 +24,12 @@ final class Ambush implements SimNetwork.Stalls {
     RESTART_AT_HANDOVER,
     /** The masters restart while changes are on their way to the members. */
     CHANGES_OUTLAST_TERM,
+    /** Members and masters are out of reach for longer than a lease lasts. */
+    CHANGES_OUTLAST_LEASE,
+    /** Mounts hear of no recall or cleared lease, often until lockd ends their sessions. */
+    RECALLS_IN_VAIN,
+    /** Writes reach only the source of a heal that has listed the marks already. */
+    WRITES_OVERTAKE_HEAL,
     /** The source of a heal restarts, and the healing member hears of it late. */
     SOURCE_RESTARTS,
     /** A member returns with dirty copies, which the others cannot read. */
@@ -61,12 +67,19 @@ final class Ambush implements SimNetwork.Stalls {
   void start() {
     Collections.shuffle(victims, random);
     List<Plan> plans =
-        new ArrayList<>(List.of(Plan.RESTART_AT_HANDOVER, Plan.CHANGES_OUTLAST_TERM));
+        new ArrayList<>(
+            List.of(
+                Plan.RESTART_AT_HANDOVER,
+                Plan.CHANGES_OUTLAST_TERM,
+                Plan.CHANGES_OUTLAST_LEASE,
+                Plan.RECALLS_IN_VAIN));
     if (victims.size() > 1) {
       Collections.addAll(plans, Plan.SOURCE_RESTARTS, Plan.SOURCES_UNREADABLE);
     }
     if (victims.size() > 2) {
-      plans.add(Plan.SETTLING_OVERTAKES_HEAL);
+      // Twice, because these often miss the objects that the heal is busy with.
+      plans.addAll(Collections.nCopies(2, Plan.SETTLING_OVERTAKES_HEAL));
+      plans.addAll(Collections.nCopies(2, Plan.WRITES_OVERTAKE_HEAL));
     }
     Plan plan = plans.get(random.nextInt(plans.size()));
     cluster.time().note("world", "an ambush begins: " + plan);
@@ -74,9 +87,12 @@ final class Ambush implements SimNetwork.Stalls {
     switch (plan) {
       case RESTART_AT_HANDOVER -> faults.later(betweenNs(0.05, 0.5), this::restartAtHandover);
       case CHANGES_OUTLAST_TERM -> outlastTerm();
+      case CHANGES_OUTLAST_LEASE -> faults.later(betweenNs(0.05, 0.5), this::outlastLease);
+      case RECALLS_IN_VAIN -> deafenMounts();
+      case WRITES_OVERTAKE_HEAL -> writeDuringHeal();
       case SOURCE_RESTARTS -> restartSource();
       case SOURCES_UNREADABLE -> faults.later(betweenNs(0.1, 0.8), this::breakSources);
-      case SETTLING_OVERTAKES_HEAL -> overtakeHeal();
+      case SETTLING_OVERTAKES_HEAL -> settleDuringHeal();
     }
   }
 
@@ -109,8 +125,44 @@ final class Ambush implements SimNetwork.Stalls {
         });
   }
 
+  private void deafenMounts() {
+    blows.swallowPushes(betweenNs(50, 90));
+    faults.later(betweenNs(0.1, 1), blows::clearLeases);
+  }
+
+  private void outlastLease() {
+    long lastsNs = betweenNs(10, 13);
+    blows.cut(blows.mountNames(), blows.masterNames(), lastsNs);
+    victims.forEach(node -> blows.stop(node, lastsNs));
+  }
+
+  private void writeDuringHeal() {
+    // Long enough that the work ends, and its dirty marks are cleared.
+    blows.stop(victims.get(0), betweenNs(6, 9));
+    at(
+        BodyCase.STAT_OBJECT,
+        (from, to) -> {
+          List<String> others =
+              victims.stream()
+                  .map(node -> node.host().name())
+                  .filter(name -> !name.equals(to.name()))
+                  .toList();
+          faults.later(
+              0,
+              () -> {
+                blows.cut(blows.mountNames(), others, betweenNs(2, 4));
+                rush();
+              });
+          return new Stall(betweenNs(0.2, 1), 0);
+        });
+  }
+
   private void restartSource() {
-    faults.later(betweenNs(0, 0.5), () -> blows.stop(victims.get(0), betweenNs(0, 0.3)));
+    if (random.nextBoolean()) {
+      blows.failSyncs(victims.get(0), betweenNs(3, 12));
+    } else {
+      faults.later(betweenNs(0, 0.5), () -> blows.stop(victims.get(0), betweenNs(0, 0.3)));
+    }
     at(
         random.nextBoolean() ? BodyCase.STAT_OBJECT : BodyCase.HASH_OBJECT,
         (from, to) -> {
@@ -133,18 +185,11 @@ final class Ambush implements SimNetwork.Stalls {
     blows.breakFiles(victims.subList(1, victims.size()), betweenNs(2, 6));
   }
 
-  private void overtakeHeal() {
+  private void settleDuringHeal() {
     long downNs = betweenNs(0.8, 2);
     SimHost behind = victims.get(1).host();
     blows.stop(victims.get(0), downNs);
-    faults.later(
-        downNs / 2,
-        () -> {
-          cluster
-              .mounts()
-              .forEach(mount -> cluster.network().cut(mount.host().name(), behind.name()));
-          rush();
-        });
+    cluster.mounts().forEach(mount -> cluster.network().cut(mount.host().name(), behind.name()));
     faults.later(
         downNs,
         () -> {

@@ -135,7 +135,7 @@ final class Blows {
   }
 
   /** Only a restart ends the failure of a daemon's last copy. */
-  private void failSyncs(StorageNode node, long lastsNs) {
+  void failSyncs(StorageNode node, long lastsNs) {
     time.note(node.host().name(), "its next syncs will fail");
     node.disk().failSyncs(1 + random.nextInt(3));
     endAfter(
@@ -173,10 +173,7 @@ final class Blows {
   private void swallow(long lastsNs) {
     if (random.nextInt(3) == 0) {
       // Often for longer than lockd waits for the answer to a recall.
-      long deafNs = lastsNs + random.nextLong(20 * SECOND_NS);
-      time.note("network", "no push arrives for " + deafNs / 1_000_000 + " ms");
-      cluster.network().swallowPushes(true);
-      endAfter(deafNs, () -> cluster.network().swallowPushes(false));
+      swallowPushes(lastsNs + random.nextLong(20 * SECOND_NS));
       return;
     }
     for (BodyCase kind : seen) {
@@ -187,6 +184,12 @@ final class Blows {
         endAfter(lastsNs, () -> cluster.network().deliver(kind));
       }
     }
+  }
+
+  void swallowPushes(long lastsNs) {
+    time.note("network", "no push arrives for " + lastsNs / 1_000_000 + " ms");
+    cluster.network().swallowPushes(true);
+    endAfter(lastsNs, () -> cluster.network().swallowPushes(false));
   }
 
   /** Holds the messages between processes of two roles, in one direction or both. */

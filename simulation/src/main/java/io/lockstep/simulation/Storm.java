@@ -24,7 +24,7 @@ import java.util.stream.LongStream;
  *
  * <p>The work stops early because more of it would hide the damage. Aftershocks and delays hit the
  * first requests of each kind, which are mostly steps of the recovery. In a race, such a step waits
- * while programs change its files. A third of the storms are an {@link Ambush} instead.
+ * while programs change its files. Half of the storms are an {@link Ambush} instead.
  *
  * <p>Confined to the thread of the simulation.
  */
@@ -74,7 +74,7 @@ final class Storm implements SimNetwork.Stalls {
 
   void start() {
     isDrill = workload.progress().isDone();
-    if (!isDrill && random.nextInt(3) == 0) {
+    if (!isDrill && random.nextBoolean()) {
       planAmbush();
     } else {
       planBlows();
