@@ -34,9 +34,14 @@ class BlindHuntTest {
   @ParameterizedTest
   @CsvSource({
     "SHARES_TOKEN, 1",
-    "COPY_GROWS_EARLY, 8",
-    "HEAL_EMPTIES_LOST_COPY, 11",
-    "WRITE_OUTLIVES_LEASE, 56"
+    "COPY_GROWS_EARLY, 4",
+    "HEAL_EMPTIES_LOST_COPY, 9",
+    "WRITE_OUTLIVES_LEASE, 34",
+    "SOURCE_WITHOUT_CHECKSUMS, 2",
+    "TWO_SENDERS, 11",
+    "HEAL_FROM_RESTARTED_SOURCE, 11",
+    "NO_FENCE, 29",
+    "UNCHECKED_FIRST, 58"
   })
   void watchesSeeABugBeforeAnyProgramDoes(PastBug bug, long first) {
     assertThat(isFound(bug, first)).isTrue();
