@@ -33,22 +33,23 @@ final class StoredRows {
 
   /** The newest configuration that the daemon has adopted, or is about to adopt. */
   static Optional<SetConfig> config(StorageNode node, long set) {
-    return value(node, ByteBuffer.allocate(CONFIG_KEY_BYTES).put(CONFIG).putLong(set))
+    return value(node, ByteBuffer.allocate(CONFIG_KEY_BYTES).put(CONFIG).putLong(set).array())
         .map(StoredRows::decodeConfig);
   }
 
   /** Those of the first 256 blocks that have a stored checksum. The object must share no rows. */
   static BitSet checkedBlocks(DiskCopy copy) {
-    ByteBuffer key =
+    byte[] key =
         ByteBuffer.allocate(SUMS_KEY_BYTES)
             .put(SUMS)
             .putLong(copy.key().set())
-            .putLong(copy.key().inode());
+            .putLong(copy.key().inode())
+            .array();
     return value(copy.node(), key).map(StoredRows::decodeKnown).orElseGet(BitSet::new);
   }
 
-  private static Optional<ByteBuffer> value(StorageNode node, ByteBuffer key) {
-    return Optional.ofNullable(node.disk().row(key.array()))
+  private static Optional<ByteBuffer> value(StorageNode node, byte[] key) {
+    return Optional.ofNullable(node.disk().row(key))
         .map(row -> ByteBuffer.wrap(row, 0, row.length - CHECKSUM_BYTES));
   }
 
