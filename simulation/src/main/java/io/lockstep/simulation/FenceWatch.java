@@ -10,6 +10,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Checks that a member takes no change of an older term after it has listed its marks for a newer
@@ -35,7 +36,7 @@ final class FenceWatch implements DaemonWatch {
     if (request.hasListMarks() && sender == Role.MASTER) {
       return reply -> onListed(request.getListMarks(), reply);
     }
-    ObjectContext change = InvariantWatch.change(request);
+    ObjectContext change = change(request);
     if (change == null || change.getTerm() >= listedTermBySet.getOrDefault(change.getSet(), 0L)) {
       return ANY_ANSWER;
     }
@@ -52,5 +53,15 @@ final class FenceWatch implements DaemonWatch {
     if (Replies.isOk(reply)) {
       listedTermBySet.merge(listing.getSet(), listing.getTerm(), Math::max);
     }
+  }
+
+  /** Null unless the request changes the bytes of an object. */
+  static @Nullable ObjectContext change(Request request) {
+    return switch (request.getBodyCase()) {
+      case WRITE_OBJECT -> request.getWriteObject().getContext();
+      case TRUNCATE_OBJECT -> request.getTruncateObject().getContext();
+      case ALLOCATE_OBJECT -> request.getAllocateObject().getContext();
+      default -> null;
+    };
   }
 }

@@ -45,7 +45,7 @@ final class FirstChangeWatch implements DaemonWatch {
   @Override
   public Consumer<Reply> onArrived(Request request, Role sender) {
     ObjectContext change =
-        request.hasPreOp() ? request.getPreOp().getContext() : InvariantWatch.change(request);
+        request.hasPreOp() ? request.getPreOp().getContext() : FenceWatch.change(request);
     if (change == null) {
       return ANY_ANSWER;
     }

@@ -38,7 +38,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Checks invariants at every answer of a storage daemon, before the answer is sent:
@@ -151,7 +150,7 @@ final class InvariantWatch {
         (request, payload, timeoutNs, onReply) -> {
           // A write at the start of a file may have waited for a bundle since its mount's check.
           if (!request.hasWriteObject() || request.getWriteObject().getOffset() > 0) {
-            Optional.ofNullable(change(request)).ifPresent(leases::onChangeSent);
+            Optional.ofNullable(FenceWatch.change(request)).ifPresent(leases::onChangeSent);
           }
           peers.peer(address).call(request, payload, timeoutNs, senders.onSent(request, onReply));
         };
@@ -201,7 +200,7 @@ final class InvariantWatch {
     @Override
     public void reply(Reply reply, Payload payload) {
       checks.forEach(check -> check.accept(reply));
-      ObjectContext change = change(request);
+      ObjectContext change = FenceWatch.change(request);
       if (change != null) {
         copies.onChangeAnswered(copy(host, change.getSet(), change.getInode()));
       }
@@ -229,7 +228,7 @@ final class InvariantWatch {
   }
 
   private void onArrived(String host, Request request) {
-    ObjectContext change = change(request);
+    ObjectContext change = FenceWatch.change(request);
     if (change != null) {
       sizes.onChange(change);
       copies.onChangeArrived(copy(host, change.getSet(), change.getInode()));
@@ -299,16 +298,6 @@ final class InvariantWatch {
               + ", at which it is "
               + (member == null ? "no member" : member.mode()));
     }
-  }
-
-  /** Null unless the request changes the bytes of an object. */
-  static @Nullable ObjectContext change(Request request) {
-    return switch (request.getBodyCase()) {
-      case WRITE_OBJECT -> request.getWriteObject().getContext();
-      case TRUNCATE_OBJECT -> request.getTruncateObject().getContext();
-      case ALLOCATE_OBJECT -> request.getAllocateObject().getContext();
-      default -> null;
-    };
   }
 
   private DiskCopy copy(String host, long set, long inode) {

@@ -26,10 +26,12 @@ final class SizeWatch {
   private final BiConsumer<String, String> violated;
   private final Namespace namespace = new Namespace();
   private final Set<Token> writers = new HashSet<>();
+  private final SegmentWatch segments;
 
   SizeWatch(Cluster cluster, BiConsumer<String, String> violated) {
     this.cluster = cluster;
     this.violated = violated;
+    this.segments = new SegmentWatch(cluster, violated);
   }
 
   void onChange(ObjectContext context) {
@@ -42,6 +44,9 @@ final class SizeWatch {
     SetConfig set = file == null ? null : cluster.masters().config(file.getSet());
     if (set == null || !set.open() || file.getNlink() == 0) {
       return;
+    }
+    if (file.getSegment()) {
+      segments.check(file);
     }
     List<ObjectMarks> copies =
         cluster.members(set).stream()

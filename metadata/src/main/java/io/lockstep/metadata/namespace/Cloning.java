@@ -270,7 +270,7 @@ public final class Cloning {
   // ---- the table
 
   private KeptObjectRecord twin(long former) {
-    return KeptObjects.decode(state.get(key(former)));
+    return KeptRows.decodeObject(state.get(key(former)));
   }
 
   /**

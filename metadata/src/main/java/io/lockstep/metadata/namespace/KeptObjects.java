@@ -1,6 +1,5 @@
 package io.lockstep.metadata.namespace;
 
-import com.google.protobuf.InvalidProtocolBufferException;
 import io.lockstep.core.Check;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvReader;
@@ -159,7 +158,7 @@ final class KeptObjects {
       state.scan(
           KeptRows.key(each.getSnapshot(), new byte[] {KeyLayout.OBJECT}),
           (key, value) -> {
-            KeptObjectRecord kept = decode(KeptRows.decode(value));
+            KeptObjectRecord kept = KeptRows.decodeObject(KeptRows.decode(value));
             if (!kept.getWhole() && kept.getObject() == object) {
               found[0] = Keys.number(KeptRows.keyIn(key), Keys.FIRST_ID);
             }
@@ -223,15 +222,6 @@ final class KeptObjects {
 
   private static KeptObjectRecord object(KvReader state, long snapshot, long inode) {
     byte[] row = state.get(KeptRows.key(snapshot, KeyLayout.object(inode)));
-    return row == null ? null : decode(KeptRows.decode(row));
-  }
-
-  /** Returns null for null. */
-  static KeptObjectRecord decode(byte[] value) {
-    try {
-      return value == null ? null : KeptObjectRecord.parseFrom(value);
-    } catch (InvalidProtocolBufferException e) {
-      throw Check.unreachable("a kept object does not parse: %s", e.getMessage());
-    }
+    return row == null ? null : KeptRows.decodeObject(KeptRows.decode(row));
   }
 }

@@ -1,7 +1,10 @@
 package io.lockstep.metadata.namespace;
 
+import com.google.protobuf.InvalidProtocolBufferException;
+import io.lockstep.core.Check;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.wire.message.KeptObjectRecord;
 import io.lockstep.wire.message.SnapshotRecord;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -138,5 +141,14 @@ final class KeptRows implements KvTransaction {
   /** Returns null if the row was absent. */
   static byte[] decode(byte[] kept) {
     return kept[0] == ABSENT ? null : Arrays.copyOfRange(kept, 1, kept.length);
+  }
+
+  /** Returns null for null. */
+  static KeptObjectRecord decodeObject(byte[] value) {
+    try {
+      return value == null ? null : KeptObjectRecord.parseFrom(value);
+    } catch (InvalidProtocolBufferException e) {
+      throw Check.unreachable("a kept object does not parse: %s", e.getMessage());
+    }
   }
 }

@@ -54,7 +54,7 @@ final class Pruning {
     if (older && rules.passesOn(state.get(KeptRows.key(before, key)) != null)) {
       state.put(KeptRows.key(before, key), value);
     } else if (key[0] == KeyLayout.OBJECT) {
-      KeptObjects.release(state, KeptObjects.decode(KeptRows.decode(value)), now);
+      KeptObjects.release(state, KeptRows.decodeObject(KeptRows.decode(value)), now);
     }
   }
 }

@@ -38,7 +38,7 @@ final class Replacements {
   /** The replacement of a file, or null. */
   KeptObjectRecord of(long file) {
     byte[] row = state.get(key(file));
-    return row == null ? null : KeptObjects.decode(KeptRows.decode(row));
+    return row == null ? null : KeptRows.decodeObject(KeptRows.decode(row));
   }
 
   /** Up to {@code max} files that have a replacement, from {@code fromFile} on. */
@@ -63,7 +63,7 @@ final class Replacements {
       return false;
     }
     Inode present = new Rows(state).inode(id);
-    KeptObjectRecord kept = KeptObjects.decode(view.get(KeyLayout.object(id)));
+    KeptObjectRecord kept = KeptRows.decodeObject(view.get(KeyLayout.object(id)));
     return rules.replaces(kept != null && kept.getWhole(), present == null || present.isDead());
   }
 

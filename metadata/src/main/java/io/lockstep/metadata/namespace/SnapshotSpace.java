@@ -36,7 +36,7 @@ public final class SnapshotSpace {
             sum.setCursor(file);
             return false;
           }
-          long object = KeptObjects.decode(KeptRows.decode(value)).getObject();
+          long object = KeptRows.decodeObject(KeptRows.decode(value)).getObject();
           if (object != 0) {
             Inode kept = new Rows(state).inode(object);
             long bytes = kept.usageBytes();

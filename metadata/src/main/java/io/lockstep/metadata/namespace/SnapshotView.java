@@ -73,7 +73,7 @@ public final class SnapshotView implements KvReader {
     if (file.getType() != FileType.REGULAR || Layouts.objectSize(file) == 0) {
       return 0;
     }
-    KeptObjectRecord kept = KeptObjects.decode(get(KeyLayout.object(file.getInode())));
+    KeptObjectRecord kept = KeptRows.decodeObject(get(KeyLayout.object(file.getInode())));
     return kept != null && kept.getWhole() ? kept.getObject() : file.getInode();
   }
 

@@ -54,7 +54,7 @@ public final class NamespaceAudit {
 
   private void noteKept(byte[] key, byte[] value) {
     if (KeptRows.keyIn(key)[0] == KeyLayout.OBJECT) {
-      KeptObjectRecord record = KeptObjects.decode(KeptRows.decode(value));
+      KeptObjectRecord record = KeptRows.decodeObject(KeptRows.decode(value));
       kept.put(record.getObject(), record.getWhole());
     }
   }
