@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(1_800)
 class HuntTest {
   /** About a minute of one core. */
-  private static final int FIXED_SEEDS = 40;
+  static final int FIXED_SEEDS = 40;
 
   private static Simulation.Result run(long seed) {
     return Recipe.of(seed).simulation(Variants.production()).run(note -> {});

@@ -41,6 +41,7 @@ class SegmentedFileTest {
   private static final int BLOCK = Limits.BLOCK_BYTES;
   private static final int SEGMENT = 2 * BLOCK;
   private static final int SIZE_MAX = 7 * SEGMENT;
+  private static final long LARGE_SEGMENT = 64 << 20;
 
   private final SizeCase it = new SizeCase(1, 4, 1, Variants.production().withSegments(SEGMENT));
   private final Random random = new Random(Long.getLong("chance", 1));
@@ -268,7 +269,7 @@ class SegmentedFileTest {
   @Test
   void restoredMasterFindsAShorterHead() {
     configure(VolumeOptions.newBuilder().setSegmentBytes(1 << 30));
-    it.first.run(file -> file.truncate(1 << 29));
+    it.first.run(file -> file.truncate(LARGE_SEGMENT + 1));
     long backup = it.cluster.masters().appliedIndex();
     it.first.run(file -> file.truncate(0));
     List<Segment> all = spread();
@@ -305,12 +306,12 @@ class SegmentedFileTest {
 
   /** Writes one byte into each of some large segments. */
   private List<Segment> spread() {
-    long large = 64 << 20;
-    configure(VolumeOptions.newBuilder().setSegmentBytes(large));
+
+    configure(VolumeOptions.newBuilder().setSegmentBytes(LARGE_SEGMENT));
     it.first.run(
         file -> {
           for (int i = 1; i <= 8; i++) {
-            file.write(i * large, "x");
+            file.write(i * LARGE_SEGMENT, "x");
           }
         });
     it.pass(8);
