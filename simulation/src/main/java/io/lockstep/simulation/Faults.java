@@ -96,9 +96,9 @@ final class Faults implements AimedFaults.Outages {
     return storm.isRaging();
   }
 
-  /** After {@link #stop}: whether a process is still paused, or has a restart before it. */
+  /** After {@link #stop}: whether a process is not over its pause, or has a restart before it. */
   boolean lingers() {
-    return restartsDue > 0 || hosts().stream().anyMatch(SimHost::isPaused);
+    return restartsDue > 0 || hosts().stream().anyMatch(SimHost::isCatchingUp);
   }
 
   void start(List<AimedFaults.Plot> plots) {

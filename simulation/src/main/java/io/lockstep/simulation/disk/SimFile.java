@@ -24,6 +24,9 @@ final class SimFile implements SimFileSystem.Node {
     private final long offset;
     private final byte[] bytes;
 
+    /** A channel can extend a file only by a zero, which stands for ftruncate(2). */
+    private boolean onlyExtends;
+
     Change(long offset, byte[] bytes) {
       this.offset = offset;
       this.bytes = bytes;
@@ -72,6 +75,7 @@ final class SimFile implements SimFileSystem.Node {
     source.get(bytes);
     disk.onWrite(bytes.length);
     Change change = new Change(offset, bytes);
+    change.onlyExtends = bytes.length == 1 && bytes[0] == 0 && offset >= current.length;
     current = apply(current, change, offset, offset + bytes.length);
     unsynced.add(change);
     if (bytes.length > 1) {
@@ -107,7 +111,7 @@ final class SimFile implements SimFileSystem.Node {
     if (disk.takeSyncFailure()) {
       // The pages are marked clean: later syncs succeed, but the bytes never reach the disk. A
       // truncation does, because it is a record in the journal of the filesystem, not a page.
-      unsynced.removeIf(change -> change.bytes != null);
+      unsynced.removeIf(change -> change.bytes != null && !change.onlyExtends);
       syncFailed = true;
       throw new IOException("Input/output error");
     }

@@ -103,6 +103,11 @@ public final class SimHost implements Clock {
     pausedUntilNs = Math.max(pausedUntilNs, time.nowNs() + durationNs);
   }
 
+  /** Whether it is paused, or was so a second ago, and may still act on what has queued up. */
+  public boolean isCatchingUp() {
+    return pausedUntilNs != 0 && pausedUntilNs + 1_000_000_000L > time.nowNs();
+  }
+
   long pausedUntilNs() {
     return pausedUntilNs;
   }

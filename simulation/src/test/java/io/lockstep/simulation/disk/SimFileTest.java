@@ -2,6 +2,7 @@ package io.lockstep.simulation.disk;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.VirtualTime;
@@ -52,5 +53,21 @@ class SimFileTest {
       outcomes.add(survived);
     }
     assertThat(outcomes).hasSize(2);
+  }
+
+  @Test
+  void failedSyncLosesPagesButNoTruncation() throws IOException {
+    Random random = new Random(1);
+    VirtualTime time = new VirtualTime();
+    SimDisk disk = new SimDisk(time, new SimHost(time, "host", random), random);
+    SimFile file = new SimFile(disk);
+    file.write(ByteBuffer.allocate(1), 2);
+    file.write(UTF_8.encode("abcd"), 1);
+    disk.failSyncs(1);
+    assertThatThrownBy(file::sync).isInstanceOf(IOException.class);
+    file.sync();
+    file.onPowerLost(random);
+
+    assertThat(file.peek(10)).containsExactly(0, 0, 0);
   }
 }
