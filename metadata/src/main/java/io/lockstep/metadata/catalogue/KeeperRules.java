@@ -22,6 +22,11 @@ public class KeeperRules {
     return SizeRules.PRODUCTION;
   }
 
+  /** P14: whether answers that show a changed name wait until no mount has the old state. */
+  public boolean withholdsNames() {
+    return true;
+  }
+
   /** With so many objects, a set leaves new files to others. */
   public long targetObjects() {
     return 1_000_000;

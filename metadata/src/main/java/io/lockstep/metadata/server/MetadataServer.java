@@ -102,6 +102,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
   private final QueryThreads threads;
   private final StaleReads staleReads;
   private final Mutations mutations;
+  private final boolean withholdsNames;
   private final Certificates certificates;
   private final LastingParts lasting;
   private final AtomicBoolean started = new AtomicBoolean();
@@ -190,6 +191,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       throws IOException {
     this.build = Build.current(options.version());
     this.namespace = new Namespace(keeperRules.sizes().segments());
+    this.withholdsNames = keeperRules.withholdsNames();
     this.state = new MasterState(namespace, keeperRules.placement());
     this.agents = agents;
     this.agent = agents.control();
@@ -332,7 +334,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
             && !sessions.contains(request.getSession()))) {
       refuseSession(request, responder);
     } else if (MasterRequests.QUERIES.contains(kind)) {
-      lasting.queries().onQuery(request, responder);
+      lasting.queries().onQuery(request, mutations.inOrder(request, responder));
     } else if (request.getSnapshot() != 0) {
       responder.fail(ErrorCode.READ_ONLY, "a snapshot cannot be changed");
     } else if (MasterRequests.needsThirdLevel(request) && raft.level() < FeatureLevel.THIRD) {
@@ -485,7 +487,11 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
   private final class Events implements RaftEvents {
     @Override
     public List<Reply> apply(KvTransaction transaction, LogEntry entry, long index) {
-      return state.apply(transaction, entry, index);
+      List<Reply> replies = state.apply(transaction, entry, index);
+      if (withholdsNames) {
+        mutations.onExecuted(entry, replies);
+      }
+      return replies;
     }
 
     @Override

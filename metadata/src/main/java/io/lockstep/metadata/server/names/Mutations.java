@@ -10,6 +10,7 @@ import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sessions.DelegationRecalls;
 import io.lockstep.metadata.server.sessions.OpenTable;
 import io.lockstep.metadata.server.sessions.Sessions;
+import io.lockstep.metadata.server.snapshots.SnapshotReads;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.ApplyChanges;
@@ -68,6 +69,12 @@ public final class Mutations {
   @GuardedBy("lock")
   private final Map<Id, List<Responder>> answering = new HashMap<>();
 
+  private final PendingNames pending = new PendingNames();
+
+  /** Those of {@link #answering} that have changed names. */
+  @GuardedBy("lock")
+  private final Map<Id, PendingNames.Change> executed = new HashMap<>();
+
   /** By directory: how many executed changes have yet to recall its leases. */
   @GuardedBy("lock")
   private final Map<Long, Integer> unrecalled = new HashMap<>();
@@ -104,7 +111,7 @@ public final class Mutations {
       responder.fail(ErrorCode.BAD_REQUEST, "a change needs a session and a sequence number");
       return;
     }
-    if (isRepeat(id, responder)) {
+    if (isRepeat(id, inOrder(request, responder))) {
       return;
     }
     if (!request.hasDelegate()) {
@@ -122,6 +129,11 @@ public final class Mutations {
             answer(id, Replies.failure(ErrorCode.RESOURCE_BUSY, "it is not delegated now"));
           }
         });
+  }
+
+  /** A responder whose answer shows no name before all mounts would show it. */
+  public Responder inOrder(Request request, Responder responder) {
+    return SnapshotReads.serves(request) ? responder : pending.inOrder(request, responder);
   }
 
   private void submit(Id id, Request request) {
@@ -189,6 +201,23 @@ public final class Mutations {
   }
 
   // ---- executed
+
+  /** Called on the updater thread, before queries can read what the entry has changed. */
+  public void onExecuted(LogEntry entry, List<Reply> replies) {
+    lock.lock();
+    try {
+      for (int i = 0; i < replies.size(); i++) {
+        LogOperation operation = entry.getOperations(i);
+        Id id = new Id(operation.getSession(), operation.getSequence());
+        if (answering.containsKey(id)
+            && PendingNames.hasChanged(operation.getMutation(), replies.get(i))) {
+          executed.computeIfAbsent(id, same -> pending.begin(operation.getMutation()));
+        }
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
 
   /** Called on the updater thread, before the mutations of the entry are answered. */
   public void onApplied(LogEntry entry, List<Reply> replies) {
@@ -407,13 +436,18 @@ public final class Mutations {
 
   private void answer(Id id, Reply reply) {
     List<Responder> all;
+    PendingNames.Change change;
     lock.lock();
     try {
       all = answering.remove(id);
+      change = executed.remove(id);
     } finally {
       lock.unlock();
     }
     all.forEach(responder -> responder.reply(reply));
+    if (change != null) {
+      pending.end(change);
+    }
   }
 
   // ---- what rides along
