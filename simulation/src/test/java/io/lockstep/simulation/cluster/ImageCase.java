@@ -21,8 +21,10 @@ import io.lockstep.wire.message.ListMarks;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SealObject;
 import io.lockstep.wire.message.StatObject;
 import io.lockstep.wire.message.SyncObjects;
+import io.lockstep.wire.message.TokenMessage;
 import io.lockstep.wire.message.WriteObject;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -131,6 +133,21 @@ final class ImageCase implements AutoCloseable {
             .setInode(inode())
             .setSettling(true);
     return ask(storage(member), Request.newBuilder().setStatObject(stat)).getObjectState();
+  }
+
+  /** Does the first step of settling the image, on one member. */
+  void seal(int member) {
+    SetConfig config = cluster.masters().config();
+    TokenMessage last = state(member).getNewestToken();
+    ask(
+        storage(member),
+        Request.newBuilder()
+            .setSealObject(
+                SealObject.newBuilder()
+                    .setSet(config.set())
+                    .setEpoch(config.epoch())
+                    .setInode(inode())
+                    .setToken(last.toBuilder().setSequence(last.getSequence() + 1))));
   }
 
   ErrorCode fsync(String name) {

@@ -174,6 +174,31 @@ class RegionMutantsTest {
         });
   }
 
+  /** A write reaches only a healing member, whose heal ends between the seal and the settling. */
+  @Test
+  void unmarkingAWriteOfASealedLeaseIsCaught() {
+    HealRules mutant =
+        new HealRules() {
+          @Override
+          public boolean keepsMarkOfOwnWrites() {
+            return false;
+          }
+        };
+    assertCaught(
+        Variants.production().with(mutant),
+        image -> {
+          image.storage(3).kill(false);
+          image.write(IMAGE, MIB, BLOCK, true);
+          image.pass(3);
+          image.storage(3).start();
+          ImageCase.Held lastStep = image.hold(request -> request.hasClearPending());
+          image.dieWriting(0, "storage3");
+          image.seal(3);
+          lastStep.release().run();
+          image.pass(20);
+        });
+  }
+
   /** A member loses writes with its power, and a later cycle ends before its heal has begun. */
   @Test
   void clearingTheMarkOfAnEarlierRunIsCaught() {

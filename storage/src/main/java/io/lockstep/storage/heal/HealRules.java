@@ -166,4 +166,12 @@ public class HealRules {
   protected boolean yieldsToClients() {
     return true;
   }
+
+  /**
+   * I13: whether a write that a heal has left alone stays marked after its lease has ended. Until
+   * it is settled, a member in step may lack both the write and the mark.
+   */
+  public boolean keepsMarkOfOwnWrites() {
+    return true;
+  }
 }

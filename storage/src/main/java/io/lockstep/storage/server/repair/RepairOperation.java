@@ -6,6 +6,7 @@ import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.core.Token;
+import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.heal.TakenRanges;
 import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.marks.DirtyMark;
@@ -299,8 +300,8 @@ abstract class RepairOperation extends DiskOperation {
 
   /**
    * Ends a repair after which the object equals the source. Also removes the dirty mark that the
-   * heal found at its begin, unless a client has changed the object since, and any dirty mark of a
-   * lease that has ended.
+   * heal found at its begin, or that of a lease that has ended, unless the heal has left a write of
+   * a client alone.
    *
    * @param copy whether the source is another object
    */
@@ -317,7 +318,8 @@ abstract class RepairOperation extends DiskOperation {
         checkOwner();
         ObjectMarks marks = object().marks();
         Decision.Admit admit =
-            (Decision.Admit) agent.markRules().onRepairEnd(marks, clearable(marks));
+            (Decision.Admit)
+                agent.markRules().onRepairEnd(marks, clearable(marks, agent.healRules()));
         boolean settled = admit.marks().isSettled();
         if (settled && object().hasAdmitted()) {
           agent.resume(this);
@@ -340,13 +342,14 @@ abstract class RepairOperation extends DiskOperation {
         return true;
       }
 
-      private @Nullable DirtyMark clearable(ObjectMarks marks) {
+      private @Nullable DirtyMark clearable(ObjectMarks marks, HealRules rules) {
         DirtyMark dirty = marks.dirty();
         if (owner.settling() || dirty == null) {
           return null;
         }
+        boolean written = taken().isTouched() && rules.keepsMarkOfOwnWrites();
         // If this cycle or a later one was cleared already, no other clear will remove the mark.
-        if ((keepsDirty || object().repair().hasCopiedDirty())
+        if ((keepsDirty || written || object().repair().hasCopiedDirty())
             && object().repair().uncleared(dirty) != null) {
           return null;
         }
