@@ -418,8 +418,7 @@ public final class Simulation {
 
   private boolean isWhole() {
     return (!isHunted || !faults.lingers())
-        && cluster.mounts().stream().allMatch(MountNode::isMounted)
-        && isReplicated();
+        && cluster.mounts().stream().allMatch(mount -> mount.isMounted() && mount.isLeaseValid()) && isReplicated();
   }
 
   private boolean isReplicated() {
