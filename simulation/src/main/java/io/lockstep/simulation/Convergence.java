@@ -80,12 +80,12 @@ final class Convergence {
   }
 
   /**
-   * Only a crash may leave them, or an unmount that has waited for a lost message in vain. And only
-   * on equal copies: settling them would hide a difference.
+   * Only a crash or a lost session may leave them, or an unmount that has waited for a lost message
+   * in vain. And only on equal copies: settling them would hide a difference.
    */
   private boolean mayHaveOrphanMarks() {
     boolean crashed =
-        cluster.mounts().stream().anyMatch(mount -> mount.run() > 1)
+        cluster.mounts().stream().anyMatch(MountNode::hasLostASession)
             || cluster.storages().stream()
                 .map(StorageNode::daemon)
                 .anyMatch(daemon -> daemon == null || daemon.incarnation() > 1);

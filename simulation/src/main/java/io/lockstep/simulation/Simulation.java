@@ -5,7 +5,6 @@ import io.lockstep.core.Member;
 import io.lockstep.simulation.check.History;
 import io.lockstep.simulation.check.Violation;
 import io.lockstep.simulation.cluster.Cluster;
-import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.simulation.cluster.Variants;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -418,7 +417,8 @@ public final class Simulation {
 
   private boolean isWhole() {
     return (!isHunted || !faults.lingers())
-        && cluster.mounts().stream().allMatch(mount -> mount.isMounted() && mount.isLeaseValid()) && isReplicated();
+        && cluster.mounts().stream().allMatch(mount -> mount.isMounted() && mount.isLeaseValid())
+        && isReplicated();
   }
 
   private boolean isReplicated() {

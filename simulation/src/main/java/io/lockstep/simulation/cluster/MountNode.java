@@ -50,6 +50,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   private final Variants variants;
   private final MasterNodes masters;
   private MasterSession master;
+  private boolean lostSession;
   private MountClient client;
   private Vfs vfs;
   private ModelKernel kernel;
@@ -82,6 +83,11 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   /** Whether a session is open and files can be used. */
   public boolean isMounted() {
     return host.isUp() && vfs != null;
+  }
+
+  /** Whether it has died, or the master has taken it for dead. Both end its post-ops. */
+  public boolean hasLostASession() {
+    return lostSession || run > 1;
   }
 
   /** Whether this run relies on the leases that it holds. */
@@ -248,6 +254,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
 
     @Override
     public void onSessionEnded(String reason) {
+      lostSession = true;
       host.time().note(host.name(), "its session has ended: " + reason);
     }
   }
