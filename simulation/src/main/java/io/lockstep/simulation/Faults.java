@@ -48,12 +48,14 @@ final class Faults implements AimedFaults.Outages {
   private boolean stopped;
   private Set<Long> fallen = Set.of();
   private long calmUntilNs;
+  private final UnreadableCopies unreadable;
   private long stalledUntilNs;
   private int happened;
   private int restartsDue;
 
   Faults(Cluster cluster, Random random, History history, Workload workload, Set<Fault> kinds) {
     this.cluster = cluster;
+    this.unreadable = new UnreadableCopies(cluster);
     this.time = cluster.time();
     this.random = random;
     this.history = history;
@@ -158,6 +160,10 @@ final class Faults implements AimedFaults.Outages {
         onNobodyStands();
       }
       fallen = now;
+      if (unreadable.wereGivenUp()) {
+        time.note("world", "the last copies in step were unreadable");
+        history.blackout(time.nowNs());
+      }
     }
     time.at(
         time.nowNs() + LOOK_NS,
