@@ -89,14 +89,14 @@ public final class DiskPool {
     for (Disk disk : disks) {
       machines.merge(
           disk.machine(),
-          amount.applyAsLong(disk.space()) / sharing.get(disk.filesystem()),
+          Math.max(0, amount.applyAsLong(disk.space())) / sharing.get(disk.filesystem()),
           Long::sum);
     }
     long sum = machines.values().stream().mapToLong(Long::longValue).sum();
     long copies = copies(disks, replicas);
     // A machine with more than its share still holds only one replica of each file.
     for (long largest : machines.values().stream().sorted(Comparator.reverseOrder()).toList()) {
-      if (largest > sum / copies) {
+      if (copies > 1 && largest > sum / copies) {
         sum -= largest;
         copies--;
       }

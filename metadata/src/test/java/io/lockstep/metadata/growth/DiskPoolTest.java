@@ -22,6 +22,7 @@ class DiskPoolTest {
     "a:1:90:0 a:2:90:0 b:3:90:0 c:4:90:0, 90, 0, 90",
     "a:1:90:0 b:2:90:0 c:3:90:0 d:4:900:0, 135, 0, 135",
     "a:1:90:30 b:1:90:30 c:1:90:30, 30, 10, 20",
+    "a:1:90:3 b:2:90:0 c:3:90:0 d:4:90:-3, 120, 0, 120",
     "a:1:90:30 b:2:90:30, 90, 30, 60"
   })
   void countsWhatFitsOnDifferentMachines(String described, long total, long used, long free) {
