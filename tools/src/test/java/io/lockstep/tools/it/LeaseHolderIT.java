@@ -366,11 +366,18 @@ class LeaseHolderIT extends ClusterCase {
     assertThat(holds(other)).as("the search finds what is there").isTrue();
   }
 
-  /** Makes the holder keep the names of the test's directory. */
+  /** Makes the holder keep the names of the test's directory. It keeps none in its first second. */
   private void leaseDirectory() throws IOException {
     Files.createDirectory(newIn(here).getParent());
-    assertThat(newIn(here)).doesNotExist();
-    assertThat(newIn(here)).doesNotExist();
+    cluster.eventually(
+        "the directory is leased",
+        20,
+        () ->
+            Files.notExists(newIn(here))
+                && json("lock", "list")
+                    .path("directories")
+                    .findValuesAsText("path")
+                    .contains("/" + name + "-names"));
   }
 
   /** The path of a file that another mount creates in the directory of {@link #leaseDirectory}. */
