@@ -111,6 +111,8 @@ class LincheckTest {
           Map.entry("metadata.raft.Checkpoints", "a disk"),
           Map.entry("metadata.raft.InstallProgress", "readers wait in it until a deadline"),
           Map.entry("metadata.server.names.Mutations", "the log"),
+          Map.entry(
+              "metadata.server.names.PendingNames", "answers that others send without its lock"),
           Map.entry("metadata.store.Generations", "RocksDB"),
           Map.entry("wire.netty.Strangers", "connections of Netty"),
           Map.entry("storage.store.StorageDirectory", "a disk"),
