@@ -81,11 +81,13 @@ abstract class ClusterCase {
   static void provesEqual() throws Exception {
     long ms = cluster.eventually("no mark is left", 60, cluster::hasNoMark);
     System.out.println("no mark is left after " + ms + " ms");
+    // The volume may gain a set at any time.
+    int membersBefore = cluster.members().size();
     Said check = cluster.ask("volume", "check", VOLUME, "--output=json");
     assertThat(check.exitCode()).as(check.out() + check.err()).isZero();
     assertThat(check.json().findValues("wrongSizes")).allMatch(JsonNode::isEmpty);
     assertThat(check.json().findValues("members").stream().mapToInt(JsonNode::size).sum())
-        .isEqualTo(cluster.members().size());
+        .isBetween(membersBefore, cluster.members().size());
   }
 
   /** Tells the cluster that a test failed. */
