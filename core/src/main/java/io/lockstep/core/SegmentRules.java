@@ -58,6 +58,16 @@ public class SegmentRules {
     return true;
   }
 
+  /** Whether the head's label has a lower floor before any byte is cut. */
+  public boolean labelsCutFirst() {
+    return true;
+  }
+
+  /** Whether the object of a segment is empty before the segment leaves its file. */
+  public boolean emptiesBeforeDrop() {
+    return true;
+  }
+
   /** Whether a layout is sent under a dirty mark, so that settling fences a late one (I15). */
   public boolean marksLayoutChange() {
     return true;

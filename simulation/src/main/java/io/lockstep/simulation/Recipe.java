@@ -74,10 +74,6 @@ record Recipe(
     Set<Feature> features = features(random, work, faults);
     if (seed % 3 == 0) {
       features.add(Feature.SEGMENTS);
-      if (features.contains(Feature.RESTORE)) {
-        // A restore cannot tell the segments that only a snapshot keeps (docs/large-files.md).
-        features.removeAll(EnumSet.of(Feature.SNAPSHOTS, Feature.REVERT));
-      }
     }
     int level = FeatureLevel.HIGHEST;
     if (features.contains(Feature.UPGRADE)) {

@@ -34,8 +34,8 @@ record TreeImage(Map<String, String> byPath, Map<Long, String> byInode) {
   }
 
   /**
-   * Also truncates each large file to its size, which completes a change that a fault has broken
-   * off.
+   * Also truncates each large file without a tail to its size. Until then, a restore may complete
+   * the call that a fault has broken off.
    */
   static TreeImage readCompleted(Cluster cluster) {
     return read(cluster, Cluster.VOLUME, true);
@@ -83,7 +83,7 @@ record TreeImage(Map<String, String> byPath, Map<Long, String> byInode) {
         bytes = digest(vfs, entry);
         byInode.put(entry.getInode(), bytes);
       }
-      if (completes && entry.hasLayout()) {
+      if (completes && entry.hasLayout() && !entry.getLayout().hasTail()) {
         vfs.setAttributes(
             Application.CALLER, entry.getInode(), new AttributeChange().size(entry.getSize()));
       }

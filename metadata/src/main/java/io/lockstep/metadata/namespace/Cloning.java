@@ -10,6 +10,7 @@ import io.lockstep.wire.message.CloneReply;
 import io.lockstep.wire.message.FileCopy;
 import io.lockstep.wire.message.KeptObjectRecord;
 import io.lockstep.wire.message.Timestamp;
+import io.lockstep.wire.posix.Layouts;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -211,19 +212,22 @@ public final class Cloning {
     }
     long twin = KeptObjects.make(state, former, clone.getNewVolume(), setOfTwin(former), now);
     long source = view.objectOf(former.attributes());
-    if (source == 0) {
+    if (source == 0 && !former.hasLayout()) {
       complete(former, twin);
       return;
     }
     put(former.id(), twin, false);
-    copies.add(
+    FileCopy.Builder copy =
         FileCopy.newBuilder()
             .setFile(former.id())
             .setFrom(source)
             .setTo(twin)
             .setSet(former.set())
-            .setSize(former.size())
-            .build());
+            .setSize(former.size());
+    if (former.hasLayout()) {
+      copy.setLabel(Layouts.label(twin, setOfTwin(former), 0, former.layout()));
+    }
+    copies.add(copy.build());
   }
 
   /**

@@ -46,7 +46,7 @@ final class FoundObjects {
         long formerBytes = inode.objectBytes();
         refresh(inode, item);
         if (inode.isSegment()) {
-          onSegment(inode, formerBytes);
+          onSegment(inode, item, formerBytes);
         } else {
           onHead(inode, item);
         }
@@ -92,33 +92,40 @@ final class FoundObjects {
     return Layouts.geometry(file.layout()).equals(geometry);
   }
 
-  /** Unless the head tells the size, the file ends with its last segment. */
-  private void onSegment(Inode segment, long formerBytes) {
+  /**
+   * Only the head tells the size, so this segment may lie beyond the end. One whose object is gone
+   * leaves a hole, because a deleted object takes no write (P15).
+   */
+  private void onSegment(Inode segment, Item item, long formerBytes) {
     segments.onReported(segment, formerBytes, SegmentRules.PRODUCTION);
     Rows.Link link = change.rows().firstLink(segment.id());
     Inode file = link == null ? null : change.inode(link.directory());
-    if (file != null) {
-      FileLayout.Builder layout = file.change().getLayoutBuilder().setDropping(true);
-      if (!layout.hasTail() && segment.size() > 0) {
-        layout.setFloor(
-            Math.max(layout.getFloor(), SegmentRows.offset(link.name()) + segment.size()));
-      }
+    if (file != null && !item.hasToken()) {
+      segments.drop(file, SegmentRows.entry(SegmentRows.offset(link.name()), segment.id()));
+    } else if (file != null) {
+      file.change().getLayoutBuilder().setDropping(true);
     }
   }
 
   /** An item without a token stands for an object that is gone, which leaves the file empty. */
   private void onHead(Inode file, Item item) {
     PieceLabel label = item.getLabel();
-    boolean labelled = label.getFile() == file.id() && tryLayOut(file, label);
+    // A head is longer if its layout was never logged, and the volume has got larger segments.
+    boolean labelled =
+        label.getFile() == file.id()
+            && item.getSize() <= label.getLayout().getHeadBytes()
+            && tryLayOut(file, label);
     if (labelled || (file.hasLayout() && !item.hasToken())) {
       long floor = label.getLayout().getFloor();
       file.change()
           .getLayoutBuilder()
           .setFloor(floor)
           .setDropping(true)
-          .setLabelled(label.getFile())
+          .clearTail()
           .setChanges(Math.max(file.layout().getChanges(), label.getLayout().getChanges()));
-      segments.setTail(file, Layouts.lastPiece(file.layout(), floor));
+      if (label.getLayout().hasTail()) {
+        segments.setTail(file, label.getLayout().getTail());
+      }
     }
   }
 

@@ -79,7 +79,7 @@ final class Orphans {
     if (!file.hasLayout()) {
       return true;
     }
-    if (new Segments(change).tryDropAll(file, 0)) {
+    if (new Segments(change).tryDropAll(file)) {
       file.change().clearLayout();
     } else {
       file.change().getLayoutBuilder().clearFloor().clearTail();

@@ -52,6 +52,11 @@ final class Replacements {
     return files;
   }
 
+  boolean isWhole(long id) {
+    KeptObjectRecord replacement = of(id);
+    return replacement != null && replacement.getWhole();
+  }
+
   /** Whether this inode needs a replacement, and has no whole one. */
   boolean isMissing(long id) {
     KeptObjectRecord replacement = of(id);

@@ -11,6 +11,7 @@ import io.lockstep.wire.message.RevertRecord.Phase;
 import io.lockstep.wire.message.RevertReply;
 import io.lockstep.wire.message.Timestamp;
 import io.lockstep.wire.message.VolumeSnapshotsRecord;
+import io.lockstep.wire.posix.Layouts;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -121,10 +122,20 @@ public final class Reverting {
       return;
     }
     step.getWholeList().forEach(this::complete);
+    if (revert.getLargeFile() != 0) {
+      copyPieces(new Rows(view).inode(revert.getLargeFile()));
+      return;
+    }
     List<byte[]> keys = view.changedKeys(revert.getCursor().toByteArray(), rowsLeft);
     for (byte[] key : keys) {
       long id = owner(key);
       if (copies.size() < COPIES_MAX && !copies.containsKey(id) && replacements.isMissing(id)) {
+        Rows former = new Rows(view);
+        Inode file = former.fileOf(former.inode(id));
+        if (file.hasLayout()) {
+          revert.setLargeFile(file.id());
+          return;
+        }
         beginCopy(id);
       }
       // The cursor never passes a file without a whole copy, so the next step tries it again.
@@ -135,6 +146,38 @@ public final class Reverting {
     if (keys.isEmpty()) {
       become(Phase.DROPPING);
     }
+  }
+
+  /**
+   * Replaces all pieces of a large file, also the unchanged ones. So each object belongs to one
+   * file for ever, and its label stays true (P26). The head is first, because the labels name it.
+   */
+  private void copyPieces(Inode file) {
+    if (!replacements.isWhole(file.id())) {
+      beginPiece(file, 0, file.id());
+      return;
+    }
+    List<Dentry> segments =
+        new SegmentRows(view).from(file.id(), revert.getLargeFileOffset(), 2 * COPIES_MAX);
+    for (Dentry segment : segments) {
+      long offset = SegmentRows.offset(segment.name());
+      if (copies.size() < COPIES_MAX && !replacements.isWhole(segment.inode())) {
+        beginPiece(file, offset, segment.inode());
+      }
+      if (copies.isEmpty()) {
+        revert.setLargeFileOffset(offset + 1);
+      }
+    }
+    if (segments.isEmpty()) {
+      revert.clearLargeFile().clearLargeFileOffset();
+    }
+  }
+
+  private void beginPiece(Inode file, long offset, long piece) {
+    FileCopy.Builder copy = replacements.begin(piece).toBuilder();
+    long head = replacements.of(file.id()).getObject();
+    copy.setLabel(Layouts.label(head, file.set(), offset, file.layout()));
+    copies.put(piece, copy.build());
   }
 
   private void beginCopy(long file) {

@@ -77,7 +77,10 @@ final class Segments {
     if (Convert.token(asked.getToken()).isOlderThan(file.sizeToken())) {
       return ErrorCode.STALE_TOKEN;
     }
-    if (!file.isRegular() || !fits || !Layouts.isValid(next)) {
+    List<Long> drops = asked.getLayout().getDropsList();
+    boolean mayDrop =
+        drops.size() <= DROPS_MAX && drops.stream().allMatch(offset -> offset >= next.getFloor());
+    if (!file.isRegular() || !fits || !mayDrop || !Layouts.isValid(next)) {
       return ErrorCode.BAD_REQUEST;
     }
     Attributes whole = file.attributes();
@@ -95,12 +98,16 @@ final class Segments {
         .setLayout(
             Layouts.geometry(next).toBuilder()
                 .setFloor(next.getFloor())
-                .setLabelled(file.id())
+                .setDropping(next.getDropping())
                 .setAllocated(file.layout().getAllocated())
                 .setChanges(file.layout().getChanges() + 1));
-    if (asked.getLayout().getDrop() && !tryDropAll(file, next.getFloor())) {
-      file.change().getLayoutBuilder().setDropping(true);
-    } else if (next.hasTail()) {
+    for (long offset : drops) {
+      Dentry entry = map.at(file.id(), offset);
+      if (entry != null) {
+        drop(file, entry);
+      }
+    }
+    if (next.hasTail()) {
       setTail(file, next.getTail());
     }
     return ErrorCode.OK;
@@ -111,19 +118,21 @@ final class Segments {
     file.change().getLayoutBuilder().setTail(offset).setTailSize(tail == null ? 0 : tail.size());
   }
 
-  /** Leaves some segments from this offset on to the reaper. Returns false if more may follow. */
-  boolean tryDropAll(Inode file, long offset) {
-    List<Dentry> entries = map.from(file.id(), offset, DROPS_MAX);
-    for (Dentry entry : entries) {
-      Inode segment = change.inode(entry.inode());
-      entry.delete(change.transaction(), file.id());
-      if (segment != null && !segment.isDead()) {
-        RareBranch.SEGMENT_DROPPED.reach();
-        addBytes(file, -segment.objectBytes());
-        change.dropAllLinks(segment);
-      }
-    }
+  /** Leaves some segments to the reaper. Returns false if more may follow. */
+  boolean tryDropAll(Inode file) {
+    List<Dentry> entries = map.from(file.id(), 0, DROPS_MAX);
+    entries.forEach(entry -> drop(file, entry));
     return entries.size() < DROPS_MAX;
+  }
+
+  void drop(Inode file, Dentry entry) {
+    Inode segment = change.inode(entry.inode());
+    entry.delete(change.transaction(), file.id());
+    if (segment != null && !segment.isDead()) {
+      RareBranch.SEGMENT_DROPPED.reach();
+      addBytes(file, -segment.objectBytes());
+      change.dropAllLinks(segment);
+    }
   }
 
   /**

@@ -8,7 +8,6 @@ import io.lockstep.core.Limits;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AddSegment;
 import io.lockstep.wire.message.AdvanceClone;
-import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileCopy;
 import io.lockstep.wire.message.FileLayout;
 import io.lockstep.wire.message.FindPaths;
@@ -131,13 +130,10 @@ class SegmentsFuzzTest {
     resize(file, count * SEGMENT, false);
     IntStream.range(1, count).forEach(index -> volume.write(add(file, index), 1));
 
-    Attributes cut = resize(file, 0, true);
-    assertThat(cut.getSize()).isZero();
-    assertThat(cut.getLayout().getDropping()).isTrue();
-
     volume.remove(volume.root, "f", false);
     assertThat(volume.<Usage>read(state -> volume.namespace.charged(state, volume.id)))
         .isEqualTo(new Usage(1, 0));
+    volume.collect(1);
     volume.collect(1);
     assertEmpty();
   }
@@ -194,17 +190,16 @@ class SegmentsFuzzTest {
         .getInode();
   }
 
-  private Attributes resize(long file, long size, boolean drop) {
+  private void resize(long file, long size, boolean drop) {
     FileLayout.Builder layout =
         FileLayout.newBuilder().setHeadBytes(SEGMENT).setSegmentBytes(SEGMENT).setFloor(size);
     layout.setTail(Layouts.lastPiece(layout.build(), size));
+    LayoutChange.Builder change = LayoutChange.newBuilder().setLayout(layout);
+    for (long offset = size; drop && offset < 5 * SEGMENT; offset += SEGMENT) {
+      change.addDrops(offset);
+    }
     SetAttributes.Builder set =
-        SetAttributes.newBuilder()
-            .setInode(file)
-            .setSize(size)
-            .setLayout(LayoutChange.newBuilder().setLayout(layout).setDrop(drop));
-    return Tree.ok(volume.mutate(Request.newBuilder().setSetAttributes(set)))
-        .getAttributes()
-        .getAttributes();
+        SetAttributes.newBuilder().setInode(file).setSize(size).setLayout(change);
+    Tree.ok(volume.mutate(Request.newBuilder().setSetAttributes(set)));
   }
 }

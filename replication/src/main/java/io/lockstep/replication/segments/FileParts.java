@@ -12,6 +12,7 @@ import io.lockstep.wire.message.FileLayout;
 import io.lockstep.wire.message.FindSegments;
 import io.lockstep.wire.message.PieceLabel;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.posix.Layouts;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -60,12 +61,7 @@ record FileParts(
 
   PieceLabel label(long offset, FileLayout told) {
     FileId file = head.file().lease().file();
-    return PieceLabel.newBuilder()
-        .setFile(file.inode())
-        .setFileSet(file.set())
-        .setOffset(offset)
-        .setLayout(told)
-        .build();
+    return Layouts.label(file.inode(), file.set(), offset, told);
   }
 
   /** Runs a step on the agent, and blocks the caller until it has ended well. */

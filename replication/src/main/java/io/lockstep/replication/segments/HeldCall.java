@@ -10,7 +10,6 @@ import io.lockstep.wire.message.AddSegment;
 import io.lockstep.wire.message.FileLayout;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Segment;
-import io.lockstep.wire.posix.Layouts;
 import java.nio.ByteBuffer;
 
 /**
@@ -44,6 +43,9 @@ final class HeldCall implements PieceReader.Source {
   /** Whether a step did not begin, because the hold was no longer valid. */
   private volatile boolean refused;
 
+  /** Whether the try has ended after a step of work that the next one need not repeat. */
+  private boolean paused;
+
   private HeldCall(FileParts file, Holds.Hold hold, Holds.Access access) {
     this.file = file;
     this.hold = hold;
@@ -69,6 +71,11 @@ final class HeldCall implements PieceReader.Source {
           }
           return result;
         } catch (Outcome e) {
+          if (call.paused) {
+            session.onProgress();
+            deadlineNs = session.operationDeadlineNs();
+            continue;
+          }
           call.onFailed(e);
           boolean repeatable =
               access == Holds.Access.READ ? !hold.isValid() : call.refused && !call.visible;
@@ -99,6 +106,12 @@ final class HeldCall implements PieceReader.Source {
     if (!admits()) {
       throw new Outcome(ErrorCode.IO_ERROR, "the lease of the file has ended");
     }
+  }
+
+  /** Begins the call again under a new hold, so that a recall waits for one step of long work. */
+  void pause() throws Outcome {
+    paused = true;
+    throw new Outcome(ErrorCode.BUSY, "the call goes on under the next hold");
   }
 
   void onVisibleChange() {
@@ -155,7 +168,7 @@ final class HeldCall implements PieceReader.Source {
         base == 0 ? PieceReader.HEAD : findOrAdd(base),
         piece -> {
           if (base != 0) {
-            file.written().add(piece.file(), () -> file.label(base, Layouts.geometry(layout)));
+            file.written().add(piece.file(), () -> file.label(base, layout));
           }
           long result = change.apply(piece, begun.within(scope(layout, base)));
           if (base != 0) {

@@ -12,8 +12,10 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileLayout;
 import io.lockstep.wire.message.LayoutChange;
 import io.lockstep.wire.message.PieceLabel;
+import io.lockstep.wire.message.Segment;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.posix.Layouts;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Changes the size of a file, or several of its pieces, while no other call uses it (P26). The size
@@ -22,11 +24,13 @@ import io.lockstep.wire.posix.Layouts;
  * <pre>
  * write:   sync the tail -> log: no tail -> write, unseen -> sync -> log: new floor and tail
  * extend:  sync the tail -> log: no tail -> log: new floor and tail
- * shrink:  sync the tail -> log: new floor, no tail, later segments dropped -> trim -> sync -> log: tail
+ * shrink:  sync the tail -> log: no tail -> log: new floor -> trim -> sync -> log: tail
+ * drop:    empty some segments behind the tail -> sync -> log: they are deleted
  * </pre>
  *
- * <p>The file is right after each step. A writer that finds no tail ends as a shrink does. Confined
- * to the caller's thread.
+ * <p>The file is right after each step. A writer that finds no tail ends as a shrink does. The
+ * head's label gets each layout before the log, so the members alone describe the file, too.
+ * Confined to the caller's thread.
  */
 final class Reshape {
   /** The change of one piece: {@code part} is in the file, and the piece begins at {@code base}. */
@@ -34,6 +38,7 @@ final class Reshape {
     void apply(long base, Range part) throws Outcome;
   }
 
+  private static final int DROPS_PER_STEP = 8;
   private static final SetAttributes NOTHING = SetAttributes.getDefaultInstance();
 
   private final HeldCall call;
@@ -53,7 +58,7 @@ final class Reshape {
    */
   static Reshape begin(HeldCall call, Descriptor.Begun begun) throws Outcome {
     Reshape reshape = new Reshape(call, begun);
-    if (!reshape.layout.get().hasTail() || reshape.layout.get().getDropping()) {
+    if (!reshape.layout.get().hasTail()) {
       RareBranch.TAIL_RECOVERED.reach();
       reshape.shrink(reshape.layout.size(), NOTHING);
     }
@@ -68,18 +73,22 @@ final class Reshape {
       return;
     }
     RareBranch.TAIL_PASSED.reach();
+    dropAll();
     long size = layout.size();
     persist(size);
-    log(size, /* tail= */ false, /* drop= */ false, NOTHING);
+    log(withoutTail(size), NOTHING);
     forEachPart(range, change);
     persist(size);
-    log(range.end(), /* tail= */ true, /* drop= */ false, NOTHING);
+    log(withTail(range.end()), NOTHING);
   }
 
   /** Changes a range in a way that leaves the size of each piece beyond the end as it is. */
   void keepingSize(Range range, PartChange change) throws Outcome {
-    if (!layout.isLogged() && range.end() > HeldLayout.room(layout.get())) {
-      extend(layout.size(), NOTHING);
+    if (range.end() > HeldLayout.room(layout.get())) {
+      dropAll();
+      if (!layout.isLogged()) {
+        extend(layout.size(), NOTHING);
+      }
     }
     forEachPart(range, change);
   }
@@ -96,7 +105,9 @@ final class Reshape {
     }
   }
 
-  /** Executes a request with a size, and returns the new attributes. */
+  /**
+   * Executes a request with a size, and returns the new attributes. It may leave segments to drop.
+   */
   Attributes truncate(SetAttributes request) throws Outcome {
     return request.getSize() > layout.size()
         ? extend(request.getSize(), request)
@@ -104,38 +115,82 @@ final class Reshape {
   }
 
   private Attributes extend(long size, SetAttributes request) throws Outcome {
+    dropAll();
     persist(layout.size());
-    // If the next entry is never logged, the next writer must find that out, and replace its label.
-    log(layout.size(), /* tail= */ false, /* drop= */ false, NOTHING);
-    return log(size, /* tail= */ true, /* drop= */ false, request);
+    log(withoutTail(layout.size()), NOTHING);
+    return log(withTail(size), request);
   }
 
   private Attributes shrink(long size, SetAttributes request) throws Outcome {
     file.await(file.written()::release);
     persist(size);
-    Attributes cut = log(size, /* tail= */ false, /* drop= */ true, request);
+    if (size < layout.size() && file.rules().labelsCutFirst()) {
+      log(withoutTail(layout.size()), NOTHING);
+    }
+    log(withoutTail(size), request);
     if (request.hasSize()) {
       call.onVisibleChange();
     }
-    while (layout.get().getDropping()) {
-      file.session().onProgress();
-      log(size, /* tail= */ false, /* drop= */ true, NOTHING);
-    }
-    long base = Layouts.lastPiece(cut.getLayout(), size);
+    long base = Layouts.lastPiece(layout.get(), size);
     if (call.has(base) && file.rules().trimsBeforeTail()) {
-      call.change(
-          base,
-          begun,
-          (piece, scoped) ->
-              piece.perform(Resize.ofPiece(piece.file(), size - base, scoped)).getSize());
+      resize(base, size - base);
     }
     persist(size);
-    // The trim has moved the mtime.
-    SetAttributes times =
-        request.hasMtime()
-            ? SetAttributes.newBuilder().setMtime(request.getMtime()).build()
-            : NOTHING;
-    return log(size, /* tail= */ true, /* drop= */ false, times);
+    LayoutChange.Builder done = withTail(size);
+    done.getLayoutBuilder().setDropping(firstFrom(size) != null);
+    return log(done, timesOf(request));
+  }
+
+  /** The call must have had no effect yet, because it may begin again. */
+  private void dropAll() throws Outcome {
+    if (layout.get().getDropping() && dropSome(NOTHING).getLayout().getDropping()) {
+      call.pause();
+    }
+  }
+
+  /**
+   * Deletes the first segments behind the tail. They are emptied before, because their objects
+   * outlive them, for long if a snapshot keeps them. A restored master would show their bytes in
+   * holes.
+   *
+   * @param truncation the request that has left them
+   */
+  Attributes dropSome(SetAttributes truncation) throws Outcome {
+    long floor = layout.get().getFloor();
+    LayoutChange.Builder change = withTail(floor);
+    Segment next = layout.get().getDropping() ? firstFrom(floor) : null;
+    while (next != null && change.getDropsCount() < DROPS_PER_STEP) {
+      if (file.rules().emptiesBeforeDrop()) {
+        resize(next.getOffset(), 0);
+      }
+      change.addDrops(next.getOffset());
+      next = firstFrom(next.getOffset() + 1);
+    }
+    persist(floor);
+    file.await(file.written()::release);
+    change.getLayoutBuilder().setDropping(next != null);
+    Attributes logged = log(change, timesOf(truncation));
+    file.map().clear();
+    file.written().count(logged.getLayout());
+    return logged;
+  }
+
+  private @Nullable Segment firstFrom(long offset) throws Outcome {
+    return file.map().first(new Range(offset, Long.MAX_VALUE));
+  }
+
+  private void resize(long base, long size) throws Outcome {
+    call.change(
+        base,
+        begun,
+        (piece, scoped) -> piece.perform(Resize.ofPiece(piece.file(), size, scoped)).getSize());
+  }
+
+  /** Resizing a piece moves the mtime, so a chosen one is set again. */
+  private static SetAttributes timesOf(SetAttributes request) {
+    return request.hasMtime()
+        ? SetAttributes.newBuilder().setMtime(request.getMtime()).build()
+        : NOTHING;
   }
 
   /** Syncs and reports the piece in which a file of this size ends, and all behind it. */
@@ -151,35 +206,27 @@ final class Reshape {
     file.await(done -> file.written().report(offset, done));
   }
 
-  private Attributes log(long floor, boolean tail, boolean drop, SetAttributes request)
-      throws Outcome {
+  private LayoutChange.Builder withoutTail(long floor) {
+    return LayoutChange.newBuilder()
+        .setLayout(Layouts.geometry(layout.get()).toBuilder().setFloor(floor));
+  }
+
+  private LayoutChange.Builder withTail(long floor) {
+    LayoutChange.Builder change = withoutTail(floor);
+    change.getLayoutBuilder().setTail(Layouts.lastPiece(layout.get(), floor));
+    return change;
+  }
+
+  private Attributes log(LayoutChange.Builder next, SetAttributes request) throws Outcome {
     if (!begun.hasItsLocks()) {
       throw new Outcome(ErrorCode.IO_ERROR, "a lock of this descriptor was lost");
     }
     FileLayout former = layout.get();
-    FileLayout.Builder next = Layouts.geometry(former).toBuilder().setFloor(floor);
-
-    // The log may never get this change, so the label must not hide what is written after it.
-    PieceLabel label =
-        file.label(
-            0,
-            next.clone()
-                .setFloor(tail ? floor : former.getFloor())
-                .setChanges(former.getChanges() + 1)
-                .build());
-    if (tail) {
-      next.setTail(Layouts.lastPiece(former, floor));
-    }
-    SetAttributes change =
-        request.toBuilder()
-            .setInode(label.getFile())
-            .setLayout(LayoutChange.newBuilder().setLayout(next).setDrop(drop))
-            .build();
+    // The log may never get this change. If it has a tail, writers then go on without a new label.
+    FileLayout told = former.hasTail() ? former : next.getLayout();
+    PieceLabel label = file.label(0, told.toBuilder().setChanges(former.getChanges() + 1).build());
+    SetAttributes change = request.toBuilder().setInode(label.getFile()).setLayout(next).build();
     Attributes logged = call.head().perform(new SetLayout(file.head().file(), change, label));
-    if (drop) {
-      file.map().clear();
-      file.written().count(logged.getLayout());
-    }
     layout.take(logged);
     return logged;
   }

@@ -137,11 +137,22 @@ public final class SegmentedFile {
     } catch (Outcome e) {
       throwUnlessElsewhere(e);
     }
-    return HeldCall.run(
-        parts,
-        Holds.Access.ALONE,
-        Range.NONE,
-        call -> Reshape.begin(call, begun).truncate(request));
+    Attributes cut =
+        HeldCall.run(
+            parts,
+            Holds.Access.ALONE,
+            Range.NONE,
+            call -> Reshape.begin(call, begun).truncate(request));
+    while (cut.getLayout().getDropping()) {
+      parts.session().onProgress();
+      cut =
+          HeldCall.run(
+              parts,
+              Holds.Access.ALONE,
+              Range.NONE,
+              call -> Reshape.begin(call, begun).dropSome(request));
+    }
+    return cut;
   }
 
   public void allocate(AllocateObject what, Descriptor.Begun begun) throws Outcome {

@@ -14,6 +14,8 @@ public enum SegmentMutant {
   WAITS_SILENTLY,
   UNSYNCED_FLOOR,
   NO_TRIM,
+  CUTS_BEFORE_LABEL,
+  DROPS_WITH_BYTES,
   UNMARKED_LAYOUT,
   RELEASES_FILE_FIRST,
   RELEASES_UNSYNCED,
@@ -80,6 +82,16 @@ public enum SegmentMutant {
     @Override
     public boolean trimsBeforeTail() {
       return mutant != NO_TRIM;
+    }
+
+    @Override
+    public boolean labelsCutFirst() {
+      return mutant != CUTS_BEFORE_LABEL;
+    }
+
+    @Override
+    public boolean emptiesBeforeDrop() {
+      return mutant != DROPS_WITH_BYTES;
     }
 
     @Override

@@ -16,6 +16,7 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.VolumeOptions;
 import io.lockstep.wire.posix.Layouts;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
@@ -68,6 +69,8 @@ class SegmentRacesTest {
       case WAITS_SILENTLY -> recallSparesThePagesOfAWaitingRead();
       case UNSYNCED_FLOOR -> powerCutLeavesNoGap();
       case NO_TRIM -> cutBytesNeverReturn();
+      case CUTS_BEFORE_LABEL -> restoreKeepsABrokenOffTruncation();
+      case DROPS_WITH_BYTES -> restoreShowsNoDroppedSegmentInAHole();
       case UNMARKED_LAYOUT -> lateTruncationIsFenced();
       case RELEASES_FILE_FIRST, RELEASES_UNSYNCED -> fsyncCoversTheWritesOfAnotherMount();
       case KEEPS_LOSSES -> lossOfASegmentIsReported();
@@ -179,6 +182,30 @@ class SegmentRacesTest {
     assertThat(it.second.content(START)).isEqualTo("abcd..!");
   }
 
+  private void restoreKeepsABrokenOffTruncation() {
+    writeAcross();
+    long backup = it.cluster.masters().appliedIndex();
+    it.loseAnswers(Request::hasTruncateObject);
+    it.first.start(file -> file.truncate(START + 4));
+    it.pass(0.5);
+    it.first.mount.host().crash();
+    it.holdNoMore();
+    it.restore(backup);
+    assertThat(it.second.content(START)).isEqualTo("abcd");
+  }
+
+  private void restoreShowsNoDroppedSegmentInAHole() {
+    long backup = it.cluster.masters().appliedIndex();
+    writeAcross();
+    it.order(
+        Request.newBuilder()
+            .setCreateSnapshot(CreateSnapshot.newBuilder().setVolume(Cluster.VOLUME).setName("s")));
+    it.pass(2);
+    it.first.run(file -> file.truncate(START + 1).truncate(START + 6));
+    it.restore(backup);
+    assertThat(it.second.content(START)).isEqualTo("a.....");
+  }
+
   private void lateTruncationIsFenced() {
     writeAcross();
     it.hold(Request::hasSetAttributes);
@@ -244,6 +271,52 @@ class SegmentRacesTest {
           });
     }
     assertThat(found).containsExactly("!", "abcdef!");
+  }
+
+  @Test
+  void restoreFindsATruncationWholeOrAbsentWheneverItsMountDies() {
+    Set<String> found = new TreeSet<>();
+    AtomicInteger left = new AtomicInteger(-1);
+    for (int sent = 1; left.get() < 0; sent++) {
+      left.set(sent);
+      run(
+          1,
+          Variants.production(),
+          () -> {
+            long backup = it.cluster.masters().appliedIndex();
+            writeAcross();
+            it.hold(request -> left.decrementAndGet() < 0);
+            it.first.start(file -> file.truncate(START + 1));
+            it.pass(0.5);
+            it.first.mount.host().crash();
+            it.holdNoMore();
+            it.restore(backup);
+            String restored = it.second.content(START);
+            it.second.run(file -> file.truncate(START + 7));
+            found.add(restored + " " + it.second.content(START));
+          });
+    }
+    assertThat(found).containsExactly("a a......", "abcdef abcdef.");
+  }
+
+  @Test
+  void otherMountUsesTheFileWhileManySegmentsAreDropped() {
+    run(
+        1,
+        Variants.production(),
+        () -> {
+          it.first.run(file -> file.append("x".repeat(40 * SEGMENT)).fsync());
+          it.hold(request -> request.getSetAttributes().getLayout().getDropsCount() > 0);
+          it.first.start(file -> file.truncate(START + 1));
+          it.pass(1);
+          it.holdNoMore();
+          it.second.start(file -> file.write(40 * SEGMENT, "!"));
+          it.pass(0.1);
+          it.deliver();
+          assertThat(List.of(it.first.await(), it.second.await())).containsOnly(ErrorCode.OK);
+          it.second.run(file -> assertThat(file.read(SEGMENT, 39 * SEGMENT)).containsOnly(0));
+          assertThat(it.first.content(40 * SEGMENT)).isEqualTo("!");
+        });
   }
 
   private void writeAcross() {

@@ -8,7 +8,6 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.OpenMode;
-import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ConfigureVolume;
@@ -16,6 +15,7 @@ import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.FindSegments;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.RevertSnapshot;
 import io.lockstep.wire.message.Segment;
 import io.lockstep.wire.message.Timestamp;
 import io.lockstep.wire.message.VolumeOptions;
@@ -257,13 +257,56 @@ class SegmentedFileTest {
     it.first.run(file -> file.append("b".repeat(3 * SEGMENT)));
     snapshot("keeps-the-dropped-segments");
     it.first.run(file -> expected = file.truncate(size).append("c").fsync().read(0, 10 * SEGMENT));
-    restore(backup);
+    it.restore(backup);
 
     it.second.run(file -> check(file, file.inode(), expected));
     it.second.run(
         file ->
             check(
                 file.truncate(12 * SEGMENT), file.inode(), Arrays.copyOf(expected, 12 * SEGMENT)));
+  }
+
+  @Test
+  void holeOfADeletedSegmentTakesWritesAfterARestore() {
+    it.first.run(file -> file.write(SEGMENT, "old").fsync());
+    long backup = it.cluster.masters().appliedIndex();
+    it.first.run(file -> file.truncate(0).truncate(SEGMENT + 3));
+    it.restore(backup);
+
+    it.second.run(file -> file.write(SEGMENT, "x").fsync());
+    assertThat(it.first.content(SEGMENT)).isEqualTo("x..");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void revertedFileIsWholeInLostAndFoundAfterARestore(boolean sparseHead) {
+    int start = sparseHead ? SEGMENT : 0;
+    it.first.run(
+        file ->
+            expected = file.write(start, "a".repeat(20 * SEGMENT)).fsync().read(0, 30 * SEGMENT));
+    long backup = it.cluster.masters().appliedIndex();
+    snapshot("s");
+    it.first.run(file -> file.write(3 * SEGMENT, "b").write(25 * SEGMENT, "c").fsync());
+    it.cluster.mounts().forEach(mount -> mount.host().crash());
+    it.pass(15);
+    ask(
+        Request.newBuilder()
+            .setRevertSnapshot(
+                RevertSnapshot.newBuilder()
+                    .setVolume(Cluster.VOLUME)
+                    .setName("s")
+                    .setRequestId(1)));
+    it.pass(10);
+    it.second.mount.start();
+    it.pass(2);
+    long reverted = it.second.stat().getInode();
+    it.restore(backup);
+
+    it.second.run(
+        file -> {
+          check(file, find(file, "lost+found", "inode-" + reverted), expected);
+          assertThat(file.mount.vfs().attributes(find(file, "file")).getSize()).isZero();
+        });
   }
 
   @Test
@@ -275,7 +318,7 @@ class SegmentedFileTest {
     List<Segment> all = spread();
     StorageNode late = holder(it.first.stat().getSet());
     late.kill(false);
-    restore(backup);
+    it.restore(backup);
     late.start();
     it.pass(20);
 
@@ -291,17 +334,11 @@ class SegmentedFileTest {
           file.files().release(file.handle());
           file.mount.vfs().unlink(BehindCase.ROOT, find(file), BehindCase.name("file"));
         });
-    restore(backup);
+    it.restore(backup);
 
     assertThat(it.second.stat())
         .returns(it.first.inode(), Attributes::getInode)
         .returns(0L, Attributes::getSize);
-  }
-
-  private void restore(long backup) {
-    it.pass(12);
-    it.cluster.masters().restore(backup, new Restoring(0, it.cluster.time().nowNs()));
-    it.pass(20);
   }
 
   /** Writes one byte into each of some large segments. */

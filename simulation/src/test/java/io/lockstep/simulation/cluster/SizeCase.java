@@ -8,6 +8,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
+import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.Replies;
@@ -118,6 +119,13 @@ final class SizeCase implements AutoCloseable {
     master().host().crash();
     pass(seconds);
     master().start();
+  }
+
+  /** Takes the master back to this entry of its log, after deleted objects have gone. */
+  void restore(long backup) {
+    pass(12);
+    cluster.masters().restore(backup, new Restoring(0, cluster.time().nowNs()));
+    pass(20);
   }
 
   void cutPower() {

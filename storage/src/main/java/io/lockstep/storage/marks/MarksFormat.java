@@ -6,6 +6,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Token;
 import io.lockstep.wire.message.FileLayout;
 import io.lockstep.wire.message.PieceLabel;
+import io.lockstep.wire.posix.Layouts;
 import java.nio.ByteBuffer;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -16,7 +17,8 @@ import java.util.TreeMap;
  * <pre>
  * u8  version: 1, or 2 if regions follow (from feature level 2 on)
  * u8  flags: 1 tombstone, 2 present, 4 healing, 8 dirty, 16 lost (beside healing),
- *            32 missing (beside healing; from feature level 2 on), 64 labelled (from level 3 on)
+ *            32 missing (beside healing; from feature level 2 on), 64 labelled (from level 3 on),
+ *     128 the label has no tail (beside labelled)
  * u64 newest.term   u64 newest.sequence
  * u64 versions      u64 size
  * if dirty:  u64 token.term  u64 token.sequence  u64 cycle  u32 layer
@@ -40,6 +42,7 @@ public final class MarksFormat {
   private static final int LOST = 16;
   private static final int MISSING = 32;
   private static final int LABELLED = 64;
+  private static final int NO_TAIL = 128;
   private static final int LABEL_BYTES = 7 * 8;
   private static final int FIXED_BYTES = 2 + 4 * 8 + 1;
   private static final int DIRTY_BYTES = 3 * 8 + 4;
@@ -67,6 +70,7 @@ public final class MarksFormat {
             | (marks.copy() == Copy.LOST ? LOST : 0)
             | (marks.isMissing() ? MISSING : 0)
             | (marks.hasLabel() ? LABELLED : 0)
+            | (marks.hasLabel() && !marks.label().getLayout().hasTail() ? NO_TAIL : 0)
             | (dirty != null ? DIRTY : 0);
     bytes.put((byte) (regions.length == 0 ? PLAIN : WITH_REGIONS)).put((byte) flags);
     putToken(bytes, marks.newest());
@@ -94,21 +98,26 @@ public final class MarksFormat {
     bytes.putLong(layout.getFloor()).putLong(layout.getChanges());
   }
 
-  private static PieceLabel label(ByteBuffer bytes) throws Outcome {
+  private static PieceLabel label(ByteBuffer bytes, boolean hasTail) throws Outcome {
     if (bytes.remaining() < LABEL_BYTES) {
       throw new Outcome(ErrorCode.CORRUPT, "a record of marks ends in its label");
     }
-    return PieceLabel.newBuilder()
-        .setFile(bytes.getLong())
-        .setFileSet(bytes.getLong())
-        .setOffset(bytes.getLong())
-        .setLayout(
-            FileLayout.newBuilder()
-                .setHeadBytes(bytes.getLong())
-                .setSegmentBytes(bytes.getLong())
-                .setFloor(bytes.getLong())
-                .setChanges(bytes.getLong()))
-        .build();
+    PieceLabel.Builder label =
+        PieceLabel.newBuilder()
+            .setFile(bytes.getLong())
+            .setFileSet(bytes.getLong())
+            .setOffset(bytes.getLong())
+            .setLayout(
+                FileLayout.newBuilder()
+                    .setHeadBytes(bytes.getLong())
+                    .setSegmentBytes(bytes.getLong())
+                    .setFloor(bytes.getLong())
+                    .setChanges(bytes.getLong()));
+    FileLayout layout = label.getLayout();
+    if (hasTail && Layouts.isValid(layout)) {
+      label.getLayoutBuilder().setTail(Layouts.lastPiece(layout, layout.getFloor()));
+    }
+    return label.build();
   }
 
   /** Empty if version 1 says the same. */
@@ -166,7 +175,7 @@ public final class MarksFormat {
       marks = marks.withRegions(MarkedRegions.stored(Regions.decode(bytes), Regions.decode(bytes)));
     }
     if ((flags & LABELLED) != 0) {
-      marks = marks.withLabel(label(bytes));
+      marks = marks.withLabel(label(bytes, (flags & NO_TAIL) == 0));
     }
     if (bytes.hasRemaining()) {
       throw new Outcome(

@@ -8,6 +8,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Token;
 import io.lockstep.wire.message.FileLayout;
 import io.lockstep.wire.message.PieceLabel;
+import io.lockstep.wire.posix.Layouts;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.Map;
@@ -98,10 +99,24 @@ class MarksFormatTest {
 
     assertThat(HexFormat.of().formatHex(bytes))
         .isEqualTo(
-            "014e" + FULL_BYTES.substring(4) + "1234567".replaceAll("[1-7]", "000000000000000$0"));
+            "01ce" + FULL_BYTES.substring(4) + "1234567".replaceAll("[1-7]", "000000000000000$0"));
     assertThat(MarksFormat.decode(bytes)).isEqualTo(marks);
     assertThatThrownBy(() -> MarksFormat.decode(Arrays.copyOf(bytes, bytes.length - 1)))
         .isInstanceOf(Outcome.class);
+  }
+
+  @Test
+  void labelKeepsItsTail() throws Outcome {
+    FileLayout layout =
+        FileLayout.newBuilder()
+            .setHeadBytes(1 << 20)
+            .setSegmentBytes(1 << 20)
+            .setFloor(3 << 20)
+            .setTail(2 << 20)
+            .build();
+    ObjectMarks marks = FULL.withLabel(Layouts.label(1, 2, 0, layout));
+
+    assertThat(MarksFormat.decode(MarksFormat.encode(marks))).isEqualTo(marks);
   }
 
   @Test

@@ -5,6 +5,7 @@ import io.lockstep.core.Range;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileLayout;
+import io.lockstep.wire.message.PieceLabel;
 import io.lockstep.wire.message.VolumeOptions;
 
 /** Computes where the pieces of a large file lie, and which size they give it (P26). Immutable. */
@@ -44,6 +45,23 @@ public final class Layouts {
     return FileLayout.newBuilder()
         .setHeadBytes(layout.getHeadBytes())
         .setSegmentBytes(layout.getSegmentBytes())
+        .build();
+  }
+
+  /** The label of the piece that begins at this offset of a file. */
+  public static PieceLabel label(long file, long set, long offset, FileLayout layout) {
+    FileLayout.Builder told = geometry(layout).toBuilder();
+    if (offset == 0) {
+      told.setFloor(layout.getFloor()).setChanges(layout.getChanges());
+      if (layout.hasTail()) {
+        told.setTail(layout.getTail());
+      }
+    }
+    return PieceLabel.newBuilder()
+        .setFile(file)
+        .setFileSet(set)
+        .setOffset(offset)
+        .setLayout(told)
         .build();
   }
 

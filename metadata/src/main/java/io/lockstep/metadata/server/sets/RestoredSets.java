@@ -30,6 +30,7 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.VolumeRecord;
+import io.lockstep.wire.posix.Layouts;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -433,7 +434,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
               item(object)
                   .setMtime(
                       object.hasMtime() ? object.getMtime() : row.getAttributes().getMtime()));
-        } else if (hasOtherFloor(object)) {
+        } else if (hasOtherLayout(object)) {
           adopt.addItems(item(object).setMtime(row.getAttributes().getMtime()));
         }
       }
@@ -483,15 +484,16 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
           || (modifiedNs > record.getRestoredNs() && modifiedNs > Convert.nanos(known.getMtime()));
     }
 
-    /** Whether this is the head of a large file whose layout has changed since the backup. */
-    private boolean hasOtherFloor(ObjectState object) {
+    /** Whether this is the head of a large file whose label differs from the backup. */
+    private boolean hasOtherLayout(ObjectState object) {
       if (!pass().first() || object.getLabel().getFile() != object.getInode()) {
         return false;
       }
       Attributes known = ports.read(state -> namespace.attributes(state, object.getInode()));
       return known != null
-          && (!known.getLayout().hasTail()
-              || known.getLayout().getFloor() != object.getLabel().getLayout().getFloor());
+          && !object
+              .getLabel()
+              .equals(Layouts.label(known.getInode(), known.getSet(), 0, known.getLayout()));
     }
 
     private static long size(ObjectState object) {
@@ -504,8 +506,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
       long size = known.getSize();
       Attributes file =
           size > 0 ? null : ports.read(state -> namespace.attributes(state, known.getInode()));
-      boolean hadObject =
-          size > 0 || (file != null && file.getLayout().getLabelled() == known.getInode());
+      boolean hadObject = size > 0 || known.getSegment() || (file != null && file.hasLayout());
       if (!hadObject || row.getPath().isEmpty()) {
         return;
       }

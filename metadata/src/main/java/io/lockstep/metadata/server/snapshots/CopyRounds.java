@@ -84,7 +84,8 @@ final class CopyRounds {
       return;
     }
     ObjectCopy.Order order =
-        new ObjectCopy.Order(origin, copy.getFrom(), copy.getTo(), copy.getSize(), COPYING, COPIED);
+        new ObjectCopy.Order(
+            origin, copy.getFrom(), copy.getTo(), copy.getSize(), COPYING, COPIED, copy.getLabel());
     // At another epoch, a heal may rewrite a source. The members check only the target's epoch.
     BooleanSupplier valid = () -> board.epoch(origin.set()) == origin.epoch();
     ObjectCopy next = new ObjectCopy(ports, settler, config, order, valid, then);

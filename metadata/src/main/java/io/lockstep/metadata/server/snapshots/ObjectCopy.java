@@ -11,6 +11,7 @@ import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.CloneObject;
+import io.lockstep.wire.message.PieceLabel;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SealObject;
@@ -55,9 +56,12 @@ public final class ObjectCopy {
    * What to copy.
    *
    * @param origin the set of {@code from}: that of the copy, unless the copy is for a clone
+   * @param from 0 = the copy stays empty
    * @param seal newer than {@code token}
+   * @param label what the whole copy gets, if it is a piece of a large file (P26)
    */
-  record Order(SetConfig origin, long from, long to, long size, Token token, Token seal) {}
+  record Order(
+      SetConfig origin, long from, long to, long size, Token token, Token seal, PieceLabel label) {}
 
   private final MasterContext ports;
   private final MasterSettler settler;
@@ -104,9 +108,13 @@ public final class ObjectCopy {
       return;
     }
     startNs = ports.nowNs();
+    if (order.from() == 0) {
+      sealWhole();
+      return;
+    }
     copying.addAll(config.writers());
     // A member that is dead is found within one call here, not only after the time of a range.
-    sealCopy(order.token(), () -> copyFrom(0));
+    sealCopy(SealObject.newBuilder(), order.token(), () -> copyFrom(0));
   }
 
   /** Whether all members have copied the first of several ranges. */
@@ -115,12 +123,11 @@ public final class ObjectCopy {
   }
 
   /** From then on, the members refuse steps with older tokens. */
-  private void sealCopy(Token newest, Runnable next) {
+  private void sealCopy(SealObject.Builder seal, Token newest, Runnable next) {
     Request request =
         Request.newBuilder()
             .setSealObject(
-                SealObject.newBuilder()
-                    .setSet(config.set())
+                seal.setSet(config.set())
                     .setEpoch(config.epoch())
                     .setInode(order.to())
                     .setToken(Convert.message(newest)))
@@ -201,8 +208,7 @@ public final class ObjectCopy {
 
   private void continueAt(long offset) {
     if (copying.isEmpty()) {
-      // A step that arrives once more after the file was written must not copy again.
-      sealCopy(order.seal(), this::onWhole);
+      sealWhole();
     } else if (copying.stream().allMatch(member -> member.mode() == MemberMode.WO)
         && ports.nowNs() - startNs >= ports.times().memberCallNs()) {
       settler.blame(
@@ -211,6 +217,15 @@ public final class ObjectCopy {
       progressed = true;
       copyFrom(offset);
     }
+  }
+
+  /** A step that arrives once more after the file was written must not copy again. */
+  private void sealWhole() {
+    SealObject.Builder seal = SealObject.newBuilder();
+    if (order.label().getFile() != 0) {
+      seal.setLabel(order.label());
+    }
+    sealCopy(seal, order.seal(), this::onWhole);
   }
 
   private void onWhole() {

@@ -14,6 +14,7 @@ import io.lockstep.wire.message.KeepObject;
 import io.lockstep.wire.message.KeepObjectReply;
 import io.lockstep.wire.message.KeptObject;
 import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.PieceLabel;
 import io.lockstep.wire.message.Reply;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -187,7 +188,14 @@ public final class ObjectKeeper {
       underWay.add(copy);
       SetConfig config = board.config(numbered.getSet());
       ObjectCopy.Order order =
-          new ObjectCopy.Order(config, inode, copy, numbered.getSize(), token, seal);
+          new ObjectCopy.Order(
+              config,
+              inode,
+              copy,
+              numbered.getSize(),
+              token,
+              seal,
+              PieceLabel.getDefaultInstance());
       new ObjectCopy(ports, settler, config, order, () -> started == run, this::onCopied).start();
     }
 

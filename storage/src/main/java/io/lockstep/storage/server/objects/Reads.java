@@ -7,6 +7,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Token;
 import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.marks.MarkedRegions;
+import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.DiskOperation;
@@ -237,8 +238,9 @@ public final class Reads {
               refuse.code(), "object " + object.key() + " knows token " + object.marks().newest());
         }
         Decision.Admit admit = (Decision.Admit) decision;
-        if (admit.persist()) {
-          agent.putMarks(replica(), object, admit.marks(), batch, true);
+        ObjectMarks next = agent.labelled(admit.marks(), request.getLabel());
+        if (admit.persist() || !next.equals(admit.marks())) {
+          agent.putMarks(replica(), object, next, batch, true);
         }
         return true;
       }
