@@ -2,6 +2,7 @@ package io.lockstep.fs.client;
 
 import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.fs.vfs.MasterPort;
@@ -9,6 +10,7 @@ import io.lockstep.fs.vfs.Threads;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
+import io.lockstep.wire.Replies;
 import io.lockstep.wire.SessionEvents;
 import io.lockstep.wire.master.MasterClient;
 import io.lockstep.wire.message.GrowthTerms;
@@ -31,8 +33,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Connects a mount to the master through one session after another. If the master ends a session
  * because the mount was cut off for too long, this class opens the next one as soon as a master
- * answers. Its user handles what was lost with the old session. Any thread may call it; its fields
- * are volatile or thread-safe.
+ * answers. Its user handles what was lost with the old session. Other calls only wait. Any thread
+ * may call it; its fields are volatile or thread-safe.
  */
 public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(MasterSession.class);
@@ -65,6 +67,14 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   private volatile OpenSession request;
   private volatile MasterClient current;
   private volatile boolean closed;
+  private volatile long renewedNs;
+
+  /** Whether the user has not heard yet of the session that follows an ended one. */
+  private volatile boolean between;
+
+  /** Whether this mount gets no session any more. */
+  private volatile boolean refused;
+
   private volatile User user;
 
   public MasterSession(
@@ -110,7 +120,9 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     long deadlineNs = nowNs() + waitNs;
     while (true) {
       try {
-        return current.openSession(request, Math.max(TRY_NS, deadlineNs - nowNs()));
+        SessionReply opened = current.openSession(request, Math.max(TRY_NS, deadlineNs - nowNs()));
+        renewedNs = nowNs();
+        return opened;
       } catch (Outcome e) {
         boolean wait = e.code() == ErrorCode.NOT_FOUND || e.code() == ErrorCode.NOT_ENOUGH_REPLICAS;
         if (!wait || nowNs() - deadlineNs >= 0) {
@@ -134,27 +146,64 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   @Override
   public void call(Request call, Payload payload, long timeoutNs, ReplyHandler onReply) {
     count(call.getBodyCase());
-    current.call(call, payload, timeoutNs, onReply);
+    current.call(
+        call,
+        payload,
+        timeoutNs,
+        (reply, body) -> {
+          boolean waits =
+              call.hasAcquireLease()
+                  && Replies.code(reply) == ErrorCode.SESSION_ENDED
+                  && mayReopen();
+          onReply.onReply(
+              waits ? Replies.failure(ErrorCode.BUSY, "the next session is being opened") : reply,
+              body);
+        });
   }
 
   @Override
   public Reply ask(Request question, long timeoutNs) throws Outcome {
-    count(question.getBodyCase());
-    return current.ask(question, timeoutNs);
+    return Replies.orThrow(askAny(question, timeoutNs));
   }
 
   @Override
   public Reply askAny(Request question, long timeoutNs) throws Outcome {
     count(question.getBodyCase());
-    return current.askAny(question, timeoutNs);
+    long deadlineNs = nowNs() + timeoutNs;
+    Reply reply = current.askAny(question, timeoutNs);
+    while (Replies.code(reply) == ErrorCode.SESSION_ENDED && tryPause(deadlineNs)) {
+      if (!between) {
+        reply = current.askAny(question, deadlineNs - nowNs());
+      }
+    }
+    return reply;
   }
 
   @Override
   public Reply mutate(Request.Builder mutation, long timeoutNs) throws Outcome {
     count(mutation.getBodyCase());
+    long deadlineNs = nowNs() + timeoutNs;
+    // Once sent, a change cannot move to another session, which would execute it again (P11).
+    boolean waits = true;
+    while (waits && (between || nowNs() - renewedNs >= Times.DEFAULT.leaseLifeNs())) {
+      waits = tryPause(deadlineNs);
+    }
     MasterClient client = current;
     Request change = mutation.build();
-    return client.ask(user == null ? change : user.number(client, change), timeoutNs);
+    return client.ask(user == null ? change : user.number(client, change), deadlineNs - nowNs());
+  }
+
+  private boolean mayReopen() {
+    return !closed && !refused && user != null;
+  }
+
+  /** Waits a moment for a renewal or the next session. Returns false if none can come in time. */
+  private boolean tryPause(long deadlineNs) {
+    if (!mayReopen() || deadlineNs - nowNs() <= PAUSE_NS) {
+      return false;
+    }
+    threads.pause(PAUSE_NS / 4);
+    return true;
   }
 
   private void count(Request.BodyCase kind) {
@@ -190,12 +239,16 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
         long openedNs = nowNs();
         current = next;
         LOG.info("session {} is open in place of the one that ended", opened.getSession());
-        tellOpenInodes(next);
+        if (next.level() < FeatureLevel.THIRD) {
+          tellOpenInodes(next);
+        }
         user.onReopened(opened, openedNs);
+        between = false;
         return;
       } catch (Outcome e) {
         if (e.code() == ErrorCode.STALE_HANDLE) {
           LOG.error("this mount gets no session any more: {}", e.getMessage());
+          refused = true;
           return;
         }
         LOG.warn("no new session yet: {}", e.getMessage());
@@ -204,12 +257,14 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     }
   }
 
+  /** Only for older masters. Newer ones ask for them with the renewals. */
   private void tellOpenInodes(MasterClient client) {
     for (long inode : user.openInodes()) {
       try {
         OpenInode open = OpenInode.newBuilder().setInode(inode).build();
         client.ask(Request.newBuilder().setOpenInode(open).build(), TRY_NS);
       } catch (Outcome e) {
+
         // The file was deleted while the master knew of no session that had it open.
         LOG.info("inode {} is open no more: {}", inode, e.getMessage());
       }
@@ -230,6 +285,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
 
     @Override
     public void onRenewed(long sentNs, long lockdTerm, List<SetEpoch> epochs) {
+      renewedNs = sentNs;
       if (isCurrent()) {
         user.onRenewed(sentNs, lockdTerm, epochs);
       }
@@ -260,6 +316,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     public void onSessionEnded(String reason) {
       if (isCurrent()) {
         LOG.warn("the master has ended session {}: {}", client.session(), reason);
+        between = true;
         user.onSessionEnded(reason);
         if (!closed) {
           threads.starter().accept("session", MasterSession.this::reopen);

@@ -251,7 +251,13 @@ public final class FileLocks implements SessionEvents {
   // ---- an operation
 
   private void begin(LockOperation operation) {
-    if (!isValid()) {
+    if (!isValid()
+        && operation.isLock()
+        && !operation.interrupted
+        && operation.sessionWaitNs < times.operationNs()) {
+      operation.sessionWaitNs += RETRY_NS / 10;
+      beginLater(operation);
+    } else if (!isValid()) {
       answer(operation, ErrorCode.IO_ERROR);
     } else if (operation.interrupted && operation.isLock()) {
       answer(operation, ErrorCode.INTERRUPTED);

@@ -41,6 +41,9 @@ public final class LockOperation {
   State state = State.NEW;
   long id;
 
+  /** How long it has waited for a renewal, or for the next session. */
+  long sessionWaitNs;
+
   /** It was interrupted before it had an id. */
   boolean interrupted;
 

@@ -167,10 +167,12 @@ class DelegatedLocksTest extends LockCase {
     Asked waiting = b.write(1);
     agent.advance(9_900);
     assertThat(waiting.codes).isEmpty();
-    assertThat(a.write(1).codes).containsExactly(IO_ERROR);
+    Asked late = a.write(1);
     endSession(11);
     agent.advance(300);
     assertThat(waiting.codes).containsExactly(OK);
+    agent.advance(30_000);
+    assertThat(late.codes).containsExactly(IO_ERROR);
   }
 
   @Test

@@ -533,7 +533,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
               .build();
       long set = opened.getSetsCount() == 0 ? 0 : opened.getSets(0).getSet();
       sessions.add(record, set, clock.nowNs());
-      if (open.getPredecessors() == 0) {
+      if (open.getPredecessors() == 0 && open.getFormerSession() == 0) {
         openTable.add(opened.getSession());
       } else {
         openTable.inherit(opened.getSession(), opened.getReplaced());

@@ -112,7 +112,7 @@ public final class LeaseChannel {
     ErrorCode code = Replies.code(reply);
     if (code.isOk()) {
       granted(holder, lease, mode, generation, reply);
-    } else if (isTemporary(code) && holder.isAwaited(lease) && !session.hasEnded()) {
+    } else if (isTemporary(code) && holder.isAwaited(lease)) {
       session.schedule(
           RETRY_NS,
           () -> {

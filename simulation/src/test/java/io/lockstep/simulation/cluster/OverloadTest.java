@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
+import io.lockstep.fs.locks.LockSpec;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.metadata.catalogue.KeeperRules;
@@ -14,8 +15,11 @@ import io.lockstep.replication.pages.CoherenceRules;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.SimNetwork.Stall;
 import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.LockAction;
+import io.lockstep.wire.message.Request;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -102,6 +106,56 @@ class OverloadTest {
                   }
                 }));
     assertThat(workWithoutMaster()).contains(ErrorCode.IO_ERROR);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"read", "write", "lookup", "lock", "create"})
+  void callAfterAPauseThatEndedTheSessionWaitsForTheNext(String call) {
+    SizeCase it = new SizeCase(1, 3, Variants.production());
+    cluster = it.cluster;
+    it.first.run(file -> file.append("a").fsync());
+    pass(5);
+    it.first.mount.host().pause(20 * SECOND_NS);
+    it.first.run(
+        file -> {
+          long root = file.mount.vfs().options().root();
+          switch (call) {
+            case "read" -> assertThat(file.read(0, 9)).containsExactly('a');
+            case "write" -> file.append("b").fsync();
+            case "lookup" -> file.mount.vfs().lookup(root, BehindCase.name("file"));
+            case "lock" -> lock(file);
+            default ->
+                file.files()
+                    .create(
+                        BehindCase.ROOT, root, BehindCase.name("new"), 0644, OpenMode.READ_WRITE);
+          }
+        });
+  }
+
+  private static void lock(SizeCase.Program file) throws Outcome {
+    CompletableFuture<ErrorCode> locked = new CompletableFuture<>();
+    LockSpec all = new LockSpec(file.inode(), false, 1, 0, Long.MAX_VALUE, 1);
+    file.mount.vfs().locks().set(file.handle(), all, LockAction.LOCK_WRITE, true, locked::complete);
+    file.mount.fibers().sleep(5 * SECOND_NS);
+    assertThat(locked).isCompletedWithValue(ErrorCode.OK);
+  }
+
+  @Test
+  void fileStaysOpenInTheNextSession() {
+    SizeCase it = new SizeCase(1, 3, Variants.production());
+    cluster = it.cluster;
+    it.first.run(file -> file.append("a").fsync());
+    it.hold(Request::hasOpenInode);
+    it.first.mount.host().pause(20 * SECOND_NS);
+    pass(35);
+    it.first.run(
+        file ->
+            file.mount
+                .vfs()
+                .unlink(
+                    BehindCase.ROOT, file.mount.vfs().options().root(), BehindCase.name("file")));
+    pass(30);
+    assertThat(it.first.content()).isEqualTo("a");
   }
 
   static LongStream seeds() {

@@ -1,5 +1,7 @@
 package io.lockstep.wire.netty;
 
+import io.lockstep.wire.message.Request.BodyCase;
+
 /**
  * Counts the unfinished work of one connection: requests that are being executed, and answers that
  * the socket has not taken.
@@ -80,5 +82,30 @@ final class ConnectionLoad {
     if (closed && isIdle()) {
       place.leave();
     }
+  }
+
+  /**
+   * Whether to refuse this request for now. If those that wait for other mounts took all room, the
+   * socket would hold back the renewals and releases that let them go on.
+   */
+  boolean sheds(BodyCase kind) {
+    return switch (kind) {
+      case WALK,
+          GET_ATTRIBUTES,
+          READ_DIRECTORY,
+          READ_DIRECTORIES,
+          OPEN_INODE,
+          OPEN_AHEAD,
+          ACQUIRE_LEASE,
+          CREATE_INODE,
+          REMOVE_ENTRY,
+          RENAME_ENTRY,
+          LINK_INODE,
+          SET_XATTR,
+          REMOVE_XATTR,
+          DELEGATE ->
+          !isIdle() && place.isCrowded(limits);
+      default -> false;
+    };
   }
 }

@@ -373,6 +373,7 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
       next.payload().release(); // The client has given up, so the request is not executed.
       return;
     }
+    boolean shed = work.sheds(request.getBodyCase());
     work.onExecute(next.reserved());
     context.counters.onRequest();
     ServerResponder responder =
@@ -382,6 +383,9 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
       String what = "a " + identity.role() + " may not send " + request.getBodyCase();
       context.peerErrors.add(ctx.channel().remoteAddress(), what, what);
       responder.fail(ErrorCode.NOT_PERMITTED, what);
+    } else if (shed) {
+      next.payload().release();
+      responder.fail(ErrorCode.BUSY, "too many requests of this client are waiting");
     } else if (!guarded(() -> context.handler.onRequest(request, next.payload(), responder))) {
       responder.fail(ErrorCode.IO_ERROR, "internal error");
     }

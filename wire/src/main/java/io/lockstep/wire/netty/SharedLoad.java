@@ -57,6 +57,15 @@ final class SharedLoad {
       return requestsUsed < limits.requestsMax() && bytesUsed + bytes <= limits.bytesMax();
     }
 
+    /** Whether three quarters of its room for requests are taken. */
+    boolean isCrowded(ServerLimits limits) {
+      long used = 0;
+      for (Part level : levels) {
+        used += level.requests.get();
+      }
+      return 4 * used > 3L * limits.requestsMax();
+    }
+
     void add(int requests, long bytes) {
       for (Part level : levels) {
         level.requests.addAndGet(requests);

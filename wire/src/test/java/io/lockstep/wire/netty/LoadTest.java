@@ -10,7 +10,10 @@ import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.Responder;
+import io.lockstep.wire.message.AcquireLease;
+import io.lockstep.wire.message.RenewSession;
 import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -296,6 +299,32 @@ class LoadTest {
   private static int reset(AtomicInteger quiet) {
     quiet.set(0);
     return 0;
+  }
+
+  @Test
+  void renewalPassesRequestsThatWaitForOtherMounts() throws Exception {
+    NettyServer server =
+        net.server(
+            net.serverOptions(0).with(ServerLimits.DEFAULT.with(90, 64 * MIB)),
+            (request, payload, responder) -> {
+              if (request.hasRenewSession()) {
+                responder.reply(Replies.OK);
+              }
+            });
+    Peer peer = net.client(net.clientOptions()).peer(Loopback.address(server));
+    for (int i = 0; i < 200; i++) {
+      peer.call(
+          Request.newBuilder().setAcquireLease(AcquireLease.getDefaultInstance()).build(),
+          60 * Loopback.SECOND,
+          (reply, payload) -> {});
+    }
+    CompletableFuture<ErrorCode> renewed = new CompletableFuture<>();
+    peer.call(
+        Request.newBuilder().setRenewSession(RenewSession.getDefaultInstance()).build(),
+        20 * Loopback.SECOND,
+        (reply, payload) -> renewed.complete(Replies.code(reply)));
+
+    assertThat(renewed.get()).isEqualTo(ErrorCode.OK);
   }
 
   @Test

@@ -80,8 +80,8 @@ public final class OpenTable {
   }
 
   /**
-   * Adds the session of a successor, which has yet to report (P17). Until then it keeps what the
-   * replaced session had open, so it holds up the deletion of no other inode.
+   * Adds the next session of a mount or its successor, which has yet to report (P17). Until then it
+   * keeps what the replaced session had open, so it holds up the deletion of no other inode.
    *
    * @param replaced 0 = that session has ended before, and nothing is kept for it
    */
