@@ -85,6 +85,11 @@ public class SegmentRules {
     return true;
   }
 
+  /** Whether close syncs the segments before the tail. */
+  public boolean syncsAtClose() {
+    return true;
+  }
+
   /** Whether the losses and unclean ends of a segment are those of its file. */
   public boolean sharesLosses() {
     return true;

@@ -15,6 +15,8 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(1_800)
 class HuntTest {
@@ -53,6 +55,16 @@ class HuntTest {
     assertThat(LongStream.rangeClosed(1, FIXED_SEEDS))
         .flatMap(seed -> Recipe.of(seed).agenda().drills())
         .contains(Drills.Drill.values());
+  }
+
+  /**
+   * They pause a process or end a session just before the last reads, or lose the last readable
+   * copy.
+   */
+  @ParameterizedTest
+  @ValueSource(longs = {10287, 20148, 20288, 20791})
+  void seedsThatHaveMisledACheckerPass(long seed) {
+    assertThat(run(seed).problems()).isEmpty();
   }
 
   @Test

@@ -75,7 +75,9 @@ final class AdminService {
     longWaitsCheckedNs = nowNs;
     List<LeaseView> waits = leases.longWaits(LONG_WAIT_NS);
     if (listing.isNews(waits, LONG_WAIT_NS)) {
-      knowing(LeaseListing.sessions(waits), () -> listing.complain(waits, LONG_WAIT_NS));
+      knowing(
+          LeaseListing.sessions(waits),
+          () -> listing.complain(waits, LONG_WAIT_NS, outbox::fileOf));
     }
   }
 
@@ -142,7 +144,7 @@ final class AdminService {
         sessions,
         () -> {
           List<LeaseRow> rows = listing.messages(cleared);
-          rows.forEach(AdminService::logCleared);
+          rows.forEach(this::logCleared);
           responder.reply(
               Reply.newBuilder()
                   .setClearLeases(
@@ -153,14 +155,14 @@ final class AdminService {
         });
   }
 
-  private static void logCleared(LeaseRow row) {
+  private void logCleared(LeaseRow row) {
     LOG.warn(
         "the {} lease {} of session {} ({}) on inode {} was cleared by force",
         row.getMode(),
         row.getLease(),
         row.getSession(),
         row.getHolder(),
-        row.getInode());
+        outbox.fileOf(row.getInode()));
   }
 
   private long nowNs() {

@@ -397,4 +397,9 @@ final class LeaseEffects {
   private long nowNs() {
     return agent.clock().nowNs();
   }
+
+  /** See {@link Master#fileOf}. */
+  long fileOf(long inode) {
+    return master == null ? inode : master.fileOf(inode);
+  }
 }

@@ -11,6 +11,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.LongUnaryOperator;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -113,7 +114,7 @@ final class LeaseListing {
   }
 
   /** Logs each wait once. */
-  void complain(List<LeaseView> rows, long limitNs) {
+  void complain(List<LeaseView> rows, long limitNs, LongUnaryOperator fileOf) {
     for (LeaseView row : rows) {
       if (isLate(row, limitNs) && named.add(wait(row))) {
         counters.add("waits_over_limit");
@@ -123,7 +124,7 @@ final class LeaseListing {
             row.session() == 0 ? "the master" : names.of(row.session()),
             Duration.ofNanos(row.ageNs()).toMillis(),
             row.mode(),
-            row.inode(),
+            fileOf.applyAsLong(row.inode()),
             inTheWay(rows, row.inode()));
       }
     }

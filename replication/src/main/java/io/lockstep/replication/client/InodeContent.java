@@ -346,7 +346,11 @@ final class InodeContent implements FileContent {
     head.flushBuffer();
     pieces.flush();
     hooks.onFlush(inode(), this::runEvent);
-    throwLoss(descriptor);
+    try {
+      pieces.syncInnerSegments();
+    } finally {
+      throwLoss(descriptor);
+    }
   }
 
   @Override

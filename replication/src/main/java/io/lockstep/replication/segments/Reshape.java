@@ -201,7 +201,7 @@ final class Reshape {
       if (offset == 0) {
         file.await(done -> head.sync(head.buffer().lastWrite(), false, done));
       }
-      file.await(done -> file.written().sync(offset, false, done));
+      file.await(done -> file.written().sync(new Range(offset, Long.MAX_VALUE), false, done));
     }
     file.await(done -> file.written().report(offset, done));
   }

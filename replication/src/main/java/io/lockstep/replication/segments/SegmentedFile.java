@@ -10,6 +10,7 @@ import io.lockstep.replication.writes.Scope;
 import io.lockstep.wire.Gather;
 import io.lockstep.wire.message.AllocateObject;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.FileLayout;
 import io.lockstep.wire.message.SetAttributes;
 import java.nio.ByteBuffer;
 import java.util.function.Consumer;
@@ -190,6 +191,19 @@ public final class SegmentedFile {
     parts.written().flush(code -> then.run());
   }
 
+  /**
+   * For close(2). If this mount dies, the fsync of another one waits only for the head and the
+   * tail: the sets of other segments may be away.
+   */
+  public void syncInnerSegments() throws Outcome {
+    if (parts.rules().syncsAtClose()
+        && parts.written().any(segment -> segment.unsyncedEpoch() != 0)) {
+      FileLayout now = layout.get();
+      Range inner = now.hasTail() ? new Range(0, now.getTail()) : Range.ALL;
+      parts.await(done -> parts.written().sync(inner, false, done));
+    }
+  }
+
   /** Has another mount that writes the file sync its segments, as it does before a release. */
   public void recallWriter() throws Outcome {
     if (isLarge() && head.file().lease().readable() == null) {
@@ -205,7 +219,7 @@ public final class SegmentedFile {
     }
     Gather<ErrorCode> all =
         new Gather<>(3, codes -> then.accept(WrittenSegments.firstFailure(codes)));
-    parts.written().sync(0, times, all.part(0));
+    parts.written().sync(Range.ALL, times, all.part(0));
     inherited.sync(all.part(1));
     head.file().sync(write, times, all.part(2));
   }

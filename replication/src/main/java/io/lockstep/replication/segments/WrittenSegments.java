@@ -2,6 +2,7 @@ package io.lockstep.replication.segments;
 
 import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Range;
 import io.lockstep.core.SegmentRules;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.replication.session.MountSession;
@@ -72,10 +73,13 @@ final class WrittenSegments {
         then);
   }
 
-  /** Syncs those that begin at this offset or behind it. */
-  void sync(long offset, boolean times, Consumer<ErrorCode> then) {
+  /** Syncs those that begin in this range. */
+  void sync(Range range, boolean times, Consumer<ErrorCode> then) {
     forAll(
-        link -> link.label.getOffset() >= offset && link.needsSync(times),
+        link ->
+            link.label.getOffset() >= range.offset()
+                && link.label.getOffset() < range.end()
+                && link.needsSync(times),
         (segment, done) ->
             segment.sync(
                 segment.buffer().lastWrite(),

@@ -19,6 +19,7 @@ public enum SegmentMutant {
   UNMARKED_LAYOUT,
   RELEASES_FILE_FIRST,
   RELEASES_UNSYNCED,
+  CLOSES_UNSYNCED,
   KEEPS_LOSSES;
 
   public Variants variants() {
@@ -107,6 +108,11 @@ public enum SegmentMutant {
     @Override
     public boolean syncsBeforeRelease() {
       return mutant != RELEASES_UNSYNCED;
+    }
+
+    @Override
+    public boolean syncsAtClose() {
+      return mutant != CLOSES_UNSYNCED;
     }
 
     @Override

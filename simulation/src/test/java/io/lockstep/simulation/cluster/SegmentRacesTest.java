@@ -73,6 +73,7 @@ class SegmentRacesTest {
       case DROPS_WITH_BYTES -> restoreShowsNoDroppedSegmentInAHole();
       case UNMARKED_LAYOUT -> lateTruncationIsFenced();
       case RELEASES_FILE_FIRST, RELEASES_UNSYNCED -> fsyncCoversTheWritesOfAnotherMount();
+      case CLOSES_UNSYNCED -> fsyncCoversWhatADeadMountHasClosed();
       case KEEPS_LOSSES -> lossOfASegmentIsReported();
     }
   }
@@ -226,6 +227,17 @@ class SegmentRacesTest {
     it.second.run(file -> file.fsync());
     restartAll();
     assertThat(it.second.content(START)).isEqualTo("abcDEF");
+  }
+
+  private void fsyncCoversWhatADeadMountHasClosed() {
+    writeAcross();
+    it.first.run(file -> file.truncate(3 * SEGMENT));
+    it.first.run(file -> file.write(SEGMENT, "DEF").files().flush(file.handle()));
+    it.first.mount.host().crash();
+    sealDelayMs = 2000;
+    it.second.run(file -> file.fsync());
+    restartAll();
+    assertThat(it.second.content(START)).startsWith("abcDEF");
   }
 
   private void lossOfASegmentIsReported() {
