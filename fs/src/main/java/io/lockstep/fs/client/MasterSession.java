@@ -40,6 +40,8 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(MasterSession.class);
   private static final long TRY_NS = TimeUnit.SECONDS.toNanos(5);
   private static final long PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(200);
+  private static final Reply REOPENING =
+      Replies.failure(ErrorCode.BUSY, "the next session is being opened");
 
   /** The parts of a mount, as their session sees them. */
   interface User extends SessionEvents {
@@ -50,6 +52,8 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     void reportThrough(MasterClient client);
 
     Collection<Long> openInodes();
+
+    boolean hasLostLocksSince(long sinceNs);
 
     /** May give a change its sequence number. Otherwise the client does. */
     Request number(MasterClient client, Request change) throws Outcome;
@@ -146,6 +150,11 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   @Override
   public void call(Request call, Payload payload, long timeoutNs, ReplyHandler onReply) {
     count(call.getBodyCase());
+    if (call.hasAcquireLease() && between && mayReopen()) {
+      payload.release();
+      onReply.onReply(REOPENING, Payload.EMPTY);
+      return;
+    }
     current.call(
         call,
         payload,
@@ -155,9 +164,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
               call.hasAcquireLease()
                   && Replies.code(reply) == ErrorCode.SESSION_ENDED
                   && mayReopen();
-          onReply.onReply(
-              waits ? Replies.failure(ErrorCode.BUSY, "the next session is being opened") : reply,
-              body);
+          onReply.onReply(waits ? REOPENING : reply, body);
         });
   }
 
@@ -170,8 +177,9 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   public Reply askAny(Request question, long timeoutNs) throws Outcome {
     count(question.getBodyCase());
     long deadlineNs = nowNs() + timeoutNs;
+    long aliveNs = renewedNs;
     Reply reply = current.askAny(question, timeoutNs);
-    while (Replies.code(reply) == ErrorCode.SESSION_ENDED && tryPause(deadlineNs)) {
+    while (Replies.code(reply) == ErrorCode.SESSION_ENDED && tryPause(aliveNs, deadlineNs)) {
       if (!between) {
         reply = current.askAny(question, deadlineNs - nowNs());
       }
@@ -183,10 +191,11 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   public Reply mutate(Request.Builder mutation, long timeoutNs) throws Outcome {
     count(mutation.getBodyCase());
     long deadlineNs = nowNs() + timeoutNs;
+    long aliveNs = renewedNs;
     // Once sent, a change cannot move to another session, which would execute it again (P11).
     boolean waits = true;
     while (waits && (between || nowNs() - renewedNs >= Times.DEFAULT.leaseLifeNs())) {
-      waits = tryPause(deadlineNs);
+      waits = tryPause(aliveNs, deadlineNs);
     }
     MasterClient client = current;
     Request change = mutation.build();
@@ -197,12 +206,19 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     return !closed && !refused && user != null;
   }
 
-  /** Waits a moment for a renewal or the next session. Returns false if none can come in time. */
-  private boolean tryPause(long deadlineNs) {
+  /**
+   * Waits a moment for a renewal or the next session. Returns false if none can come in time.
+   *
+   * @param aliveNs the last renewal before the call. It may rely on a lock that was held then.
+   */
+  private boolean tryPause(long aliveNs, long deadlineNs) throws Outcome {
     if (!mayReopen() || deadlineNs - nowNs() <= PAUSE_NS) {
       return false;
     }
     threads.pause(PAUSE_NS / 4);
+    if (user.hasLostLocksSince(aliveNs)) {
+      throw new Outcome(ErrorCode.IO_ERROR, "this mount has lost its file locks");
+    }
     return true;
   }
 

@@ -155,6 +155,11 @@ public final class MountClient {
     }
 
     @Override
+    public boolean hasLostLocksSince(long sinceNs) {
+      return locks.hasLostSince(sinceNs);
+    }
+
+    @Override
     public void onReopened(SessionReply reopened, long openedNs) {
       files.onSessionReopened(reopened, openedNs);
       locks.onSessionReopened(openedNs);

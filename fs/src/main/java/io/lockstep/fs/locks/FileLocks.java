@@ -26,6 +26,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sets and releases fcntl and flock locks at lockd, for the applications of one mount.
@@ -56,6 +57,7 @@ public final class FileLocks implements SessionEvents {
   private final Agent agent;
   private final Times times;
   private final SessionClock life;
+  private volatile @Nullable Long lostNs;
   private final LockQuestions questions;
   private final HeldLocks held = new HeldLocks();
   private final AbandonedLocks abandoned;
@@ -234,6 +236,12 @@ public final class FileLocks implements SessionEvents {
     questions.test(spec, action, onFound);
   }
 
+  /** Whether locks were lost with the session since this time. Any thread may ask. */
+  public boolean hasLostSince(long sinceNs) {
+    Long lost = lostNs;
+    return lost != null && lost - sinceNs > 0;
+  }
+
   /** Counts held locks and open operations, for diagnosis. {@code then} runs on the agent. */
   public void counters(Consumer<Map<String, Long>> then) {
     agent.deliver(
@@ -251,16 +259,14 @@ public final class FileLocks implements SessionEvents {
   // ---- an operation
 
   private void begin(LockOperation operation) {
-    if (!isValid()
-        && operation.isLock()
-        && !operation.interrupted
-        && operation.sessionWaitNs < times.operationNs()) {
+    if (operation.interrupted && operation.isLock()) {
+      answer(operation, ErrorCode.INTERRUPTED);
+    } else if (!isValid() && operation.isLock() && operation.sessionWaitNs < times.operationNs()) {
       operation.sessionWaitNs += RETRY_NS / 10;
       beginLater(operation);
     } else if (!isValid()) {
       answer(operation, ErrorCode.IO_ERROR);
-    } else if (operation.interrupted && operation.isLock()) {
-      answer(operation, ErrorCode.INTERRUPTED);
+
     } else if (operation.isLock() && abandoned.isReleasing(operation.spec.key())) {
       beginLater(operation);
     } else if (delegated.tryExecute(operation)) {
@@ -477,6 +483,9 @@ public final class FileLocks implements SessionEvents {
   }
 
   private void loseAll() {
+    if (held.size() > 0) {
+      lostNs = nowNs();
+    }
     for (LockOperation operation : requests.all()) {
       abandoned.add(operation.spec.key());
       requests.remove(operation);

@@ -76,7 +76,12 @@ final class Reshape {
     dropAll();
     long size = layout.size();
     persist(size);
+    long room = HeldLayout.room(layout.get());
     log(withoutTail(size), NOTHING);
+    if (range.offset() < room && size < room) {
+      // The label has kept its tail, where a restore would show the first part of the change.
+      log(withoutTail(size), NOTHING);
+    }
     forEachPart(range, change);
     persist(size);
     log(withTail(range.end()), NOTHING);

@@ -141,6 +141,21 @@ class OverloadTest {
   }
 
   @Test
+  void callThatMayRelyOnALostLockDoesNotWaitForTheNextSession() {
+    SizeCase it = new SizeCase(1, 3, Variants.production());
+    cluster = it.cluster;
+    it.first.run(OverloadTest::lock);
+    it.first.mount.host().pause(20 * SECOND_NS);
+    it.first.start(
+        file ->
+            file.mount
+                .vfs()
+                .unlink(
+                    BehindCase.ROOT, file.mount.vfs().options().root(), BehindCase.name("file")));
+    assertThat(it.first.await()).isEqualTo(ErrorCode.IO_ERROR);
+  }
+
+  @Test
   void fileStaysOpenInTheNextSession() {
     SizeCase it = new SizeCase(1, 3, Variants.production());
     cluster = it.cluster;

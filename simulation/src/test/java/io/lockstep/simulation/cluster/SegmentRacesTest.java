@@ -27,6 +27,7 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Orders of events in which the pieces of a file could fall apart (P26). Each runs with the rules
@@ -264,8 +265,9 @@ class SegmentRacesTest {
   }
 
   /** A successor then finds all of the append or nothing (P17). */
-  @Test
-  void appendAcrossABoundaryIsWholeOrAbsentWheneverItsMountDies() {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void appendAcrossABoundaryIsWholeOrAbsentWheneverItsMountDies(boolean restores) {
     Set<String> found = new TreeSet<>();
     for (int sent = 1; !found.contains("abcdef!") && sent < 100; sent++) {
       AtomicInteger left = new AtomicInteger(sent);
@@ -273,11 +275,15 @@ class SegmentRacesTest {
           1,
           Variants.production(),
           () -> {
+            long backup = it.cluster.masters().appliedIndex();
             it.hold(request -> left.decrementAndGet() < 0);
             it.first.start(file -> file.append("abcdef"));
             it.pass(0.5);
             it.first.mount.host().crash();
             it.holdNoMore();
+            if (restores) {
+              it.restore(backup);
+            }
             it.second.run(file -> file.append("!"));
             found.add(it.second.content(START));
           });

@@ -18,6 +18,7 @@ import io.lockstep.wire.message.AdoptSet;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ChangeSet;
 import io.lockstep.wire.message.DaemonRecord;
+import io.lockstep.wire.message.FileLayout;
 import io.lockstep.wire.message.ListMarks;
 import io.lockstep.wire.message.ListMarksReply;
 import io.lockstep.wire.message.ListObjects;
@@ -30,7 +31,6 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.VolumeRecord;
-import io.lockstep.wire.posix.Layouts;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -59,8 +59,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Sets may have been added or moved since the backup. Heartbeats show where they are (P22).
  *
- * <p>Each step can be repeated. A set that was not restored takes only the last one. Nothing is
- * deleted.
+ * <p>Each step can be repeated. A set that was not restored takes only the last one. Only segments
+ * without an object are deleted.
  *
  * <p>Confined to the master agent.
  */
@@ -490,10 +490,11 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
         return false;
       }
       Attributes known = ports.read(state -> namespace.attributes(state, object.getInode()));
+      FileLayout told = object.getLabel().getLayout();
       return known != null
-          && !object
-              .getLabel()
-              .equals(Layouts.label(known.getInode(), known.getSet(), 0, known.getLayout()));
+          && (told.getChanges() > known.getLayout().getChanges()
+              || told.getFloor() != known.getLayout().getFloor()
+              || told.hasTail() != known.getLayout().hasTail());
     }
 
     private static long size(ObjectState object) {
