@@ -7,6 +7,7 @@ import io.lockstep.simulation.world.VirtualTime;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetRepair;
+import java.util.List;
 import java.util.Random;
 
 /**
@@ -74,7 +75,10 @@ final class DiskChurn {
     }
   }
 
-  /** The disk stays lost, unless other faults have left a set that cannot do without it (P3). */
+  /**
+   * The disk stays lost, unless other faults have left a set that cannot do without it (P3), or a
+   * file with no other copy (I14).
+   */
   void stop() {
     stopped = true;
     numbers.stop();
@@ -99,7 +103,19 @@ final class DiskChurn {
   }
 
   private boolean needsDoomed(SetConfig set) {
-    return cluster.inStep(set).isEmpty()
-        && set.readers().stream().anyMatch(member -> member.daemon().equals(doomed.id()));
+    List<StorageNode> inStep = cluster.inStep(set);
+    if (inStep.isEmpty()) {
+      return set.readers().stream().anyMatch(member -> member.daemon().equals(doomed.id()));
+    }
+    return set.memberOn(doomed.id()) != null
+        && doomed
+            .disk()
+            .rowKeys()
+            .flatMap(row -> MarkRows.objectOf(row).stream())
+            .anyMatch(
+                key ->
+                    inStep.stream()
+                        .allMatch(
+                            node -> MarkRows.current(node, set.set(), key.inode()).isMissing()));
   }
 }

@@ -62,7 +62,7 @@ class HuntTest {
    * copy.
    */
   @ParameterizedTest
-  @ValueSource(longs = {10287, 20148, 20288, 20791})
+  @ValueSource(longs = {10287, 20148, 20288, 20791, 52030})
   void seedsThatHaveMisledACheckerPass(long seed) {
     assertThat(run(seed).problems()).isEmpty();
   }

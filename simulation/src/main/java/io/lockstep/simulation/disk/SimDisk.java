@@ -13,6 +13,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * One disk, which outlives the runs of its daemon. Data is durable after a sync of its file, names
@@ -86,6 +87,10 @@ public final class SimDisk {
   /** The row as the daemon would read it now, or null. */
   public byte[] row(byte[] key) {
     return rows.current(key);
+  }
+
+  public Stream<byte[]> rowKeys() {
+    return rows.keys();
   }
 
   /** The first bytes of a file, unnoticed by the daemon. None if there is no such file. */

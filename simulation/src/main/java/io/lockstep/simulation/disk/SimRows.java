@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Random;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /**
  * A model of RocksDB with a write-ahead log. Batches are applied in order. A synced batch makes all
@@ -88,6 +89,10 @@ final class SimRows {
 
   byte[] current(byte[] key) {
     return current.get(key);
+  }
+
+  Stream<byte[]> keys() {
+    return current.keySet().stream();
   }
 
   Session open() {

@@ -157,6 +157,11 @@ public class HealRules {
     return true;
   }
 
+  /** P10: whether heal waits for a truncation that only its source has got so far. */
+  public boolean awaitsTruncation() {
+    return true;
+  }
+
   /** Whether a repair goes on where the last try stopped. */
   public boolean keepsPosition() {
     return true;

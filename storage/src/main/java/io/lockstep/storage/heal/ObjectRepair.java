@@ -234,11 +234,12 @@ final class ObjectRepair {
         from = -1;
       }
     }
-    // A short answer means that a client has truncated the object meanwhile, there and here.
-    offset += (long) blocksAsked * Limits.BLOCK_BYTES;
+    long answeredEnd = offset + (long) blocks * Limits.BLOCK_BYTES;
     if (blocks < blocksAsked) {
-      offset = Math.max(offset, sourceSize);
+      // If the source was truncated meanwhile, this copy fails, unless the object was here, too.
+      addDiffering(blocks, blocks + 1L);
     }
+    offset = blocks < blocksAsked ? Math.max(answeredEnd, sourceSize) : answeredEnd;
     return copyOrCompare();
   }
 
@@ -288,7 +289,7 @@ final class ObjectRepair {
   private void addDiffering(long fromBlock, long toBlock) {
     long from = offset + fromBlock * Limits.BLOCK_BYTES;
     long to = Math.min(offset + toBlock * Limits.BLOCK_BYTES, sourceSize);
-    addDiffering(new Range(from, to));
+    addDiffering(new Range(from, Math.max(from, to)));
   }
 
   private void addDiffering(Range part) {

@@ -21,6 +21,7 @@ public final class TakenRanges {
   private final TreeMap<Long, Long> endByStart = new TreeMap<>();
   private Token token = Token.NONE;
   private long sizeMin;
+  private long formerSize = Long.MAX_VALUE;
 
   /** Notes that a client with this token changed bytes or marks. */
   public void touch(Token by) {
@@ -93,6 +94,16 @@ public final class TakenRanges {
     return sizeMin;
   }
 
+  /** Notes the length that the members in step had before a change. */
+  public void startsFrom(long size) {
+    formerSize = Math.min(formerSize, size);
+  }
+
+  /** From this offset on, what no client wrote is a hole. */
+  public long formerSize() {
+    return formerSize;
+  }
+
   /** The parts of [from, to) that no client wrote, in order. */
   public List<Range> gaps(long from, long to) {
     List<Range> gaps = new ArrayList<>();
@@ -124,5 +135,6 @@ public final class TakenRanges {
     endByStart.clear();
     token = Token.NONE;
     sizeMin = 0;
+    formerSize = Long.MAX_VALUE;
   }
 }

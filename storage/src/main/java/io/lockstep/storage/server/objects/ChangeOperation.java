@@ -217,7 +217,7 @@ abstract class ChangeOperation extends RequestOperation {
     object.onExecuted();
     // Earlier changes of this batch may have used up the inodes.
     checkInode(agent);
-    take(taken -> {});
+    take(taken -> taken.startsFrom(context.getSize()));
     Reply done = view.mode() == MemberMode.RW ? count(object) : Replies.OK;
     apply(object);
     if (durability() == Durability.RECEIVED) {

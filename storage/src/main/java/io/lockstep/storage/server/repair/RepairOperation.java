@@ -239,7 +239,7 @@ abstract class RepairOperation extends DiskOperation {
   static DiskOperation write(
       Owner owner,
       long inode,
-      long offset,
+      Range asked,
       Payload bytes,
       @Nullable DirtyMark dirtyAtSource,
       Listener listener) {
@@ -252,6 +252,10 @@ abstract class RepairOperation extends DiskOperation {
       @Override
       boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
         checkOwner();
+        long offset = asked.offset();
+        if (bytes.sizeBytes() < asked.length()) {
+          checkNotNeeded(agent, offset + bytes.sizeBytes(), Long.MAX_VALUE);
+        }
         if (tryTakeOver(dirtyAtSource, agent, batch)) {
           // Mark before data (I5).
           agent.resume(this);
@@ -280,6 +284,18 @@ abstract class RepairOperation extends DiskOperation {
         return false;
       }
     };
+  }
+
+  /**
+   * Fails a heal that needs bytes which its source has cut off. That truncation may never arrive
+   * here, and this copy would keep its length, with wrong bytes.
+   */
+  final void checkNotNeeded(DiskAgent agent, long from, long to) throws Outcome {
+    if (!owner.settling()
+        && agent.healRules().awaitsTruncation()
+        && !taken().gaps(from, to).isEmpty()) {
+      throw new Outcome(ErrorCode.CONFLICT, "the object is being truncated");
+    }
   }
 
   private static ByteBuffer[] slice(Payload bytes, long skip, long length) {

@@ -6,6 +6,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import io.lockstep.core.Token;
 import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.heal.SourceState;
@@ -365,7 +366,7 @@ final class RepairSteps {
               RepairOperation.write(
                   owner(effect.task()),
                   effect.inode(),
-                  effect.offset(),
+                  new Range(effect.offset(), effect.offset() + effect.length()),
                   payload,
 
                   // The source of a settling is sealed, and that of a copy is another object.
