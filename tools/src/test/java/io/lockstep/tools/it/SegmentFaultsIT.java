@@ -116,14 +116,7 @@ class SegmentFaultsIT extends ClusterCase {
     script(here, "dd if=../original of=large bs=1M skip=20 seek=20 conv=notrunc,fsync");
     cluster.stop("here");
 
-    cluster.stop(TestCluster.MASTER);
-    Path master = cluster.directory().data(TestCluster.MASTER);
-    Files.move(master, cluster.top().resolve("lost"));
-    TestCluster.shell(
-        "\"$1\" metadata restore \"$2\" --data \"$3\"", TestCluster.launcher(), backup, master);
-    cluster.startMaster();
-    cluster.ready(TestCluster.MASTER);
-    cluster.eventually("all sets are open", 90, cluster::isClean);
+    restore(backup);
     succeeds("volume", "set", VOLUME, "--quota=100MiB");
 
     Path there = cluster.mount("there", VOLUME);
@@ -133,6 +126,41 @@ class SegmentFaultsIT extends ClusterCase {
                 there,
                 "! dd if=../original of=large bs=1M count=100 oflag=append conv=notrunc,fsync 2>&1"))
         .contains("Disk quota exceeded");
+  }
+
+  @Test
+  void metadataRestoreFollowsARevertAndATruncation() throws Exception {
+    Path here = cluster.mount("here", VOLUME);
+    script(here, "head -c 90M ../original | tee cut >reverted; sync cut reverted");
+    succeeds("snapshot", "create", VOLUME, "s");
+    Path backup = cluster.top().resolve("backup");
+    succeeds("metadata", "backup", backup.toString());
+    script(here, "dd if=/dev/zero of=reverted bs=1M seek=20 count=1 conv=notrunc,fsync");
+    cluster.stop("here");
+    succeeds("snapshot", "revert", VOLUME, "s");
+    String inode =
+        script(
+                cluster.mount("later", VOLUME),
+                "truncate -s 9M cut; truncate -s 90M cut; stat -c %i reverted")
+            .strip();
+    cluster.stop("later");
+
+    restore(backup);
+
+    Path there = cluster.mount("there", VOLUME);
+    script(there, "cat <(head -c 9M ../original) <(head -c 81M /dev/zero) | cmp - cut");
+    script(there, "head -c 90M ../original | cmp - lost+found/inode-" + inode);
+  }
+
+  private static void restore(Path backup) throws Exception {
+    cluster.stop(TestCluster.MASTER);
+    Path master = cluster.directory().data(TestCluster.MASTER);
+    Files.move(master, cluster.top().resolve("lost"));
+    TestCluster.shell(
+        "\"$1\" metadata restore \"$2\" --data \"$3\"", TestCluster.launcher(), backup, master);
+    cluster.startMaster();
+    cluster.ready(TestCluster.MASTER);
+    cluster.eventually("all sets are open", 90, cluster::isClean);
   }
 
   private static int diskWhose(Predicate<List<Integer>> pieces) throws Exception {
