@@ -21,7 +21,7 @@ public final class TakenRanges {
   private final TreeMap<Long, Long> endByStart = new TreeMap<>();
   private Token token = Token.NONE;
   private long sizeMin;
-  private long formerSize = Long.MAX_VALUE;
+  private long shortest = Long.MAX_VALUE;
 
   /** Notes that a client with this token changed bytes or marks. */
   public void touch(Token by) {
@@ -82,6 +82,9 @@ public final class TakenRanges {
   /** Notes that a client set the object's size. */
   public void truncate(long size) {
     cover(size, Long.MAX_VALUE);
+    if (shortest != Long.MAX_VALUE) {
+      startsFrom(size);
+    }
   }
 
   /** Whether a client truncated the object. Its local size is then right. */
@@ -96,12 +99,12 @@ public final class TakenRanges {
 
   /** Notes the length that the members in step had before a change. */
   public void startsFrom(long size) {
-    formerSize = Math.min(formerSize, size);
+    shortest = Math.min(shortest, size);
   }
 
-  /** From this offset on, what no client wrote is a hole. */
-  public long formerSize() {
-    return formerSize;
+  /** Whether a source can be so short only by a truncation that has not arrived here. */
+  public boolean missesCutTo(long sourceSize) {
+    return shortest != Long.MAX_VALUE && sourceSize < shortest;
   }
 
   /** The parts of [from, to) that no client wrote, in order. */
@@ -135,6 +138,6 @@ public final class TakenRanges {
     endByStart.clear();
     token = Token.NONE;
     sizeMin = 0;
-    formerSize = Long.MAX_VALUE;
+    shortest = Long.MAX_VALUE;
   }
 }

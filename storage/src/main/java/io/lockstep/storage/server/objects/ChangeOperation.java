@@ -217,7 +217,12 @@ abstract class ChangeOperation extends RequestOperation {
     object.onExecuted();
     // Earlier changes of this batch may have used up the inodes.
     checkInode(agent);
-    take(taken -> taken.startsFrom(context.getSize()));
+    take(
+        taken -> {
+          if (context.hasSize()) {
+            taken.startsFrom(context.getSize());
+          }
+        });
     Reply done = view.mode() == MemberMode.RW ? count(object) : Replies.OK;
     apply(object);
     if (durability() == Durability.RECEIVED) {

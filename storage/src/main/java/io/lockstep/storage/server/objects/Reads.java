@@ -112,9 +112,7 @@ public final class Reads {
           return false;
         }
         checkSource(agent, object);
-        Regions pulled = Regions.of(request.getOffset(), request.getOffset() + request.getLength());
-        boolean unsettled = !pulled.narrowedTo(object.marks().regions().unsettled()).isEmpty();
-        ObjectState.Builder state = Replica.state(unsettled ? object.marks().dirty() : null);
+        ObjectState.Builder state = markOver(object, request.getOffset(), request.getLength());
         if (request.getTellsHole()) {
           long data = object.seek(request.getOffset(), /* hole= */ false);
           state.setHoleEnd(data < 0 ? object.sizeBytes() : data);
@@ -125,6 +123,14 @@ public final class Reads {
         return false;
       }
     };
+  }
+
+  /** A state with only the dirty mark, if that covers any of these bytes (I13). */
+  private static ObjectState.Builder markOver(StoredObject object, long offset, long length) {
+    long from = Math.min(offset, Limits.FILE_BYTES_MAX);
+    Regions unsettled =
+        Regions.of(from, from + length).narrowedTo(object.marks().regions().unsettled());
+    return Replica.state(unsettled.isEmpty() ? null : object.marks().dirty());
   }
 
   /** Returns an object's state. CORRUPT if damaged, so that no member heals from it (P15). */
@@ -199,6 +205,9 @@ public final class Reads {
                         .setSize(object.sizeBytes())
                         .setCrcs(ByteString.copyFrom(hashes.crcs()))
                         .setMixedCrcs(ByteString.copyFrom(hashes.mixed()))
+                        .setState(
+                            markOver(
+                                object, request.getOffset(), (long) blocks * Limits.BLOCK_BYTES))
                         .setExists(object.exists()))
                 .build());
         return false;

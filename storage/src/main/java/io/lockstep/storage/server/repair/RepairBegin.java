@@ -141,12 +141,9 @@ final class RepairBegin extends RepairOperation {
     if (owner.settling() || superseded) {
       object().repair().clearTaken();
     }
-    checkNotNeeded(
-        agent,
-        source.sizeBytes(),
-        Math.min(
-            taken().formerSize(),
-            rules.targetSize(taken(), object().sizeBytes(), source.sizeBytes())));
+    if (taken().missesCutTo(source.sizeBytes())) {
+      awaitTruncation(agent);
+    }
     // The last try has left alone what the former holder wrote.
     long offsetMax = superseded || !rules.keepsPosition() ? 0 : object().sizeBytes();
     long offset = object().repair().resume(basis(), offsetMax - offsetMax % Limits.BLOCK_BYTES);

@@ -235,6 +235,23 @@ abstract class RepairOperation extends DiskOperation {
     };
   }
 
+  /** Takes the source's mark of compared blocks: an unfinished change may be why they are equal. */
+  static DiskOperation takeOver(
+      Owner owner, long inode, DirtyMark dirtyAtSource, Listener listener) {
+    return new RepairOperation(owner, inode, listener) {
+      @Override
+      boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
+        checkOwner();
+        if (tryTakeOver(dirtyAtSource, agent, batch)) {
+          agent.resume(this);
+        } else {
+          done(NO_SUMS);
+        }
+        return false;
+      }
+    };
+  }
+
   /** Writes the source's bytes, except where clients wrote. Releases {@code bytes}. */
   static DiskOperation write(
       Owner owner,
@@ -253,8 +270,9 @@ abstract class RepairOperation extends DiskOperation {
       boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
         checkOwner();
         long offset = asked.offset();
-        if (bytes.sizeBytes() < asked.length()) {
-          checkNotNeeded(agent, offset + bytes.sizeBytes(), Long.MAX_VALUE);
+        if (bytes.sizeBytes() < asked.length()
+            && !taken().gaps(offset + bytes.sizeBytes(), Long.MAX_VALUE).isEmpty()) {
+          awaitTruncation(agent);
         }
         if (tryTakeOver(dirtyAtSource, agent, batch)) {
           // Mark before data (I5).
@@ -287,13 +305,11 @@ abstract class RepairOperation extends DiskOperation {
   }
 
   /**
-   * Fails a heal that needs bytes which its source has cut off. That truncation may never arrive
+   * Fails this try of a heal, whose source alone is truncated. That truncation may never arrive
    * here, and this copy would keep its length, with wrong bytes.
    */
-  final void checkNotNeeded(DiskAgent agent, long from, long to) throws Outcome {
-    if (!owner.settling()
-        && agent.healRules().awaitsTruncation()
-        && !taken().gaps(from, to).isEmpty()) {
+  final void awaitTruncation(DiskAgent agent) throws Outcome {
+    if (!owner.settling() && agent.healRules().awaitsTruncation()) {
       throw new Outcome(ErrorCode.CONFLICT, "the object is being truncated");
     }
   }

@@ -487,6 +487,26 @@ final class RepairSteps {
       if (missing > 0) {
         return;
       }
+      DirtyMark dirty = seal == null && failure.isOk() ? takenOver(source.getState()) : null;
+      if (dirty == null) {
+        end();
+        return;
+      }
+      submit(
+          effect.inode(),
+          RepairOperation.takeOver(
+              owner(effect.task()),
+              effect.inode(),
+              dirty,
+              (marked, sums, object) ->
+                  context.toControl(
+                      () -> {
+                        failure = marked;
+                        end();
+                      })));
+    }
+
+    private void end() {
       if (local == null) {
         machine.onCompared(effect.task(), failure, NO_SUMS, NO_SUMS);
       } else if (source.getMixedCrcs().isEmpty()) {
