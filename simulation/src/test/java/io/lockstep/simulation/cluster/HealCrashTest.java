@@ -148,13 +148,15 @@ class HealCrashTest {
   }
 
   private static void addFiles(Path path, Map<String, ByteString> all) throws IOException {
+    // What waits to be deleted in the background gets a new number in each run.
+    String name = path.toString().replaceFirst("[.]gone-file-\\p{XDigit}{8}", ".gone-file-");
     if (Files.isDirectory(path)) {
-      all.put(path.toString(), ByteString.EMPTY);
+      all.put(name, ByteString.EMPTY);
       for (Path entry : DurableFiles.list(path)) {
         addFiles(entry, all);
       }
     } else if (Files.exists(path)) {
-      all.put(path.toString(), ByteString.copyFrom(Files.readAllBytes(path)));
+      all.put(name, ByteString.copyFrom(Files.readAllBytes(path)));
     }
   }
 }
