@@ -9,11 +9,14 @@ import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.SimNetwork;
 import io.lockstep.wire.message.VolumeRecord;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * All masters of a simulated cluster: one, or three that elect a leader. Confined to the thread of
@@ -25,6 +28,8 @@ public final class MasterNodes {
 
   /** The log that has executed most. */
   private ModelLog newest;
+
+  private final Map<MasterNode, ModelLog> lastSeen = new HashMap<>();
 
   private List<SetConfig> configs = List.of();
   private VolumeRecord volume;
@@ -98,10 +103,9 @@ public final class MasterNodes {
   /** The same of all sets, oldest first. */
   public List<SetConfig> configs() {
     for (MasterNode node : nodes) {
-      ModelLog log = node.log();
-      if (log != null && (newest == null || log.appliedIndex() >= newest.appliedIndex())) {
-        newest = log;
-      }
+      // A run that has ended since the last call may have executed more than any present one.
+      maybeFollow(lastSeen.put(node, node.log()));
+      maybeFollow(node.log());
     }
     if (newest != null && newest.appliedIndex() != configsIndex) {
       configsIndex = newest.appliedIndex();
@@ -111,6 +115,12 @@ public final class MasterNodes {
       }
     }
     return configs;
+  }
+
+  private void maybeFollow(@Nullable ModelLog log) {
+    if (log != null && (newest == null || log.appliedIndex() >= newest.appliedIndex())) {
+      newest = log;
+    }
   }
 
   /** The volume as of {@link #configs}, or null. */
@@ -141,6 +151,7 @@ public final class MasterNodes {
   public void restore(long index, Restoring restoring) {
     nodes.get(0).restore(index, restoring);
     newest = null;
+    lastSeen.clear();
     configsIndex = 0;
   }
 

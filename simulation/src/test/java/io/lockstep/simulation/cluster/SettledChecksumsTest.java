@@ -22,18 +22,20 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Restarts, failures and repairs void checksums. A settled copy must have them all again. */
 class SettledChecksumsTest {
+  private static final HealRules FORGETFUL =
+      new HealRules() {
+        @Override
+        public boolean restoresSumsOfSource() {
+          return false;
+        }
+      };
+
   /** The second offset is beyond the blocks that a member reads when its mark is cleared. */
   @ParameterizedTest(name = "{0} replicas, at offset {1}")
   @CsvSource({"1, 0", "2, 4300000"})
   void eachMemberNoticesAChangedByte(int replicas, long offset) throws IOException {
-    HealRules mutant =
-        new HealRules() {
-          @Override
-          public boolean restoresSumsOfSource() {
-            return false;
-          }
-        };
-    assertThat(readAfterDamage(mutant, replicas, offset, it -> {})).isEqualTo(ErrorCode.OK);
+
+    assertThat(readAfterDamage(FORGETFUL, replicas, offset, it -> {})).isEqualTo(ErrorCode.OK);
     assertThat(readAfterDamage(HealRules.DEFAULT, replicas, offset, it -> {}))
         .isIn(ErrorCode.CORRUPT, ErrorCode.IO_ERROR);
   }
@@ -97,6 +99,43 @@ class SettledChecksumsTest {
       assertThat(it.cluster.inStep(it.cluster.masters().config())).hasSize(3);
 
       assertThat(damageAndRead(it, 0)).isIn(ErrorCode.CORRUPT, ErrorCode.IO_ERROR);
+    }
+  }
+
+  @Test
+  void halfSettledCopyThatIsKeptGetsThemBack() throws IOException {
+    assertThat(readAfterKeeping(FORGETFUL)).isEqualTo(ErrorCode.OK);
+    assertThat(readAfterKeeping(HealRules.DEFAULT)).isIn(ErrorCode.CORRUPT, ErrorCode.IO_ERROR);
+  }
+
+  /** Only the source of the settling has a dirty mark, and it dies. */
+  private static ErrorCode readAfterKeeping(HealRules rules) throws IOException {
+    Delays delays = new Delays();
+    try (SizeCase it =
+        new SizeCase(
+            1,
+            2,
+            Variants.production().with(rules).withPeers((role, peers) -> delays.delaying(peers)))) {
+      StorageNode source = it.cluster.storages().get(0);
+      it.first.run(file -> file.append("head").fsync());
+      it.pass(5);
+      delays.delay((to, request) -> request.hasWriteObject() && !to.equals(source.address()));
+      Delays.Delay hashes = delays.delay((to, request) -> request.hasHashObject());
+      it.first.start(file -> file.write(0, "H").fsync());
+      it.pass(0.2);
+      it.first.mount.host().crash();
+      it.cluster.await("the settling", 30, () -> !hashes.late().isEmpty());
+      source.kill(false);
+      delays.drop(hashes);
+      it.cluster.await(
+          "the source to drop out", 30, () -> !it.cluster.masters().config().absent().isEmpty());
+      StorageNode kept = it.cluster.storages().get(1);
+      kept.kill(false);
+      kept.start();
+      it.pass(40);
+      source.start();
+      it.pass(10);
+      return damageAndRead(it, 0);
     }
   }
 

@@ -408,7 +408,7 @@ abstract class RepairOperation extends DiskOperation {
     return new RepairOperation(owner, inode, listener) {
 
       @Override
-      boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
+      boolean onRepair(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
         checkSeal(object().marks().newest());
         if (object().hasAdmitted()) {
           agent.resume(this);
@@ -432,6 +432,10 @@ abstract class RepairOperation extends DiskOperation {
         Decision.Admit whole =
             (Decision.Admit) agent.markRules().onRepairEnd(object().marks(), /* ownDirty= */ null);
         if (whole.persist()) {
+          if (agent.healRules().restoresSumsOfSource()) {
+            // The repair that was broken off has voided them.
+            object().audit().learnSome(object().marks().regions().unsettled());
+          }
           ItemOperation.settle(agent, owner.replica(), object(), whole.marks(), batch);
         }
         object().repair().end();
