@@ -108,10 +108,7 @@ final class DiskChurn {
       return set.readers().stream().anyMatch(member -> member.daemon().equals(doomed.id()));
     }
     return set.memberOn(doomed.id()) != null
-        && doomed
-            .disk()
-            .rowKeys()
-            .flatMap(row -> MarkRows.objectOf(row).stream())
+        && MarkRows.objects(doomed)
             .anyMatch(
                 key ->
                     inStep.stream()

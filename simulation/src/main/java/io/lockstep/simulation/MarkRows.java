@@ -8,6 +8,7 @@ import io.lockstep.storage.store.ObjectKey;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** Reads the marks of an object from a simulated disk, unnoticed by its daemon. Immutable. */
 final class MarkRows {
@@ -26,6 +27,11 @@ final class MarkRows {
 
   static ObjectMarks current(StorageNode node, long set, long inode) {
     return decode(node.disk().row(key(set, inode)));
+  }
+
+  /** The objects that have marks on this disk. */
+  static Stream<ObjectKey> objects(StorageNode node) {
+    return node.disk().rowKeys().flatMap(row -> objectOf(row).stream());
   }
 
   /** The object whose marks are in this row, if it is one of marks. */

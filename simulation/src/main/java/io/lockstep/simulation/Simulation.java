@@ -2,9 +2,11 @@ package io.lockstep.simulation;
 
 import io.lockstep.core.Check;
 import io.lockstep.core.Member;
+import io.lockstep.core.SetConfig;
 import io.lockstep.simulation.check.History;
 import io.lockstep.simulation.check.Violation;
 import io.lockstep.simulation.cluster.Cluster;
+import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.simulation.cluster.Variants;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -362,7 +364,13 @@ public final class Simulation {
       recounts.stop();
     }
     cluster.await("every operation to end", REST_SECONDS, () -> workload.running() == 0);
-    cluster.await("all members to be in step", REST_SECONDS, this::isWhole);
+    cluster.await(
+        "all members to be in step",
+        REST_SECONDS,
+        () ->
+            isWhole()
+                && (!isHunted
+                    || cluster.masters().configs().stream().noneMatch(this::fetchesCopies)));
     workload.readAll(cluster, cluster.mounts().get(0));
   }
 
@@ -419,6 +427,20 @@ public final class Simulation {
     return (!isHunted || !faults.lingers())
         && cluster.mounts().stream().allMatch(mount -> mount.isMounted() && mount.isLeaseValid())
         && isReplicated();
+  }
+
+  /** Whether a member in step misses an object that another one has (I14). */
+  private boolean fetchesCopies(SetConfig set) {
+    List<StorageNode> members = cluster.inStep(set);
+    return MarkRows.objects(members.get(0))
+        .filter(key -> key.set() == set.set())
+        .anyMatch(
+            key ->
+                members.stream()
+                        .map(node -> MarkRows.current(node, key.set(), key.inode()).isMissing())
+                        .distinct()
+                        .count()
+                    > 1);
   }
 
   private boolean isReplicated() {
