@@ -68,6 +68,11 @@ class HuntTest {
   }
 
   @Test
+  void writerThatMissedAnEpochAsksNoFormerMember() {
+    assertThat(run(59030).problems()).isEmpty();
+  }
+
+  @Test
   void seedReplaysAlsoBesideItself() {
     for (long seed : List.of(6L, 14L)) {
       CompletableFuture<Simulation.Result> beside = CompletableFuture.supplyAsync(() -> run(seed));

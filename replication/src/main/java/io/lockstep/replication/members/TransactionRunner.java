@@ -36,6 +36,11 @@ public final class TransactionRunner {
       return false;
     }
 
+    /** The epoch at which its lease was granted, or a later one. */
+    default long epochMin() {
+      return 0;
+    }
+
     /** Whether a full member is asked again for a while, because its replica may move (P26). */
     default boolean waitsForRoom() {
       return false;

@@ -91,7 +91,7 @@ public final class Transactions {
             session,
             bundler,
             members.configs(),
-            pinned ? Transaction.pinnedTo(config) : new Transaction(config),
+            pinned ? Transaction.pinnedTo(config) : Transaction.from(message.epochMin(), config),
             new TransactionRunner.Work(set, message, payload),
             done -> {
               running.remove(runner[0]);

@@ -71,6 +71,7 @@ public final class Transaction {
   private final Map<Integer, Integer> rounds = new TreeMap<>();
 
   private int reported;
+  private long epochMin;
   private List<TransactionEffect> effects = new ArrayList<>();
 
   /**
@@ -96,6 +97,16 @@ public final class Transaction {
    */
   public static Transaction pinnedTo(SetConfig config) {
     return new Transaction(config, true, Flaw.NONE);
+  }
+
+  /**
+   * A transaction that waits for this epoch. A member that has dropped out before it may not know,
+   * and would refuse the change for the length of its outdated copy.
+   */
+  public static Transaction from(long epoch, SetConfig config) {
+    Transaction transaction = new Transaction(config);
+    transaction.epochMin = epoch;
+    return transaction;
   }
 
   public List<TransactionEffect> begin() {
@@ -193,7 +204,7 @@ public final class Transaction {
     if (phase != Phase.PAUSING || ofPause != pause) {
       return take();
     }
-    if (!config.isWritable()) {
+    if (!config.isWritable() || config.epoch() < epochMin) {
       sendToAll();
     } else if (answers.containsValue(Answer.REFUSED)) {
       round++;
@@ -249,7 +260,7 @@ public final class Transaction {
     answers.clear();
     codes.clear();
     round++;
-    if (!config.open()) {
+    if (!config.open() || config.epoch() < epochMin) {
       pauseAndFetch();
     } else if (!config.isWritable()) {
       done(ErrorCode.NOT_ENOUGH_REPLICAS, false);

@@ -141,6 +141,11 @@ final class WriteCycles {
           }
 
           @Override
+          public long epochMin() {
+            return start.epoch();
+          }
+
+          @Override
           public boolean waitsForRoom() {
             return piece.isPiece() && session.growth().getHasRoom();
           }

@@ -276,4 +276,17 @@ class TransactionTest {
     assertThat(transaction.onPause(1)).isEmpty();
     assertThat(transaction.onDeadline()).isEmpty();
   }
+
+  @Test
+  void nothingIsSentAtAnEpochBeforeTheLease() {
+    List<Member> members = List.of(new Member(1, new UUID(0, 1), MemberMode.RW, 1));
+    Transaction waiting = Transaction.from(4, new SetConfig(1, 3, 1, true, members));
+
+    assertThat(waiting.begin())
+        .containsExactly(new TransactionEffect.FetchConfig(), new TransactionEffect.Pause(1));
+    assertThat(waiting.onPause(1))
+        .containsExactly(new TransactionEffect.FetchConfig(), new TransactionEffect.Pause(2));
+    assertThat(waiting.onConfig(new SetConfig(1, 4, 1, true, members)))
+        .containsExactly(new TransactionEffect.Send(3, 1, 4, List.of()));
+  }
 }
