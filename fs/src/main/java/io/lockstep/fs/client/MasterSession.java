@@ -280,7 +280,6 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
         OpenInode open = OpenInode.newBuilder().setInode(inode).build();
         client.ask(Request.newBuilder().setOpenInode(open).build(), TRY_NS);
       } catch (Outcome e) {
-
         // The file was deleted while the master knew of no session that had it open.
         LOG.info("inode {} is open no more: {}", inode, e.getMessage());
       }

@@ -225,6 +225,27 @@ class SegmentedFileTest {
   }
 
   @Test
+  void truncationThatMeetsAnAbsentSetLeavesAShortFileThatWorks() {
+    List<Segment> all = spread();
+    StorageNode head = holder(it.first.stat().getSet());
+    it.first.run(file -> file.truncate(10 * LARGE_SEGMENT));
+    Segment away =
+        all.stream().filter(each -> holder(each.getSet()) != head).findFirst().orElseThrow();
+    StorageNode node = holder(away.getSet());
+    node.kill(false);
+
+    it.first.start(file -> file.truncate(1));
+    assertThat(it.first.await()).isEqualTo(ErrorCode.IO_ERROR);
+    it.second.run(file -> file.append("a").fsync());
+    assertThat(it.second.content()).isEqualTo(".a");
+
+    node.start();
+    it.second.run(file -> file.truncate(away.getOffset() + 1));
+    assertThat(it.second.content(away.getOffset())).isEqualTo(".");
+    assertThat(segments()).isEmpty();
+  }
+
+  @Test
   void writerWaitsUntilAFullReplicaHasMoved() {
     Segment full = spread().get(1);
     StorageNode node = holder(full.getSet());

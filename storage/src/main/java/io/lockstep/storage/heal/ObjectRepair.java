@@ -236,7 +236,7 @@ final class ObjectRepair {
     }
     long answeredEnd = offset + (long) blocks * Limits.BLOCK_BYTES;
     if (blocks < blocksAsked) {
-      // If the source was truncated meanwhile, this copy fails, unless the object was here, too.
+      // Copying the next block fails the try if only the source was truncated meanwhile.
       addDiffering(blocks, blocks + 1L);
     }
     offset = blocks < blocksAsked ? Math.max(answeredEnd, sourceSize) : answeredEnd;

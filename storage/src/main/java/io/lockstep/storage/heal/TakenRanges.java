@@ -21,6 +21,8 @@ public final class TakenRanges {
   private final TreeMap<Long, Long> endByStart = new TreeMap<>();
   private Token token = Token.NONE;
   private long sizeMin;
+
+  /** The least length that the changes here have met or set; {@code MAX_VALUE} = not told. */
   private long shortest = Long.MAX_VALUE;
 
   /** Notes that a client with this token changed bytes or marks. */
