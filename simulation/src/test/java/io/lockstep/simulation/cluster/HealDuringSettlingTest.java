@@ -5,6 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.SizeRules;
 import io.lockstep.simulation.cluster.Delays.Delay;
 import io.lockstep.storage.heal.HealRules;
+import io.lockstep.wire.message.CreateSnapshot;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.StatObject;
+import java.util.List;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
@@ -13,17 +17,19 @@ import org.junit.jupiter.api.Test;
  * not undo the settling (P10).
  */
 class HealDuringSettlingTest {
+  private static final SizeRules ALL_AT_ONCE =
+      new SizeRules() {
+        @Override
+        public boolean settlesHealingLast() {
+          return false;
+        }
+      };
+
   @Test
   void healDoesNotCopyFromAMemberThatIsSettledLate() {
-    SizeRules mutant =
-        new SizeRules() {
-          @Override
-          public boolean settlesHealingLast() {
-            return false;
-          }
-        };
+
     assertCaught(
-        PlantedSizeRules.variants(mutant),
+        PlantedSizeRules.variants(ALL_AT_ONCE),
         race -> {
           Delay heal =
               race.delays.delay((to, request) -> request.getListMarks().getForMember() != 0);
@@ -56,6 +62,51 @@ class HealDuringSettlingTest {
           race.healAndKillTheMount();
           race.end(answer);
         });
+  }
+
+  @Test
+  void healDoesNotEmptyACopyForASnapshotThatItsSourcesMakeLate() {
+    assertThat(keptBytes(PlantedSizeRules.variants(ALL_AT_ONCE))).as("the mutant").isZero();
+    assertThat(keptBytes(Variants.production())).isEqualTo(3);
+  }
+
+  /** The heal lists the marks while its member copies, and asks its source after that. */
+  private static long keptBytes(Variants variants) {
+    Race race = new Race(variants);
+    try (SizeCase it = race.it) {
+      String healing = race.storage(2).address();
+      it.order(
+          Request.newBuilder()
+              .setCreateSnapshot(
+                  CreateSnapshot.newBuilder().setVolume(Cluster.VOLUME).setName("s")));
+      it.pass(5);
+      Delay listing = race.delays.delay((to, request) -> request.getAdoptConfig().getHeal());
+      race.storage(2).start();
+      it.pass(2);
+      StatObject.Builder copy = StatObject.newBuilder();
+      Delay sources =
+          race.delays.delay(
+              (to, request) -> {
+                if (request.hasSettleObject()) {
+                  copy.setSet(request.getSettleObject().getSet())
+                      .setInode(request.getSettleObject().getInode());
+                }
+                return request.hasSettleObject() && !to.equals(healing);
+              });
+      Delay pulls = race.delays.delay((to, request) -> request.hasPullObject());
+      Delay report = race.delays.delay((to, request) -> request.hasReportHealed());
+      it.first.start(file -> file.append("new"));
+      it.pass(0.5);
+      List.of(listing, pulls, sources, report).forEach(race::end);
+      it.pass(5);
+      long[] bytes = {-1};
+      it.cluster.ask(
+          healing,
+          Request.newBuilder().setStatObject(copy).build(),
+          reply -> bytes[0] = reply.getObjectState().getSize());
+      it.pass(1);
+      return bytes[0];
+    }
   }
 
   private static void assertCaught(Variants mutant, Consumer<Race> order) {

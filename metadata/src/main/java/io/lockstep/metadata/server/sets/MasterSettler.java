@@ -113,6 +113,11 @@ public final class MasterSettler {
     return Objects.requireNonNullElse(ports.read(state -> namespace.fileOf(state, object)), object);
   }
 
+  /** See {@link SizeRules#settlesHealingLast}. */
+  public boolean settlesHealingLast() {
+    return rules.settlesHealingLast();
+  }
+
   private boolean isHalfCopy(long inode) {
     boolean half = Boolean.TRUE.equals(ports.read(state -> namespace.isHalfCopy(state, inode)));
     if (half) {

@@ -161,7 +161,23 @@ public final class ObjectCopy {
     return inOrigin != null && inOrigin.mode() == MemberMode.RW && !damaged.contains(member.id());
   }
 
+  /**
+   * A healing member is last, or its heal could undo the copy, from a source that lacks it (P10).
+   */
   private void copyFrom(long offset) {
+    List<Member> healing =
+        copying.stream()
+            .filter(member -> member.mode() != MemberMode.RW && settler.settlesHealingLast())
+            .toList();
+    List<Member> first = copying.stream().filter(member -> !healing.contains(member)).toList();
+    copy(first, offset, () -> copy(healing, offset, () -> continueAt(offset + RANGE_BYTES)));
+  }
+
+  private void copy(List<Member> members, long offset, Runnable next) {
+    if (members.isEmpty()) {
+      next.run();
+      return;
+    }
     boolean last = order.size() - offset <= RANGE_BYTES;
     SettleObject.Builder range =
         SettleObject.newBuilder()
@@ -174,14 +190,14 @@ public final class ObjectCopy {
             .setOffset(offset)
             .setLength(last ? 0 : RANGE_BYTES);
     ports.askAll(
-        copying,
+        members,
         member -> {
           Member source = sources.get(member.id());
           range.setSource(source.id()).setSourceAddress(ports.address(source.daemon()));
           return request(range);
         },
         RANGE_CALLS * ports.times().memberCallNs(),
-        replies -> onCopied(offset, last, replies));
+        replies -> onCopied(offset, last, replies, next));
   }
 
   private Request request(SettleObject.Builder range) {
@@ -193,7 +209,7 @@ public final class ObjectCopy {
             .build();
   }
 
-  private void onCopied(long offset, boolean last, Map<Integer, Reply> replies) {
+  private void onCopied(long offset, boolean last, Map<Integer, Reply> replies, Runnable next) {
     if (!wanted.getAsBoolean()) {
       then.accept(ErrorCode.CLOSING);
     } else if (hasDamage(replies)) {
@@ -201,8 +217,10 @@ public final class ObjectCopy {
       copyFromOthers(offset);
     } else if (!endedByFailure(replies, false)) {
       copying.removeIf(
-          member -> last || replies.get(member.id()).getObjectState().getSharedWhole());
-      continueAt(offset + RANGE_BYTES);
+          member ->
+              replies.containsKey(member.id())
+                  && (last || replies.get(member.id()).getObjectState().getSharedWhole()));
+      next.run();
     }
   }
 
