@@ -97,4 +97,9 @@ public class SizeRules {
   public boolean syncsBeforeFirstChange(boolean resizedSinceSync) {
     return resizedSinceSync;
   }
+
+  /** Whether a healing member gets a token's first change only after the others have checked it. */
+  public boolean asksHealingLast() {
+    return true;
+  }
 }

@@ -36,6 +36,11 @@ public final class TransactionRunner {
       return false;
     }
 
+    /** Whether no change under its token was confirmed yet. */
+    default boolean mayBeFirstOfToken() {
+      return false;
+    }
+
     /** The epoch at which its lease was granted, or a later one. */
     default long epochMin() {
       return 0;

@@ -85,13 +85,18 @@ public final class Transactions {
       Payload payload,
       Consumer<TransactionEffect.Done> onDone) {
     SetConfig config = members.configs().view(set).config();
+    Transaction transaction =
+        pinned ? Transaction.pinnedTo(config) : Transaction.from(message.epochMin(), config);
+    if (message.mayBeFirstOfToken()) {
+      transaction.askHealingLast();
+    }
     TransactionRunner[] runner = new TransactionRunner[1];
     runner[0] =
         new TransactionRunner(
             session,
             bundler,
             members.configs(),
-            pinned ? Transaction.pinnedTo(config) : Transaction.from(message.epochMin(), config),
+            transaction,
             new TransactionRunner.Work(set, message, payload),
             done -> {
               running.remove(runner[0]);

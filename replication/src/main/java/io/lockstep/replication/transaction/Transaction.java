@@ -72,6 +72,7 @@ public final class Transaction {
 
   private int reported;
   private long epochMin;
+  private boolean healingLast;
   private List<TransactionEffect> effects = new ArrayList<>();
 
   /**
@@ -107,6 +108,14 @@ public final class Transaction {
     Transaction transaction = new Transaction(config);
     transaction.epochMin = epoch;
     return transaction;
+  }
+
+  /**
+   * Sends to the WO members only when all RW members have taken the change. A WO member cannot
+   * check the length that a token's first change assumes (I15), and its heal would keep it.
+   */
+  public void askHealingLast() {
+    healingLast = true;
   }
 
   public List<TransactionEffect> begin() {
@@ -266,7 +275,7 @@ public final class Transaction {
       done(ErrorCode.NOT_ENOUGH_REPLICAS, false);
     } else {
       phase = Phase.SENDING;
-      config.writers().forEach(this::send);
+      (healingLast ? config.readers() : config.writers()).forEach(this::send);
     }
   }
 
@@ -288,7 +297,8 @@ public final class Transaction {
 
   /** All members have answered, or are late. */
   private void decide() {
-    List<Member> writers = config.writers();
+    List<Member> writers =
+        config.writers().stream().filter(member -> answers.containsKey(member.id())).toList();
     long failed = writers.stream().filter(this::hasFailed).count();
     if (flaw == Flaw.BLAMES_REFUSALS && answers.containsValue(Answer.REFUSED)) {
       report(writers.stream().filter(m -> answers.get(m.id()) == Answer.REFUSED).toList().get(0));
@@ -299,6 +309,10 @@ public final class Transaction {
       } else {
         pauseAndFetch();
       }
+    } else if (failed == 0 && writers.size() < config.writers().size()) {
+      round++;
+      phase = Phase.SENDING;
+      config.writers().stream().filter(member -> !writers.contains(member)).forEach(this::send);
     } else if (failed == 0) {
       done(ErrorCode.OK, false);
     } else if (failed == writers.size() && flaw != Flaw.BLAMES_ALL) {

@@ -49,6 +49,8 @@ final class WriteCycles {
   /** How many transactions are under way. */
   private int underWay;
 
+  private Token confirmedToken = Token.NONE;
+
   /** Whether a write has begun since the last post-op was requested. */
   private boolean open;
 
@@ -141,6 +143,11 @@ final class WriteCycles {
           }
 
           @Override
+          public boolean mayBeFirstOfToken() {
+            return !start.token().equals(confirmedToken) && rules().asksHealingLast();
+          }
+
+          @Override
           public long epochMin() {
             return start.epoch();
           }
@@ -153,6 +160,9 @@ final class WriteCycles {
         payload,
         done -> {
           underWay--;
+          if (done.code().isOk()) {
+            confirmedToken = start.token();
+          }
           onDone.accept(done);
         });
   }

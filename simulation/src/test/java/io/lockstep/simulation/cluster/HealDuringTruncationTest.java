@@ -4,11 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Limits;
+import io.lockstep.core.SizeRules;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.wire.message.HashObject;
 import io.lockstep.wire.message.Request;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -104,6 +106,53 @@ class HealDuringTruncationTest {
       it.pass(1);
       assertThat(copies).doesNotContain(ByteString.EMPTY);
       return copies;
+    }
+  }
+
+  /** A power cut undoes the truncation, so the members in step refuse the next writer's append. */
+  @Test
+  void refusedAppendDoesNotReturnThroughAHealingMember() {
+    SizeRules mutant =
+        new SizeRules() {
+          @Override
+          public boolean asksHealingLast() {
+            return false;
+          }
+        };
+
+    assertThat(LongStream.rangeClosed(1, 6))
+        .map(seed -> afterALostTruncation(seed, PlantedSizeRules.variants(mutant)))
+        .contains("a!c");
+    assertThat(LongStream.rangeClosed(1, 6))
+        .map(seed -> afterALostTruncation(seed, Variants.production()))
+        .isSubsetOf("abc", "a", "a!")
+        .contains("abc");
+  }
+
+  private static String afterALostTruncation(long seed, Variants variants) {
+    Delays delays = new Delays();
+    try (SizeCase it =
+        new SizeCase(seed, 3, variants.withPeers((role, peers) -> delays.delaying(peers)))) {
+      StorageNode healing = it.cluster.storages().get(2);
+      healing.kill(false);
+      it.first.run(file -> file.append("abc").fsync());
+      Delays.Delay syncs =
+          delays.delay((to, request) -> request.hasSyncObjects() || request.hasWriteObject());
+      it.first.run(file -> file.truncate(1));
+      it.second.start(file -> file.append("!").fsync());
+      it.pass(0.3);
+      it.cluster.storages().subList(0, 2).forEach(node -> node.kill(true));
+      delays.drop(syncs);
+      delays.delayAnswers((to, request) -> request.hasWriteObject());
+      Delays.Delay heal = delays.delay((to, request) -> request.hasStatObject());
+      it.restorePower();
+      it.pass(2);
+      delays.end(heal, it);
+      it.second.mount.host().crash();
+      it.pass(15);
+      it.first.start(file -> file.fsync());
+      it.first.await();
+      return it.first.content();
     }
   }
 

@@ -17,6 +17,7 @@ import io.lockstep.storage.heal.HealEffect.SyncLocal;
 import io.lockstep.storage.marks.DirtyMark;
 import io.lockstep.storage.marks.Regions;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -128,7 +129,7 @@ final class ObjectRepair {
     Check.that(!sources.isEmpty(), "object %x has no source", inode);
     this.inode = inode;
     this.task = task;
-    this.sources = List.copyOf(sources);
+    this.sources = new ArrayList<>(sources);
     this.pendingVersions = new TreeMap<>(pendingVersions);
     this.ownDirty = ownDirty;
     this.sourceDirty = sourceDirty;
@@ -210,6 +211,13 @@ final class ObjectRepair {
       state = State.DELETE;
       endsWhole = false;
       return new DeleteLocal(inode, task, found.newest());
+    }
+    boolean behind = sourceDirty != null && found.newest().isOlderThan(sourceDirty.token());
+    if (behind && sources.size() > 1 && sources.indexOf(member()) == source) {
+      // It is the last choice: with the mark, this copy gets a token whose first change this source
+      // may have refused, and would then take that change unchecked (I15).
+      sources.add(member());
+      return nextSource(ErrorCode.CONFLICT);
     }
     sourceSize = found.sizeBytes();
     sourceDirty = DirtyMark.newer(sourceDirty, found.dirty());
