@@ -219,7 +219,7 @@ final class CopyWatch {
             && theirs.isSettled()
             && (vouches(one, its, other) || vouches(other, theirs, one));
     int at = mustBeEqual ? Arrays.mismatch(one.bytes(), other.bytes()) : -1;
-    if (at >= 0) {
+    if (at >= 0 && !isBeingDeleted(one.key())) {
       report(
           one,
           "I13 "
@@ -230,6 +230,11 @@ final class CopyWatch {
               + at
               + ", and no mark says so");
     }
+  }
+
+  /** A record in the log then replaces the marks, until every member has deleted its copy (P15). */
+  private boolean isBeingDeleted(ObjectKey key) {
+    return cluster.masters().catalogue(catalogue -> catalogue.isDead(key.set(), key.inode()));
   }
 
   /** Whether a copy in step knows of nothing that the other has missed (P2). */

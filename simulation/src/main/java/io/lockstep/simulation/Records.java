@@ -36,8 +36,8 @@ final class Records {
   }
 
   /**
-   * Finds the records in the first bytes of a log. Other bytes between them count as one torn
-   * record, such as the first part of a record that did not fit on a full disk.
+   * Finds the records in the first bytes of a log. Other bytes between them count as the fewest
+   * records that fill their place. One may be short: it did not fit on a full disk.
    *
    * @param toEnd whether the log ends there; if not, the last record may be cut and is left out
    */
@@ -45,22 +45,29 @@ final class Records {
     List<Long> places = new ArrayList<>();
     List<Integer> values = new ArrayList<>();
     int at = 0;
-    boolean torn = false;
     while (at < size) {
-      int value = at + BYTES <= size && mayBegin(read, at) ? valueAt(read, at) : TORN;
-      boolean whole = value != TORN;
-      if (whole || !torn) {
-        places.add((long) at);
-        values.add(value);
+      boolean whole = beginsRecord(read, at, size);
+      int end = whole ? at + BYTES : at + 1;
+      while (end < Math.min(size, at + BYTES) && !beginsRecord(read, end, size)) {
+        end++;
       }
-      torn = !whole;
-      at += whole ? BYTES : 1;
+      places.add((long) at);
+      values.add(end == at + BYTES ? valueAt(read, at) : TORN);
+      at = end;
     }
     if (toEnd || values.isEmpty()) {
       return new Seen(places, values, size, toEnd);
     }
     int last = values.size() - 1;
+    if (last > 0 && values.get(last) <= 0 && values.get(last - 1) <= 0) {
+      // The cut record may begin within the place before.
+      last--;
+    }
     return new Seen(places.subList(0, last), values.subList(0, last), places.get(last), false);
+  }
+
+  private static boolean beginsRecord(byte[] read, int at, int size) {
+    return at + BYTES <= size && mayBegin(read, at) && valueAt(read, at) > 0;
   }
 
   /** A cheap first test: a record begins with its item 0. */
