@@ -130,7 +130,12 @@ public final class SnapshotOperations {
     return namespace.isWanted(state, snapshotsOf(namespace, state, inode), inode);
   }
 
-  /** The file of which this half copy is made; 0 = it was given up. */
+  /**
+   * The file of which this half copy is made; 0 = it was given up.
+   *
+   * @deprecated No longer asked: a new leader gives up all half copies.
+   */
+  @Deprecated
   public static long copiedFrom(Namespace namespace, KvReader state, long copy) {
     return namespace.copiedFrom(state, snapshotsOf(namespace, state, copy), copy);
   }

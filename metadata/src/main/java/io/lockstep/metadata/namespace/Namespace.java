@@ -290,7 +290,12 @@ public final class Namespace {
     return KeptObjects.isHalf(state, object);
   }
 
-  /** The file of which such a copy is made; 0 = it was given up. */
+  /**
+   * The file of which such a copy is made; 0 = it was given up.
+   *
+   * @deprecated No longer asked: a new leader gives up all half copies.
+   */
+  @Deprecated
   public long copiedFrom(KvReader state, List<SnapshotRecord> snapshots, long object) {
     return KeptObjects.copiedFrom(state, snapshots, object);
   }

@@ -3,13 +3,16 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.SizeRules;
+import io.lockstep.metadata.namespace.HalfCopies;
 import io.lockstep.simulation.cluster.Delays.Delay;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.StatObject;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -68,6 +71,36 @@ class HealDuringSettlingTest {
   void healDoesNotEmptyACopyForASnapshotThatItsSourcesMakeLate() {
     assertThat(keptBytes(PlantedSizeRules.variants(ALL_AT_ONCE))).as("the mutant").isZero();
     assertThat(keptBytes(Variants.production())).isEqualTo(3);
+  }
+
+  @Test
+  void newLeaderDeletesACopyThatOnlySomeMembersHaveMade() {
+    Race race = new Race(Variants.production());
+    try (SizeCase it = race.it) {
+      it.order(
+          Request.newBuilder()
+              .setCreateSnapshot(
+                  CreateSnapshot.newBuilder().setVolume(Cluster.VOLUME).setName("s")));
+      race.storage(2).start();
+      it.pass(10);
+      long volume = it.cluster.masters().volume().getVolume();
+      long snapshot =
+          it.cluster
+              .masters()
+              .catalogue(all -> all.snapshots(volume).getSnapshots(0).getSnapshot());
+      Supplier<Map<Long, Long>> half =
+          () -> it.cluster.masters().read(state -> HalfCopies.read(state, snapshot, 0, 1).copies());
+      race.delays.delay((to, request) -> request.hasSettleObject() && to.equals(race.behind));
+      it.first.start(file -> file.append("new"));
+      it.pass(0.5);
+      assertThat(half.get()).containsOnlyKeys(it.first.inode());
+
+      it.first.mount.host().crash();
+      it.loseMaster(1);
+      it.pass(30);
+
+      assertThat(half.get()).isEmpty();
+    }
   }
 
   /** The heal lists the marks while its member copies, and asks its source after that. */

@@ -29,7 +29,6 @@ import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import java.util.function.LongConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -64,7 +63,7 @@ public final class MasterSettler {
   private final long patienceNs;
   private final RepeatedLines lines = new RepeatedLines();
   private ReplicaSets board;
-  private LongConsumer onHalfCopy = copy -> {};
+
   private int running;
   private final long beginNs;
   private boolean swept;
@@ -85,14 +84,6 @@ public final class MasterSettler {
   /** Connects the replica sets, which call {@link #holdBackDirty} for closed sets. */
   public void wire(ReplicaSets sets) {
     board = sets;
-  }
-
-  /**
-   * @param then gets each copy for a snapshot that is not whole. It is never settled: nobody reads
-   *     it, and it may be large.
-   */
-  public void onHalfCopies(LongConsumer then) {
-    onHalfCopy = then;
   }
 
   /** Has lockd settle the objects that a daemon misses, so that it fetches them (I14). */
@@ -118,12 +109,9 @@ public final class MasterSettler {
     return rules.settlesHealingLast();
   }
 
+  /** Such a copy for a snapshot is never settled: nobody reads it, and it may be large. */
   private boolean isHalfCopy(long inode) {
-    boolean half = Boolean.TRUE.equals(ports.read(state -> namespace.isHalfCopy(state, inode)));
-    if (half) {
-      onHalfCopy.accept(inode);
-    }
-    return half;
+    return Boolean.TRUE.equals(ports.read(state -> namespace.isHalfCopy(state, inode)));
   }
 
   /**

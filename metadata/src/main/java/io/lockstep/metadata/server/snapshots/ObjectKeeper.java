@@ -4,7 +4,9 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
 import io.lockstep.core.coverage.RareBranch;
+import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.SnapshotOperations;
+import io.lockstep.metadata.namespace.HalfCopies;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sets.MasterSettler;
@@ -16,8 +18,10 @@ import io.lockstep.wire.message.KeptObject;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.PieceLabel;
 import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.SnapshotRecord;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -25,6 +29,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 
 /**
  * Keeps the bytes of files for snapshots (P16). lockd asks for it before it lets a session write a
@@ -47,6 +52,8 @@ public final class ObjectKeeper {
   private static final int AT_ONCE_MAX = 4;
 
   private static final int WAITING_MAX = 1 << 14;
+  private static final int SWEEP_ROWS = 1024;
+  private static final long SWEEP_PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(2);
 
   /** The copies of one replica set. Confined to the master agent. */
   private static final class Line {
@@ -72,16 +79,37 @@ public final class ObjectKeeper {
     this.namespace = namespace;
     this.board = board;
     this.settler = settler;
-    settler.onHalfCopies(this::maybeGiveUp);
   }
 
-  /** Deletes a half copy, unless it is still being made: a former leader did not end it. */
-  private void maybeGiveUp(long copy) {
-    if (underWay.contains(copy)) {
+  /**
+   * Deletes the copies that a former leader did not finish, a page at a time. The newest snapshot
+   * comes first, because a deleted one leaves its copies to an older one.
+   */
+  private void sweep(long ofRun, Deque<Long> snapshots, long from) {
+    if (ofRun != run || snapshots.isEmpty()) {
       return;
     }
-    Long inode = ports.read(state -> SnapshotOperations.copiedFrom(namespace, state, copy));
-    if (inode != null && inode != 0) {
+    HalfCopies page =
+        ports.read(state -> HalfCopies.read(state, snapshots.getLast(), from, SWEEP_ROWS));
+    if (page == null) {
+      return;
+    }
+    page.copies().forEach(this::maybeGiveUp);
+    if (page.next() == 0) {
+      snapshots.removeLast();
+    }
+    ports.after(SWEEP_PAUSE_NS, () -> sweep(ofRun, snapshots, page.next()));
+  }
+
+  private static Deque<Long> allSnapshots(Catalogue catalogue) {
+    return catalogue.volumes().stream()
+        .flatMap(volume -> catalogue.snapshots(volume.getVolume()).getSnapshotsList().stream())
+        .map(SnapshotRecord::getSnapshot)
+        .collect(Collectors.toCollection(ArrayDeque::new));
+  }
+
+  private void maybeGiveUp(long inode, long copy) {
+    if (!underWay.contains(copy)) {
       RareBranch.KEEPING_LEFT_HALF_COPY.reach();
       giveUp(inode, copy, () -> {});
     }
@@ -110,6 +138,10 @@ public final class ObjectKeeper {
       line.waiting.clear();
     }
     dropped.forEach(copying -> copying.then.accept(ErrorCode.CLOSING));
+    Deque<Long> snapshots = ports.catalogue(ObjectKeeper::allSnapshots);
+    if (snapshots != null) {
+      sweep(run, snapshots, 0);
+    }
   }
 
   /**
@@ -205,7 +237,15 @@ public final class ObjectKeeper {
         return;
       }
       KeptObject kept = KeptObject.newBuilder().setInode(inode).setObject(copy).build();
-      ports.log(LogOperation.newBuilder().setKeptObject(kept), reply -> end(Replies.code(reply)));
+      ports.log(
+          LogOperation.newBuilder().setKeptObject(kept),
+          reply -> {
+            if (Replies.code(reply) == ErrorCode.BUSY) {
+              giveUp(ErrorCode.BUSY);
+            } else {
+              end(Replies.code(reply));
+            }
+          });
     }
 
     /** Deletes the copy. It may be half on some members, and others could not heal it then. */
