@@ -202,8 +202,12 @@ public final class EagerLock {
       return take();
     }
     asked.takeRecalledEarly();
+    if (code == ErrorCode.STALE_LEASE && held.isHeld() && rules.losesWithUpgrade()) {
+      held.lose();
+    }
     if (code == ErrorCode.STALE_LEASE && operations.hasWaiting()) {
       // lockd ended this lease before its grant, for example because a recall arrived first.
+      afterOwner();
       acquire();
       return take();
     }

@@ -49,6 +49,13 @@ public interface EagerLockRules {
     return true;
   }
 
+  /**
+   * Whether a shared lease is lost when lockd has ended its upgrade, which may have replaced it.
+   */
+  default boolean losesWithUpgrade() {
+    return true;
+  }
+
   /** The epoch for operations that start from now on, including those that already wait. */
   default long adoptedEpoch(long known, long told) {
     return Math.max(known, told);

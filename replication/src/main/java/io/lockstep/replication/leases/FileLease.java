@@ -312,6 +312,13 @@ public final class FileLease implements LeaseChannel.Holder {
     return hooks.coherence().finishesWrite(modeOf(lease) != null && session.isLeaseValid());
   }
 
+  /**
+   * The same as {@link #modeOf}, also for an older lease: a grant that never came has replaced it.
+   */
+  public @Nullable Mode modeUpTo(long lease) {
+    return modeOf(Math.min(lease, lock.heldLease()));
+  }
+
   /** The mode of this lease if it is held and valid, else null. */
   public @Nullable Mode modeOf(long lease) {
     return lock.heldLease() == lease && !lock.isLost() ? lock.held() : null;

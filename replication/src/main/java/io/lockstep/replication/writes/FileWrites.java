@@ -379,7 +379,7 @@ public final class FileWrites implements LeaseUser {
     if (lease.isAsked(cleared)) {
       return;
     }
-    Mode mode = lease.modeOf(cleared);
+    Mode mode = lease.modeUpTo(cleared);
     if (mode != null) {
       long before = losses.soFar().count();
       lease.onLost();

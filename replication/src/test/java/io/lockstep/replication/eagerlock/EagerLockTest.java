@@ -299,6 +299,31 @@ class EagerLockTest {
   }
 
   @Test
+  void sharedLeaseEndsWithTheUpgradeThatMayHaveReplacedIt() {
+    EagerLockRules mutant =
+        new EagerLockRules() {
+          @Override
+          public boolean losesWithUpgrade() {
+            return false;
+          }
+        };
+
+    assertThat(heldAfterAnEndedUpgrade(new EagerLock(0, mutant))).isEqualTo(Mode.SHARED);
+    assertThat(heldAfterAnEndedUpgrade(lock)).isNull();
+    assertThat(started(grant())).containsExactly(2L);
+  }
+
+  private static Mode heldAfterAnEndedUpgrade(EagerLock lock) {
+    lock.onArrive(1, Kind.READ, Range.NONE);
+    lock.onGranted(1, Token.NONE, 7);
+    lock.onDone(1, Result.OK);
+    lock.onArrive(2, Kind.WRITE, A);
+    lock.onRefused(2, ErrorCode.STALE_LEASE);
+    lock.checkInvariant();
+    return lock.held();
+  }
+
+  @Test
   void writerUpgradesASharedLeaseAndReadersGoOn() {
     check(lock.onArrive(1, Kind.READ, Range.NONE));
     lock.onGranted(1, Token.NONE, 7);
