@@ -98,7 +98,7 @@ public class SizeRules {
     return resizedSinceSync;
   }
 
-  /** Whether a healing member gets a token's first change only after the others have checked it. */
+  /** Whether a healing member gets a change only after the members in step have taken it. */
   public boolean asksHealingLast() {
     return true;
   }

@@ -36,8 +36,8 @@ public final class TransactionRunner {
       return false;
     }
 
-    /** Whether no change under its token was confirmed yet. */
-    default boolean mayBeFirstOfToken() {
+    /** See {@link Transaction#askHealingLast}. */
+    default boolean asksHealingLast() {
       return false;
     }
 

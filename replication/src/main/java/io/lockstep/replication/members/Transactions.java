@@ -87,7 +87,7 @@ public final class Transactions {
     SetConfig config = members.configs().view(set).config();
     Transaction transaction =
         pinned ? Transaction.pinnedTo(config) : Transaction.from(message.epochMin(), config);
-    if (message.mayBeFirstOfToken()) {
+    if (message.asksHealingLast()) {
       transaction.askHealingLast();
     }
     TransactionRunner[] runner = new TransactionRunner[1];

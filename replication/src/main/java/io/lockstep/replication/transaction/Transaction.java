@@ -111,8 +111,9 @@ public final class Transaction {
   }
 
   /**
-   * Sends to the WO members only when all RW members have taken the change. A WO member cannot
-   * check the length that a token's first change assumes (I15), and its heal would keep it.
+   * Sends to the WO members only when all RW members have taken the change. A WO member knows
+   * neither the newest token nor the length, so it would take a change that they refuse, and its
+   * heal would keep it (P10).
    */
   public void askHealingLast() {
     healingLast = true;

@@ -49,8 +49,6 @@ final class WriteCycles {
   /** How many transactions are under way. */
   private int underWay;
 
-  private Token confirmedToken = Token.NONE;
-
   /** Whether a write has begun since the last post-op was requested. */
   private boolean open;
 
@@ -143,8 +141,8 @@ final class WriteCycles {
           }
 
           @Override
-          public boolean mayBeFirstOfToken() {
-            return !start.token().equals(confirmedToken) && rules().asksHealingLast();
+          public boolean asksHealingLast() {
+            return rules().asksHealingLast();
           }
 
           @Override
@@ -160,9 +158,7 @@ final class WriteCycles {
         payload,
         done -> {
           underWay--;
-          if (done.code().isOk()) {
-            confirmedToken = start.token();
-          }
+
           onDone.accept(done);
         });
   }

@@ -19,6 +19,14 @@ import org.junit.jupiter.params.provider.CsvSource;
 class HealDuringTruncationTest {
   private static final int START = Limits.BLOCK_BYTES - 1;
 
+  static final SizeRules ALL_AT_ONCE =
+      new SizeRules() {
+        @Override
+        public boolean asksHealingLast() {
+          return false;
+        }
+      };
+
   private static final HealRules HASTY =
       new HealRules() {
         @Override
@@ -112,16 +120,9 @@ class HealDuringTruncationTest {
   /** A power cut undoes the truncation, so the members in step refuse the next writer's append. */
   @Test
   void refusedAppendDoesNotReturnThroughAHealingMember() {
-    SizeRules mutant =
-        new SizeRules() {
-          @Override
-          public boolean asksHealingLast() {
-            return false;
-          }
-        };
 
     assertThat(LongStream.rangeClosed(1, 6))
-        .map(seed -> afterALostTruncation(seed, PlantedSizeRules.variants(mutant)))
+        .map(seed -> afterALostTruncation(seed, PlantedSizeRules.variants(ALL_AT_ONCE)))
         .contains("a!c");
     assertThat(LongStream.rangeClosed(1, 6))
         .map(seed -> afterALostTruncation(seed, Variants.production()))
