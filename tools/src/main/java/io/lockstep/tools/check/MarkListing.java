@@ -85,7 +85,7 @@ public final class MarkListing {
         view.id(),
         view.name(),
         view.address(),
-        state.getInode(),
+        names.fileOf(state.getInode()),
         names.of(state.getInode()).path(),
         state.getSize(),
         state.getDirty() ? token + " cycle " + state.getDirtyCycle() : null,

@@ -28,13 +28,17 @@ public final class FileNames {
 
   private final Map<Long, Name> names;
 
-  private FileNames(Map<Long, Name> names) {
+  private final Map<Long, Long> files;
+
+  private FileNames(Map<Long, Name> names, Map<Long, Long> files) {
     this.names = names;
+    this.files = files;
   }
 
   public static FileNames of(AdminConnection connection, Collection<Long> inodes) throws Outcome {
     List<Long> asked = inodes.stream().distinct().toList();
     Map<Long, Name> names = new HashMap<>();
+    Map<Long, Long> files = new HashMap<>();
     Map<Long, String> volumes = asked.isEmpty() ? Map.of() : volumes(connection);
     while (names.size() < asked.size()) {
       List<Long> rest = asked.subList(names.size(), asked.size());
@@ -47,10 +51,13 @@ public final class FileNames {
       for (int i = 0; i < rows.size(); i++) {
         FindPathsReply.Row row = rows.get(i);
         String path = shown(row.getPath(), rest.get(i), row.getFile()) + part(row.getOffset());
+        if (row.getFile() != 0) {
+          files.put(rest.get(i), row.getFile());
+        }
         names.put(rest.get(i), new Name(volumes.getOrDefault(row.getVolume(), ""), path));
       }
     }
-    return new FileNames(names);
+    return new FileNames(names, files);
   }
 
   private static Map<Long, String> volumes(AdminConnection connection) throws Outcome {
@@ -81,5 +88,10 @@ public final class FileNames {
 
   public Name of(long inode) {
     return names.getOrDefault(inode, new Name("", nameless(inode)));
+  }
+
+  /** The inode that {@code stat} shows: for a segment, that of its file. */
+  public long fileOf(long inode) {
+    return files.getOrDefault(inode, inode);
   }
 }

@@ -2,11 +2,15 @@ package io.lockstep.tools.it;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.lockstep.fs.fuse.Posix;
 import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 import java.util.stream.IntStream;
@@ -82,6 +86,29 @@ class SegmentsIT extends ClusterCase {
         there.resolve("moved"),
         SEED,
         Math.min(STEPS, 2000));
+  }
+
+  @Test
+  void lockListNamesTheFileOfASegment() throws Exception {
+    Path file = here.resolve("listed");
+    try (FileChannel channel =
+        FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+      List<Long> inodes = new ArrayList<>();
+      cluster.eventually(
+          "the segment has a lease",
+          30,
+          () -> {
+            channel.write(ByteBuffer.allocate(1), 2L * MIB);
+            for (JsonNode row :
+                cluster.ask("lock", "list", "--output=json").json().path("leases")) {
+              if (row.path("path").asText().endsWith("listed (its part from byte 2097152 on)")) {
+                inodes.add(row.path("inode").asLong());
+              }
+            }
+            return !inodes.isEmpty();
+          });
+      assertThat(inodes).containsOnly((Long) Files.getAttribute(file, "unix:ino"));
+    }
   }
 
   @Test

@@ -394,7 +394,7 @@ final class ObjectSettling {
     if (!wasDirty) {
       LOG.warn(
           "inode {} had the wrong size {}: its replicas have {} bytes, which is its size now",
-          inode,
+          ports.read(state -> namespace.fileOf(state, inode)),
           Layouts.objectSize(now),
           settled.getSize());
     }

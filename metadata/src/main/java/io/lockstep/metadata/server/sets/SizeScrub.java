@@ -39,6 +39,7 @@ public final class SizeScrub {
   private final MasterContext ports;
   private final ReplicaSets board;
   private final Daemons daemons;
+  private final Namespace namespace;
   private final SizeComparison comparison;
 
   /** By inode, in the order in which they are compared again. */
@@ -59,6 +60,7 @@ public final class SizeScrub {
     this.beganNs = ports.nowNs();
     this.board = board;
     this.daemons = daemons;
+    this.namespace = namespace;
     this.comparison = new SizeComparison(ports, namespace, board, lockd, new Findings());
   }
 
@@ -148,7 +150,7 @@ public final class SizeScrub {
       if (known < PER_VOLUME_MAX && found.put(file.getInode(), file) == null) {
         LOG.warn(
             "inode {} has a size of {} bytes, but its replicas hold {}: run lockstep doctor",
-            file.getInode(),
+            ports.read(state -> namespace.fileOf(state, file.getInode())),
             file.getSize(),
             file.getLength());
       }

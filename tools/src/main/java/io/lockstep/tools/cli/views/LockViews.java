@@ -38,7 +38,7 @@ public final class LockViews {
     public static LeaseView of(LeaseRow row, FileNames names) {
       FileNames.Name name = names.of(row.getInode());
       return new LeaseView(
-          row.getInode(),
+          names.fileOf(row.getInode()),
           name.volume(),
           name.path(),
           row.getState(),
@@ -154,7 +154,7 @@ public final class LockViews {
       int descriptors) {
     public static EagerLockView of(EagerLockRow row, FileNames names) {
       return new EagerLockView(
-          row.getInode(),
+          names.fileOf(row.getInode()),
           names.of(row.getInode()).path(),
           row.getState(),
           modeText(row.getHeld()),
