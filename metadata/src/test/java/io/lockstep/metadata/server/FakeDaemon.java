@@ -12,6 +12,7 @@ import io.lockstep.wire.message.ClearDirty;
 import io.lockstep.wire.message.DaemonHeartbeat;
 import io.lockstep.wire.message.ListMarks;
 import io.lockstep.wire.message.ListMarksReply;
+import io.lockstep.wire.message.ListObjects;
 import io.lockstep.wire.message.ObjectContext;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.PendingMark;
@@ -247,8 +248,7 @@ final class FakeDaemon implements Peer {
         yield Replies.OK;
       }
       case LIST_MARKS -> listMarks(request.getListMarks());
-      case LIST_OBJECTS ->
-          Reply.newBuilder().setListMarks(ListMarksReply.newBuilder().setEnd(true)).build();
+      case LIST_OBJECTS -> listObjects(request.getListObjects());
       case SEAL_OBJECT -> {
         ObjectState.Builder object =
             object(request.getSealObject().getSet(), request.getSealObject().getInode());
@@ -333,6 +333,18 @@ final class FakeDaemon implements Peer {
       }
     }
     return Replies.OK;
+  }
+
+  /** One object a page. The first request for the second page fails. */
+  private Reply listObjects(ListObjects list) {
+    if (requests(Request.BodyCase.LIST_OBJECTS).size() == 2 && list.getCursor() > 0) {
+      return Replies.failure(ErrorCode.TIMED_OUT, "as the test wants it");
+    }
+    var next = replicas.getOrDefault(list.getSet(), new TreeMap<>()).higherEntry(list.getCursor());
+    ListMarksReply.Builder page = ListMarksReply.newBuilder();
+    return Reply.newBuilder()
+        .setListMarks(next == null ? page.setEnd(true) : page.addObjects(next.getValue()))
+        .build();
   }
 
   private Reply listMarks(ListMarks list) {

@@ -2,7 +2,6 @@ package io.lockstep.metadata.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.lockstep.core.ErrorCode;
 import io.lockstep.core.SystemClock;
 import io.lockstep.metadata.backup.Backup;
 import io.lockstep.metadata.backup.Restore;
@@ -17,6 +16,7 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
@@ -43,8 +43,7 @@ class RestoredSetsTest {
     try (MasterFixture master = new MasterFixture(data, 3)) {
       Request adopt =
           Request.newBuilder().setAdoptConfig(AdoptConfig.newBuilder().setConfig(config)).build();
-      master.daemons.forEach(
-          daemon -> daemon.refuseOne(Request.BodyCase.LIST_OBJECTS, ErrorCode.TIMED_OUT));
+      master.daemons.get(1).clean(config.getSet(), 77, 5);
       for (FakeDaemon daemon : master.daemons) {
         Calls.await(daemon, adopt, MasterFixture.TIMES.memberCallNs());
       }
@@ -52,8 +51,12 @@ class RestoredSetsTest {
           .atMost(60, TimeUnit.SECONDS)
           .until(() -> Convert.config(master.set("demo")).open());
       assertThat(master.daemons)
-          .extracting(daemon -> daemon.requests(Request.BodyCase.LIST_OBJECTS).size())
-          .containsOnly(2);
+          .extracting(
+              daemon ->
+                  daemon.requests(Request.BodyCase.LIST_OBJECTS).stream()
+                      .map(list -> list.getListObjects().getCursor())
+                      .toList())
+          .containsOnly(List.of(0L, 77L, 77L));
     }
   }
 }

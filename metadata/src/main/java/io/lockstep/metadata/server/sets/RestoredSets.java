@@ -31,7 +31,6 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.VolumeRecord;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -74,8 +73,8 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
   /** Behind all inodes. */
   private static final long END = Long.MAX_VALUE;
 
-  /** The comparison of one member, which speaks for all if it is the first. Immutable. */
-  private record Pass(long set, int member, boolean first) {}
+  /** The comparison of these members. Immutable. */
+  private record Pass(long set, List<Integer> members) {}
 
   private record Found(long set, UUID daemon) {}
 
@@ -304,6 +303,27 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
   // ---- what they hold
 
   /**
+   * Which of two members' records of an object counts. A member that was away keeps a deleted
+   * object for a while (P15). Any settled record knows the size, and dirty copies will be settled.
+   */
+  static ObjectState witness(ObjectState first, ObjectState second) {
+    if (first.getTombstone() != second.getTombstone()) {
+      ObjectState dead = first.getTombstone() ? first : second;
+      ObjectState live = first.getTombstone() ? second : first;
+      return Convert.token(dead.getNewestToken()).isOlderThan(Convert.token(live.getNewestToken()))
+          ? live
+          : dead;
+    }
+    if (first.getSettledSize() > 0) {
+      return first;
+    }
+    if (second.getSettledSize() > 0 && second.getSettledSize() != Comparison.size(first)) {
+      return second;
+    }
+    return second.getExists() && !first.getExists() ? second : first;
+  }
+
+  /**
    * Compares the objects of the members in step with the inodes of the set, page by page. Confined
    * to the master agent.
    */
@@ -312,9 +332,8 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
     private final SetConfig config;
     private final List<Member> members;
     private final Consumer<Boolean> then;
-    private final ArrayDeque<Member> left;
 
-    /** Up to this inode, the objects of the first of {@link #left} are compared. */
+    /** Up to this inode, the objects are compared. */
     private long cursor;
 
     private long changed;
@@ -326,12 +345,11 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
       this.config = config;
       this.members = members;
       this.then = then;
-      this.left = new ArrayDeque<>(members);
     }
 
     void next() {
-      Member member = left.peek();
-      if (member == null) {
+      cursor = compared.getOrDefault(pass(), 0L);
+      if (cursor == END || members.isEmpty()) {
         LOG.info(
             "restored set {}: {} files have changed since the backup, {} that it does not know are"
                 + " in lost+found, {} have lost their bytes",
@@ -342,12 +360,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
         settler.settle(config, members, then);
         return;
       }
-      cursor = compared.getOrDefault(pass(), 0L);
-      if (cursor == END) {
-        left.remove();
-        next();
-        return;
-      }
+
       Request list =
           Request.newBuilder()
               .setListObjects(
@@ -356,11 +369,11 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
                       .setCursor(cursor)
                       .setEntriesMax(OBJECTS_PER_PAGE))
               .build();
-      ports.ask(member.daemon(), list, ports.times().memberCallNs(), this::onPage);
+      ports.askAll(members, member -> list, ports.times().memberCallNs(), this::onPages);
     }
 
     private Pass pass() {
-      return new Pass(config.set(), left.element().id(), left.size() == members.size());
+      return new Pass(config.set(), members.stream().map(Member::id).toList());
     }
 
     private void onCompared(long last) {
@@ -368,21 +381,31 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
       next();
     }
 
-    private void onPage(Reply reply) {
-      if (!Replies.isOk(reply)) {
-        LOG.info(
-            "restored set {}: member {} lists no objects: {} {}",
-            config.set(),
-            left.element().id(),
-            Replies.code(reply),
-            reply.getMessage());
-        then.accept(false);
-        return;
-      }
-      ListMarksReply page = reply.getListMarks();
+    private void onPages(Map<Integer, Reply> replies) {
       ListSetInodesReply inodes = inodes(cursor);
-      long last = Math.min(last(page), last(inodes));
-      AdoptObjects adopt = compare(page.getObjectsList(), inodes.getRowsList(), last);
+      TreeMap<Long, ObjectState> objects = new TreeMap<>();
+      long last = last(inodes);
+      for (Member member : members) {
+        Reply reply = replies.get(member.id());
+        if (!Replies.isOk(reply)) {
+          LOG.info(
+              "restored set {}: member {} lists no objects: {} {}",
+              config.set(),
+              member.id(),
+              Replies.code(reply),
+              reply.getMessage());
+          then.accept(false);
+          return;
+        }
+        last = Math.min(last, last(reply.getListMarks()));
+        for (ObjectState object : reply.getListMarks().getObjectsList()) {
+          objects.merge(object.getInode(), object, RestoredSets::witness);
+        }
+      }
+      log(compare(objects.headMap(last, true), inodes.getRowsList(), last), last);
+    }
+
+    private void log(AdoptObjects adopt, long last) {
       if (adopt.getItemsCount() == 0) {
         onCompared(last);
         return;
@@ -410,11 +433,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
 
     /** Compares a page of objects with a page of inodes, up to {@code last}. */
     private AdoptObjects compare(
-        List<ObjectState> page, List<ListSetInodesReply.Row> rows, long last) {
-      Map<Long, ObjectState> objects = new TreeMap<>();
-      page.stream()
-          .filter(object -> object.getInode() <= last)
-          .forEach(object -> objects.put(object.getInode(), object));
+        Map<Long, ObjectState> objects, List<ListSetInodesReply.Row> rows, long last) {
       AdoptObjects.Builder adopt = AdoptObjects.newBuilder().setSet(config.set());
 
       for (ListSetInodesReply.Row row : rows) {
@@ -424,9 +443,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
         }
         ObjectState object = objects.remove(inode);
         if (object == null || object.getTombstone()) {
-          if (pass().first()) {
-            onMissing(row, adopt);
-          }
+          onMissing(row, adopt);
         } else if (hasChanged(row.getAttributes(), object)) {
           RareBranch.RESTORE_FINDS_CHANGED_FILE.reach();
           changed++;
@@ -470,13 +487,10 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
           : reply.getListSetInodes();
     }
 
-    /**
-     * Any settled record knows the size. Apart from that, the first member speaks for all, because
-     * dirty copies will be settled. Times that were set by an application before the backup stay.
-     */
+    /** Times that were set by an application before the backup stay. */
     private boolean hasChanged(Attributes known, ObjectState object) {
       boolean resized = known.getSize() != size(object);
-      if (!pass().first() || !object.getExists()) {
+      if (!object.getExists()) {
         return resized && object.hasSettledSize();
       }
       long modifiedNs = Convert.nanos(object.getMtime());
@@ -486,7 +500,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
 
     /** Whether this is the head of a large file whose label differs from the backup. */
     private boolean hasOtherLayout(ObjectState object) {
-      if (!pass().first() || object.getLabel().getFile() != object.getInode()) {
+      if (object.getLabel().getFile() != object.getInode()) {
         return false;
       }
       Attributes known = ports.read(state -> namespace.attributes(state, object.getInode()));
