@@ -318,7 +318,7 @@ public final class Transaction {
       done(ErrorCode.OK, false);
     } else if (failed == writers.size() && flaw != Flaw.BLAMES_ALL) {
       allFailed();
-    } else if (isFull(writers.size())) {
+    } else if (isFull()) {
       done(ErrorCode.NO_SPACE, false);
     } else {
       report(firstFailed(writers));
@@ -362,12 +362,14 @@ public final class Transaction {
     }
   }
 
-  /** Whether most members are full, or so many that the set would take no writes without them. */
-  private boolean isFull(int writers) {
-    long full = codes.values().stream().filter(code -> code == ErrorCode.NO_SPACE).count();
+  /**
+   * Whether most RW members are full, or so many that the set would take no writes without them.
+   */
+  private boolean isFull() {
     List<Member> readers = config.readers();
     long withRoom = readers.stream().filter(m -> codes.get(m.id()) != ErrorCode.NO_SPACE).count();
-    return 2 * full > writers || (withRoom < readers.size() && withRoom < config.minReplicas());
+    return 2 * withRoom < readers.size()
+        || (withRoom < readers.size() && withRoom < config.minReplicas());
   }
 
   private void pauseAndFetch() {
