@@ -85,6 +85,11 @@ public class SegmentRules {
     return true;
   }
 
+  /** Whether a file counts as settled only after those of its segments that can be reached. */
+  public boolean awaitsSettling() {
+    return true;
+  }
+
   /** Whether close syncs the segments before the tail. */
   public boolean syncsAtClose() {
     return true;

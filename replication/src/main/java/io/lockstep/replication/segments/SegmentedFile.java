@@ -192,8 +192,8 @@ public final class SegmentedFile {
   }
 
   /**
-   * For close(2). If this mount dies, the fsync of another one waits only for the head and the
-   * tail: the sets of other segments may be away.
+   * For close(2). If this mount dies, the fsync of another one does not wait for segments whose set
+   * is away.
    */
   public void syncInnerSegments() throws Outcome {
     if (parts.rules().syncsAtClose()

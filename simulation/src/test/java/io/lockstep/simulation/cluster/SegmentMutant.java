@@ -20,6 +20,7 @@ public enum SegmentMutant {
   RELEASES_FILE_FIRST,
   RELEASES_UNSYNCED,
   CLOSES_UNSYNCED,
+  SETTLES_HEAD_ALONE,
   KEEPS_LOSSES;
 
   public Variants variants() {
@@ -113,6 +114,11 @@ public enum SegmentMutant {
     @Override
     public boolean syncsAtClose() {
       return mutant != CLOSES_UNSYNCED;
+    }
+
+    @Override
+    public boolean awaitsSettling() {
+      return mutant != SETTLES_HEAD_ALONE;
     }
 
     @Override

@@ -74,7 +74,8 @@ class SegmentRacesTest {
       case DROPS_WITH_BYTES -> restoreShowsNoDroppedSegmentInAHole();
       case UNMARKED_LAYOUT -> lateTruncationIsFenced();
       case RELEASES_FILE_FIRST, RELEASES_UNSYNCED -> fsyncCoversTheWritesOfAnotherMount();
-      case CLOSES_UNSYNCED -> fsyncCoversWhatADeadMountHasClosed();
+      case CLOSES_UNSYNCED -> fsyncCoversADeadMount(true, 12_000);
+      case SETTLES_HEAD_ALONE -> fsyncCoversADeadMount(false, 2000);
       case KEEPS_LOSSES -> lossOfASegmentIsReported();
     }
   }
@@ -82,7 +83,7 @@ class SegmentRacesTest {
   private void syncedAppendOutlivesItsMount() {
     it.first.run(file -> file.append("abcdef").append("g").fsync());
     it.first.mount.host().crash();
-    sealDelayMs = 2000;
+    sealDelayMs = 12_000;
     assertThat(it.second.stat().getSize()).isEqualTo(START + 7);
     assertThat(it.second.content(START)).isEqualTo("abcdefg");
   }
@@ -230,13 +231,18 @@ class SegmentRacesTest {
     assertThat(it.second.content(START)).isEqualTo("abcDEF");
   }
 
-  private void fsyncCoversWhatADeadMountHasClosed() {
+  private void fsyncCoversADeadMount(boolean closes, long delayMs) {
     writeAcross();
     it.first.run(file -> file.truncate(3 * SEGMENT));
-    it.first.run(file -> file.write(SEGMENT, "DEF").files().flush(file.handle()));
+    it.first.run(file -> file.write(SEGMENT, "DEF"));
+    it.pass(0.1);
+    if (closes) {
+      it.first.run(file -> file.files().flush(file.handle()));
+    }
     it.first.mount.host().crash();
-    sealDelayMs = 2000;
+    sealDelayMs = delayMs;
     it.second.run(file -> file.fsync());
+    sealDelayMs = 0;
     restartAll();
     assertThat(it.second.content(START)).startsWith("abcDEF");
   }

@@ -62,8 +62,8 @@ public final class MasterSettler {
   private final ArrayDeque<Runnable> waiting = new ArrayDeque<>();
   private final long patienceNs;
   private final RepeatedLines lines = new RepeatedLines();
+  private final SettlingSegments segments;
   private ReplicaSets board;
-
   private int running;
   private final long beginNs;
   private boolean swept;
@@ -76,6 +76,7 @@ public final class MasterSettler {
     this.rules = rules;
     this.lockd = lockd;
     this.ports = ports;
+    this.segments = new SettlingSegments(ports);
     this.beginNs = ports.nowNs();
     this.namespace = namespace;
     this.patienceNs = patienceNs;
@@ -120,7 +121,15 @@ public final class MasterSettler {
    */
   public void settleInode(
       long inode, long set, Token token, long deadlineNs, Consumer<Reply> then) {
-    new Sealed(inode, set, token, deadlineNs, then).next();
+    long file = fileOf(inode);
+    Consumer<Reply> done = then;
+    if (file != inode) {
+      segments.onBegun(file);
+      done = then.andThen(reply -> segments.onEnded(file, Replies.isOk(reply)));
+    } else if (rules.segments().awaitsSettling()) {
+      done = reply -> segments.await(file, () -> then.accept(reply));
+    }
+    new Sealed(inode, set, token, deadlineNs, done).next();
   }
 
   /** All tries to settle one object under one token. Confined to the master agent. */
@@ -159,7 +168,8 @@ public final class MasterSettler {
       if (code.isOk()) {
         then.accept(Replies.OK);
       } else if (code == ErrorCode.STALE_TOKEN) {
-        then.accept(Replies.failure(code, "inode " + inode + " has a newer token than " + token));
+        then.accept(
+            Replies.failure(code, "inode " + fileOf(inode) + " has a newer token than " + token));
       } else {
         // The first pauses are short: most failures end with the next configuration.
         long pauseNs = Math.min(RETRY_MAX_NS, RETRY_NS << Math.min(failures++ / 4, 5));
@@ -175,7 +185,7 @@ public final class MasterSettler {
       if (isInTime()) {
         ports.after(pauseNs, this::next);
       } else {
-        then.accept(Replies.failure(code, "inode " + inode + " is not settled yet"));
+        then.accept(Replies.failure(code, "inode " + fileOf(inode) + " is not settled yet"));
       }
     }
 
@@ -232,6 +242,7 @@ public final class MasterSettler {
             "inode {} is being settled: {} bytes left to compare", fileOf(inode), nowLeftBytes);
       }
       if (nowLeftBytes < leftBytes) {
+        segments.onAdvanced(fileOf(inode));
         ports.stalls().onAdvanced(config.set(), inode);
       }
       leftBytes = nowLeftBytes;

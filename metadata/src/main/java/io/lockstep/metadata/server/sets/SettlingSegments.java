@@ -1,0 +1,58 @@
+package io.lockstep.metadata.server.sets;
+
+import io.lockstep.metadata.server.context.MasterContext;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Lets a large file wait for those of its segments that are being settled. That syncs what a dead
+ * mount wrote to them, which the next holder's fsync must cover (P26). The wait ends when none of
+ * them has advanced for a while, because an absent set may fail only its own ranges.
+ *
+ * <p>Confined to the master agent.
+ */
+final class SettlingSegments {
+  private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(20);
+
+  private static final class OfFile {
+    private int running;
+    private long advancedNs;
+  }
+
+  private final MasterContext ports;
+  private final Map<Long, OfFile> files = new HashMap<>();
+
+  SettlingSegments(MasterContext ports) {
+    this.ports = ports;
+  }
+
+  void onBegun(long file) {
+    if (files.computeIfAbsent(file, key -> new OfFile()).running++ == 0) {
+      onAdvanced(file);
+    }
+  }
+
+  void onAdvanced(long file) {
+    OfFile segments = files.get(file);
+    if (segments != null) {
+      segments.advancedNs = ports.nowNs();
+    }
+  }
+
+  void onEnded(long file, boolean settled) {
+    if (settled) {
+      onAdvanced(file);
+    }
+    files.computeIfPresent(file, (key, segments) -> --segments.running == 0 ? null : segments);
+  }
+
+  void await(long file, Runnable then) {
+    OfFile segments = files.get(file);
+    if (segments == null || ports.nowNs() - segments.advancedNs >= ports.times().memberCallNs()) {
+      then.run();
+    } else {
+      ports.after(POLL_NS, () -> await(file, then));
+    }
+  }
+}
