@@ -240,6 +240,10 @@ class SegmentRacesTest {
       it.first.run(file -> file.files().flush(file.handle()));
     }
     it.first.mount.host().crash();
+    syncOnTheOtherMount(delayMs);
+  }
+
+  private void syncOnTheOtherMount(long delayMs) {
     sealDelayMs = delayMs;
     it.second.run(file -> file.fsync());
     sealDelayMs = 0;
@@ -253,6 +257,25 @@ class SegmentRacesTest {
     restartAll();
     it.first.start(file -> file.fsync());
     assertThat(it.first.await()).isEqualTo(ErrorCode.IO_ERROR);
+  }
+
+  @Test
+  void fsyncCoversAMountThatHasDiedWithTheMaster() {
+    for (long seed = 1; seed <= 4; seed++) {
+      run(
+          seed,
+          Variants.production(),
+          () -> {
+            writeAcross();
+            it.first.run(file -> file.truncate(3 * SEGMENT));
+            it.pass(8);
+            it.first.run(file -> file.write(SEGMENT, "DEF"));
+            it.pass(0.1);
+            it.first.mount.host().crash();
+            it.loseMaster(0.5);
+            syncOnTheOtherMount(2000);
+          });
+    }
   }
 
   @Test

@@ -13,6 +13,7 @@ import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.context.RepeatedLines;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ListMarks;
 import io.lockstep.wire.message.ListMarksReply;
 import io.lockstep.wire.message.ObjectState;
@@ -25,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
@@ -260,6 +262,9 @@ public final class MasterSettler {
 
     @Override
     public void onEnded(ObjectSettling.Result result) {
+      if (result.code().isOk() && !waiting.isEmpty()) {
+        segments.onQueueAdvanced();
+      }
       maybeLeave();
       if (result.code().isOk()) {
         ports.stalls().onAdvanced(config.set(), inode);
@@ -340,6 +345,11 @@ public final class MasterSettler {
     private final Consumer<Set<Long>> then;
     private final Set<Long> awaited = new TreeSet<>();
     private final Set<Long> unswept = new TreeSet<>();
+    private final boolean first = !swept;
+
+    /** The files of dirty segments, by the set of their first piece. */
+    private final Map<Long, Set<Long>> files = new TreeMap<>();
+
     private Agent.Timer timer;
 
     Sweep(Set<Long> leased, long term, Consumer<Set<Long>> then) {
@@ -377,6 +387,9 @@ public final class MasterSettler {
       }
       if (failed == null) {
         listed.inodes().removeAll(leased);
+        if (first) {
+          listed.inodes().forEach(this::maybeNoteFile);
+        }
         holdBack(set, listed.inodes(), held -> end(set, held));
       } else if (config.readers().size() == 1 && failed.mode() == MemberMode.RW) {
         RareBranch.SWEEP_LOST_LAST_MEMBER.reach();
@@ -385,6 +398,16 @@ public final class MasterSettler {
         end(set, false);
       } else {
         blame(config, failed, listed.code(), reply -> ports.after(RETRY_NS, () -> list(set)));
+      }
+    }
+
+    /** No unclean lease makes such a file wait for its segments ({@link SettlingSegments}). */
+    private void maybeNoteFile(long object) {
+      long file = fileOf(object);
+      Attributes head =
+          file == object ? null : ports.read(state -> namespace.attributes(state, file));
+      if (head != null && !leased.contains(file)) {
+        files.computeIfAbsent(head.getSet(), set -> new TreeSet<>()).add(file);
       }
     }
 
@@ -397,6 +420,7 @@ public final class MasterSettler {
       }
       if (awaited.isEmpty()) {
         timer.cancel();
+        files.forEach((ofFiles, inodes) -> holdBack(ofFiles, inodes, held -> {}));
         then.accept(unswept);
       }
     }

@@ -22,15 +22,21 @@ final class SettlingSegments {
 
   private final MasterContext ports;
   private final Map<Long, OfFile> files = new HashMap<>();
+  private long queueAdvancedNs;
 
   SettlingSegments(MasterContext ports) {
     this.ports = ports;
+    this.queueAdvancedNs = ports.nowNs();
   }
 
   void onBegun(long file) {
-    if (files.computeIfAbsent(file, key -> new OfFile()).running++ == 0) {
-      onAdvanced(file);
-    }
+    files.computeIfAbsent(file, key -> new OfFile()).running++;
+    onAdvanced(file);
+  }
+
+  /** The queue of all objects has moved, in which segments may wait. */
+  void onQueueAdvanced() {
+    queueAdvancedNs = ports.nowNs();
   }
 
   void onAdvanced(long file) {
@@ -49,10 +55,15 @@ final class SettlingSegments {
 
   void await(long file, Runnable then) {
     OfFile segments = files.get(file);
-    if (segments == null || ports.nowNs() - segments.advancedNs >= ports.times().memberCallNs()) {
+    if (segments == null || (isLongAgo(segments.advancedNs) && isLongAgo(queueAdvancedNs))) {
       then.run();
     } else {
       ports.after(POLL_NS, () -> await(file, then));
     }
+  }
+
+  /** Leaves time for a second try, without a silent member. */
+  private boolean isLongAgo(long thenNs) {
+    return ports.nowNs() - thenNs >= 2 * ports.times().memberCallNs();
   }
 }
