@@ -81,6 +81,27 @@ class HealDuringTruncationTest {
     assertThat(copiesAfterAHole(HealRules.DEFAULT)).hasSize(1);
   }
 
+  @Test
+  void holeBeyondTheEndDoesNotHideAnAppendFromHeal() {
+    Delays delays = new Delays();
+    try (SizeCase it = start(HealRules.DEFAULT, delays)) {
+      Delays.Delay heal = healUntil(it, delays, Request.BodyCase.STAT_OBJECT);
+      delays.delay(
+          (to, request) ->
+              request.hasWriteObject() && to.equals(it.cluster.storages().get(2).address()));
+      dieIn(
+          it,
+          file -> {
+            file.files().allocate(file.handle(), START + 2, 1000, true, true, false);
+            file.append("def").fsync();
+          });
+      delays.end(heal, it);
+      it.cluster.storages().subList(0, 2).forEach(node -> node.kill(false));
+
+      assertThat(it.second.content(START)).isEqualTo("ab.def");
+    }
+  }
+
   /** Only the source gets the hole, and it dies after the heal. */
   private static Set<ByteString> copiesAfterAHole(HealRules rules) {
     Delays delays = new Delays();

@@ -21,7 +21,11 @@ import org.junit.jupiter.api.Test;
  */
 class RegionMutantsTest {
   private static void assertCaught(Variants mutant, Consumer<ImageCase> scenario) {
-    assertThat(endsEqual(Variants.production(), scenario)).as("production").isTrue();
+    assertCaught(Variants.production(), mutant, scenario);
+  }
+
+  private static void assertCaught(Variants right, Variants mutant, Consumer<ImageCase> scenario) {
+    assertThat(endsEqual(right, scenario)).as("production").isTrue();
     assertThat(endsEqual(mutant, scenario)).as("the mutant").isFalse();
   }
 
@@ -174,7 +178,10 @@ class RegionMutantsTest {
         });
   }
 
-  /** A write reaches only a healing member, whose heal ends between the seal and the settling. */
+  /**
+   * A write of an older release's mount reaches only a healing member, whose heal ends between the
+   * seal and the settling.
+   */
   @Test
   void unmarkingAWriteOfASealedLeaseIsCaught() {
     HealRules mutant =
@@ -185,7 +192,8 @@ class RegionMutantsTest {
           }
         };
     assertCaught(
-        Variants.production().with(mutant),
+        PlantedSizeRules.variants(HealDuringTruncationTest.ALL_AT_ONCE),
+        PlantedSizeRules.variants(HealDuringTruncationTest.ALL_AT_ONCE).with(mutant),
         image -> {
           image.storage(3).kill(false);
           image.write(IMAGE, MIB, BLOCK, true);

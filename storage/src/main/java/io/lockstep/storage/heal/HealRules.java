@@ -174,7 +174,8 @@ public class HealRules {
 
   /**
    * I13: whether a write that a heal has left alone stays marked after its lease has ended. Until
-   * it is settled, a member in step may lack both the write and the mark.
+   * it is settled, a member in step may lack both the write and the mark, if the mount is of an
+   * older release.
    */
   public boolean keepsMarkOfOwnWrites() {
     return true;

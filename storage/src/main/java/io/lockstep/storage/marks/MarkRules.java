@@ -297,9 +297,12 @@ public class MarkRules {
     return !after.regions().intent().equals(before.regions().intent());
   }
 
-  /** I13: the regions of a dirty mark outlive it if a newer one takes its place. */
+  /**
+   * I13: the regions of a dirty mark outlive it if a newer one takes its place. Those of a repair
+   * stay with the newest mark, whose bytes it may yet copy.
+   */
   protected MarkedRegions afterRenewal(ObjectMarks marks) {
-    return marks.regions().onReplaced(marks.dirty());
+    return marks.healing() ? marks.regions() : marks.regions().onReplaced(marks.dirty());
   }
 
   /** I13: what a repair changes is marked like a write. */

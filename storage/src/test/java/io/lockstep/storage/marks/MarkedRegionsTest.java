@@ -94,4 +94,17 @@ class MarkedRegionsTest {
     sizeBytes = 16 * MIB;
     assertThat(scatter(100)).isEqualTo(1);
   }
+
+  /** Heal may copy a write of the second cycle into its scope, which this member never gets. */
+  @Test
+  void scopeOfAHealStaysUnderTheNewestMark() {
+    Regions scope = Regions.of(GIB, GIB + MIB);
+    flushes(LongStream.of(0), 1);
+    marks = ((Decision.Admit) rules.onRepairBegin(marks, LEASE, null, List.of(), 1, scope)).marks();
+    flushes(LongStream.of(0), 1);
+    marks = ((Decision.Admit) rules.onRepairEnd(marks, null)).marks();
+    marks = ((Decision.Admit) rules.onClearDirty(marks, LEASE, 1, List.of())).marks();
+
+    assertThat(marks.regions().unsettled().covers(scope)).isTrue();
+  }
 }

@@ -79,8 +79,14 @@ final class AllocateChange extends ChangeOperation {
 
   @Override
   void apply(StoredObject target) throws Outcome {
-    if (zeroes) {
-      take(taken -> taken.zero(range.offset(), range.end()));
+    boolean extend = !request.getKeepSize() && !request.getPunchHole();
+    // Heal must copy what a later append puts behind the end, since that may never arrive here.
+    long end =
+        extend || !request.getContext().hasSize()
+            ? range.end()
+            : Math.min(range.end(), request.getContext().getSize());
+    if (zeroes && range.offset() < end) {
+      take(taken -> taken.zero(range.offset(), end));
     }
     if (request.getPunchHole()) {
       target.punch(range.offset(), range.end());
@@ -94,7 +100,7 @@ final class AllocateChange extends ChangeOperation {
     if (reserves) {
       reservation(range.blocks()).reserve(range.blocks());
     }
-    boolean extend = !request.getKeepSize() && !request.getPunchHole();
+
     if (extend) {
       take(taken -> taken.extend(range.end()));
     }
