@@ -144,6 +144,8 @@ class HealCrashTest {
             return true;
           });
     }
+    // The counter that numbers what waits to be deleted.
+    all.remove("4e0000000000000000");
     return all;
   }
 
