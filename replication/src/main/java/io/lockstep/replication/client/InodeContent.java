@@ -378,9 +378,10 @@ final class InodeContent implements FileContent {
 
     long upTo = file.buffer().lastWrite();
     CompletableFuture<ErrorCode> synced = new CompletableFuture<>();
-    session.run(() -> pieces.sync(upTo, times, synced::complete));
     ErrorCode code;
     try {
+      pieces.recallWriter();
+      session.run(() -> pieces.sync(upTo, times, synced::complete));
       code = session.await(synced);
     } catch (Outcome late) {
       code = late.code();
@@ -389,7 +390,6 @@ final class InodeContent implements FileContent {
     if (!code.isOk()) {
       throw new Outcome(code, "");
     }
-    pieces.recallWriter();
   }
 
   @Override

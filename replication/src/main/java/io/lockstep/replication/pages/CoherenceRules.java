@@ -42,6 +42,16 @@ public class CoherenceRules {
     return leaseLeftNs > 0 && leaseLeftNs < times.holderLifeNs() / 3;
   }
 
+  /** Whether fsync first gets a lease, which makes another mount send what it has buffered (I3). */
+  public boolean syncsUnderLease() {
+    return true;
+  }
+
+  /** Whether a sync has covered all writes of other mounts, so that the next one may be skipped. */
+  public boolean syncCoversOthers(boolean sameLease) {
+    return sameLease;
+  }
+
   public QuotaRules quota() {
     return QuotaRules.PRODUCTION;
   }

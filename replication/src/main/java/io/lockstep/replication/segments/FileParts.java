@@ -88,11 +88,6 @@ record FileParts(
   }
 
   @Override
-  public void onSeenLarge() {
-    layout.expect();
-  }
-
-  @Override
   public void onWanted() {
     holds.onWanted();
   }

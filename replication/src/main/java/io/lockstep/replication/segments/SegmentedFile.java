@@ -3,6 +3,8 @@ package io.lockstep.replication.segments;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.replication.leases.AwaitLease;
+import io.lockstep.replication.leases.FileLease;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.Resize;
@@ -204,10 +206,12 @@ public final class SegmentedFile {
     }
   }
 
-  /** Has another mount that writes the file sync its segments, as it does before a release. */
+  /** Has another mount that writes the file send its buffer and sync its segments. */
   public void recallWriter() throws Outcome {
-    if (isLarge() && head.file().lease().readable() == null) {
-      HeldCall.run(parts, Holds.Access.READ, Range.NONE, call -> call);
+    FileLease lease = head.file().lease();
+    boolean held = lease.readable() != null && parts.session().isLeaseValid();
+    if (!held && lease.coherence().syncsUnderLease()) {
+      head.perform(new AwaitLease(lease, parts.session().operationDeadlineNs()));
     }
   }
 

@@ -11,20 +11,19 @@ import io.lockstep.replication.leases.FileLease;
 import io.lockstep.replication.leases.LeaseUser;
 import io.lockstep.replication.leases.LockOp;
 import io.lockstep.replication.members.FileId;
-import io.lockstep.replication.members.TransactionRunner;
 import io.lockstep.replication.pages.KernelPages;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
-import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.SyncObjects;
 import io.lockstep.wire.posix.Inodes;
 import io.lockstep.wire.posix.Layouts;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -445,15 +444,14 @@ public final class FileWrites implements LeaseUser {
     }
     long upTo = durable.done();
     FileId file = lease.file();
+    FileLease.ReadGrant begun = lease.readable();
     shared.session().counters().add(Counters.Phase.SYNCS);
     shared
         .transactions()
         .run(
             file.set(),
-            new TransactionRunner.Message() {
-              @Override
-              public Request request(long epoch, List<Integer> absent) {
-                return Request.newBuilder()
+            (epoch, absent) ->
+                Request.newBuilder()
                     .setSyncObjects(
                         SyncObjects.newBuilder()
                             .setSet(file.set())
@@ -461,20 +459,15 @@ public final class FileWrites implements LeaseUser {
                             .addInodes(file.inode())
                             .setAwaited(durable.hasUnsynced())
                             .setTimes(times))
-                    .build();
-              }
-
-              @Override
-              public void onReply(Reply reply) {
-                if (reply.getSyncObjects().getLabelled()) {
-                  piece().onSeenLarge();
-                }
-              }
-            },
+                    .build(),
             Payload.EMPTY,
             done -> {
               if (done.code().isOk()) {
-                durable.onSynced(upTo, times);
+                if (lease.coherence().syncCoversOthers(Objects.equals(begun, lease.readable()))) {
+                  durable.onSynced(upTo, times);
+                } else {
+                  durable.onOwnSynced(upTo);
+                }
               }
               then.accept(done.code());
             });

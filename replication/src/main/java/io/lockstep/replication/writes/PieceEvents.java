@@ -21,9 +21,6 @@ public interface PieceEvents {
 
   default void onGranted(Attributes attributes, boolean exclusive) {}
 
-  /** Something other than a lease has shown that the file has several pieces. */
-  default void onSeenLarge() {}
-
   /** The lease is to be released, or an operation needs it alone. */
   default void onWanted() {}
 

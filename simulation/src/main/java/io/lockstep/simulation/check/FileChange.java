@@ -59,6 +59,11 @@ public abstract class FileChange {
     return fate == Fate.STAYS;
   }
 
+  /** Whether every replica in step has it, though perhaps not synced. */
+  boolean isReceived() {
+    return promise == Promise.RECEIVED && stays();
+  }
+
   /** Whether this change is durable and can no longer be lost. */
   boolean isSettled() {
     return promise == Promise.DURABLE && fate == Fate.STAYS;

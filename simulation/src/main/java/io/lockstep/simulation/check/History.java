@@ -144,9 +144,16 @@ public final class History {
 
   /**
    * A flush or fsync of the file succeeded. It covers the changes of {@code who} that began after
-   * this descriptor was opened and ended before the call began.
+   * this descriptor was opened and ended before the call began. An fsync also covers those that
+   * other clients have flushed.
    */
   public void kept(String who, String file, Promise promise, long openedNs, long beganNs) {
+    if (promise == Promise.DURABLE) {
+      open.keySet().stream()
+          .flatMap(client -> open(client, file).stream())
+          .filter(change -> change.isReceived() && change.endNs() <= beganNs)
+          .forEach(change -> change.onKept(promise));
+    }
     Iterator<FileChange> each = open(who, file).iterator();
     while (each.hasNext()) {
       FileChange change = each.next();

@@ -70,16 +70,6 @@ public final class BatchReply {
     }
   }
 
-  /** Must be called before the outcome of the same object. */
-  void noteLabelled() {
-    lock.lock();
-    try {
-      body.setLabelled(true);
-    } finally {
-      lock.unlock();
-    }
-  }
-
   void onOutcome(long inode, ErrorCode code, String message) {
     Reply answer = null;
     lock.lock();

@@ -73,9 +73,7 @@ public abstract class ItemOperation extends DiskOperation {
         if (ObjectReset.holds(agent, replica, object, this)) {
           return false;
         }
-        if (object.marks().hasLabel()) {
-          gather.noteLabelled();
-        }
+
         // Only post-ops ask for the allocated bytes. They would fail for all their files, for ever.
         boolean awaited =
             request.getAwaited() || (object.marks().dirty() != null && !request.getAllocated());

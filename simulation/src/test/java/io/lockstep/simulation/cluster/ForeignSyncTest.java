@@ -1,0 +1,82 @@
+package io.lockstep.simulation.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.replication.pages.CoherenceRules;
+import java.util.function.BiConsumer;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+
+/** An fsync covers the writes that had returned on other mounts (I3). */
+class ForeignSyncTest {
+  /** A power cut may spare unsynced bytes by chance. */
+  private static final int SEEDS = 6;
+
+  @Test
+  void fsyncRecallsTheBufferOfAnotherMount() {
+    CoherenceRules mutant =
+        new CoherenceRules() {
+          @Override
+          public boolean syncsUnderLease() {
+            return false;
+          }
+        };
+    assertCaught(mutant, (it, delays) -> it.second.run(file -> file.write(0, "new")));
+  }
+
+  @Test
+  void lateAnswerToAnEarlierSyncDoesNotCount() {
+    CoherenceRules mutant =
+        new CoherenceRules() {
+          @Override
+          public boolean syncCoversOthers(boolean sameLease) {
+            return true;
+          }
+        };
+    assertCaught(
+        mutant,
+        (it, delays) -> {
+          Delays.Delay answers =
+              delays.delayAnswers((to, request) -> request.getSyncObjects().getTimes());
+          it.first.run(file -> file.write(0, "mid").files().flush(file.handle()));
+          it.first.start(file -> file.fsync());
+          it.pass(0.1);
+          it.second.run(file -> file.write(0, "new"));
+          assertThat(it.first.content()).isEqualTo("new");
+          delays.end(answers, it);
+        });
+  }
+
+  private static void assertCaught(CoherenceRules mutant, BiConsumer<SizeCase, Delays> scene) {
+    assertThat(LongStream.rangeClosed(1, SEEDS))
+        .map(seed -> survivor(seed, CoherenceRules.PRODUCTION, scene))
+        .containsOnly("new");
+    assertThat(
+            LongStream.rangeClosed(1, SEEDS)
+                .anyMatch(seed -> !survivor(seed, mutant, scene).equals("new")))
+        .as("the mutant")
+        .isTrue();
+  }
+
+  private static String survivor(
+      long seed, CoherenceRules rules, BiConsumer<SizeCase, Delays> scene) {
+    Delays delays = new Delays();
+    try (SizeCase it =
+        new SizeCase(
+            seed,
+            1,
+            Variants.production().with(rules).withPeers((role, peers) -> delays.delaying(peers)))) {
+      it.first.run(file -> file.append("old").fsync());
+      it.pass(3);
+      // Post-ops would sync the bytes.
+      it.hold(request -> request.hasSyncObjects() && !request.getSyncObjects().getTimes());
+      scene.accept(it, delays);
+      it.first.run(file -> file.fsync());
+      it.second.mount.host().crash();
+      it.cutPower();
+      it.restorePower();
+      it.pass(15);
+      return it.first.content();
+    }
+  }
+}
