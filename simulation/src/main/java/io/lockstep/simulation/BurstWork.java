@@ -1,5 +1,6 @@
 package io.lockstep.simulation;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
 import io.lockstep.simulation.check.FileModel;
@@ -13,6 +14,7 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
@@ -123,11 +125,26 @@ final class BurstWork implements Application.Work {
   void readAll() {
     for (FileModel file : board.all) {
       try {
-        burst(file).inspect();
+        inspectWithRoom(file);
       } catch (Outcome e) {
         throw new AssertionError(
             file.name() + " cannot be read, though nothing is wrong any more", e);
       }
+    }
+  }
+
+  /**
+   * This may create the file, and the master hears only by a heartbeat that disks have room again.
+   */
+  private void inspectWithRoom(FileModel file) throws Outcome {
+    try {
+      burst(file).inspect();
+    } catch (Outcome e) {
+      if (e.code() != ErrorCode.NO_SPACE) {
+        throw e;
+      }
+      app.sleep(TimeUnit.SECONDS.toNanos(3));
+      burst(file).inspect();
     }
   }
 

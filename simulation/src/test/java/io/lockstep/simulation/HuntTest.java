@@ -58,11 +58,11 @@ class HuntTest {
   }
 
   /**
-   * They pause a process, end a session or miss a copy just before the last reads, lose the last
-   * readable copy, or kill all masters just after an entry.
+   * They pause a process, end a session, fill a disk or miss a copy just before the last reads,
+   * lose the last readable copy, or kill all masters just after an entry.
    */
   @ParameterizedTest
-  @ValueSource(longs = {10287, 20148, 20288, 20791, 52030, 54239, 56923})
+  @ValueSource(longs = {10287, 20148, 20288, 20791, 52030, 54239, 56923, 110435})
   void seedsThatHaveMisledACheckerPass(long seed) {
     assertThat(run(seed).problems()).isEmpty();
   }
