@@ -46,6 +46,7 @@ final class Faults implements AimedFaults.Outages {
   private final int gapSecondsMax;
 
   private boolean stopped;
+  private long seenIndex;
   private Set<Long> fallen = Set.of();
   private long calmUntilNs;
   private final UnreadableCopies unreadable;
@@ -119,6 +120,7 @@ final class Faults implements AimedFaults.Outages {
     }
     cluster.storages().forEach(node -> node.onStop(() -> onStorageStopped(node)));
     lookAtTheSet();
+    time.watch(this::afterEvent);
     plan();
     if (kinds.contains(Fault.AIMED)) {
       aimed.start(plots);
@@ -149,17 +151,29 @@ final class Faults implements AimedFaults.Outages {
    * Notes when no member in step is left running. A kill is not the only cause: the master may log
    * a running member ERR before it learns that the last other member in step is dead.
    */
+  private void noteFallenSets() {
+    seenIndex = cluster.masters().appliedIndex();
+    Set<Long> now =
+        cluster.masters().configs().stream()
+            .filter(set -> cluster.inStep(set).isEmpty())
+            .map(SetConfig::set)
+            .collect(Collectors.toSet());
+    if (!fallen.containsAll(now)) {
+      onNobodyStands();
+    }
+    fallen = now;
+  }
+
+  /** A set may fall and reopen between two looks. */
+  private void afterEvent() {
+    if (!stopped && cluster.masters().appliedIndex() != seenIndex) {
+      noteFallenSets();
+    }
+  }
+
   private void lookAtTheSet() {
     if (cluster.masters().isLeading() && cluster.masters().config() != null) {
-      Set<Long> now =
-          cluster.masters().configs().stream()
-              .filter(set -> cluster.inStep(set).isEmpty())
-              .map(SetConfig::set)
-              .collect(Collectors.toSet());
-      if (!fallen.containsAll(now)) {
-        onNobodyStands();
-      }
-      fallen = now;
+      noteFallenSets();
       if (unreadable.wereGivenUp()) {
         time.note("world", "the last copies in step were unreadable");
         history.blackout(time.nowNs());
