@@ -6,11 +6,14 @@ import io.lockstep.core.SizeRules;
 import io.lockstep.metadata.namespace.HalfCopies;
 import io.lockstep.simulation.cluster.Delays.Delay;
 import io.lockstep.storage.heal.HealRules;
+import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.CreateSnapshot;
+import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.StatObject;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
@@ -71,6 +74,35 @@ class HealDuringSettlingTest {
   void healDoesNotEmptyACopyForASnapshotThatItsSourcesMakeLate() {
     assertThat(keptBytes(PlantedSizeRules.variants(ALL_AT_ONCE))).as("the mutant").isZero();
     assertThat(keptBytes(Variants.production())).isEqualTo(3);
+  }
+
+  @Test
+  void snapshotIsDurableOnAMemberThatIsAboutToBeInStep() {
+    Race race = new Race(Variants.production());
+    try (SizeCase it = race.it) {
+      Delay report = race.delays.delay((to, request) -> request.hasReportHealed());
+      race.storage(2).start();
+      it.pass(3);
+      it.hold(Request::hasSyncObjects);
+      it.first.run(file -> file.write(0, "new"));
+      Delay sync =
+          race.delays.delay(
+              (to, request) ->
+                  request.hasSyncObjects()
+                      && !request.getSyncObjects().getAllocated()
+                      && to.equals(race.storage(2).address()));
+      CompletableFuture<Reply> made =
+          it.order(
+              Request.newBuilder()
+                  .setCreateSnapshot(
+                      CreateSnapshot.newBuilder().setVolume(Cluster.VOLUME).setName("s")));
+      it.pass(1);
+      assertThat(made).isNotDone();
+
+      race.end(sync);
+      assertThat(made).isCompletedWithValueMatching(Replies::isOk);
+      race.end(report);
+    }
   }
 
   @Test

@@ -20,9 +20,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
- * Makes durable what members in step may have in memory only: the bytes of all objects with a dirty
- * mark. If a member fails, it is reported, and the set begins again with the others. Confined to
- * the master agent.
+ * Makes durable what members may have in memory only: the bytes of all objects with a dirty mark. A
+ * healing member takes part, since it may be in step a moment later. If a member fails, it is
+ * reported, and the set begins again with the others. Confined to the master agent.
  */
 public final class DirtySync {
   private static final long RETRY_NS = TimeUnit.MILLISECONDS.toNanos(200);
@@ -73,7 +73,7 @@ public final class DirtySync {
       } else {
         settler.listDirty(
             config,
-            config.readers(),
+            config.writers(),
             listed -> {
               if (listed.failed() == null) {
                 sync(config, new ArrayList<>(listed.inodes()));
@@ -99,7 +99,7 @@ public final class DirtySync {
                       .addAllInodes(some))
               .build();
       ports.askAll(
-          config.readers(),
+          config.writers(),
           member -> request,
           SYNC_CALLS * ports.times().memberCallNs(),
           replies -> {
@@ -110,7 +110,7 @@ public final class DirtySync {
     }
 
     private boolean failed(SetConfig config, Map<Integer, Reply> replies) {
-      for (Member member : config.readers()) {
+      for (Member member : config.writers()) {
         ErrorCode code = outcome(replies.get(member.id()));
         if (!code.isOk()) {
           again(config, member, code);
