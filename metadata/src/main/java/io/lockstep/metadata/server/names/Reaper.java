@@ -28,6 +28,7 @@ import io.lockstep.wire.message.WakeDead;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -301,6 +302,8 @@ public final class Reaper {
                 ConfirmDead.newBuilder().setSet(set).addAllMembers(members).addAllInodes(inodes)),
         reply -> {
           deleting.remove(set);
+          // The member for which these records now wait may have returned meanwhile.
+          Optional.ofNullable(board.config(set)).ifPresent(this::onConfig);
           if (Replies.isOk(reply) && (deadFrom != 0 || inodes.size() == DEAD_AT_ONCE)) {
             deleteDead();
           }

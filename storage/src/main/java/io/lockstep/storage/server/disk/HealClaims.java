@@ -5,8 +5,8 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * The objects of a replica whose heal has asked a source for its state, and has not begun yet: at
- * most one for each running repair. Settling ends a claim, because the answer may describe a copy
- * that has been replaced since (P10). Guarded by its concurrent set.
+ * most one for each running repair. Settling or deleting ends a claim, because the answer may
+ * describe a copy that has been replaced since (P10). Guarded by its concurrent set.
  */
 public final class HealClaims {
   private final Set<Long> inodes = ConcurrentHashMap.newKeySet();

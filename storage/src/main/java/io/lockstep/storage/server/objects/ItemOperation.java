@@ -232,6 +232,7 @@ public abstract class ItemOperation extends DiskOperation {
           return false;
         }
         Decision.Admit admit = (Decision.Admit) agent.markRules().onDelete(object.marks(), token);
+        replica.healClaims.end(inode);
         if (admit.persist()) {
           object.clearSums(batch);
           agent.putMarks(replica, object, admit.marks(), batch, true);
