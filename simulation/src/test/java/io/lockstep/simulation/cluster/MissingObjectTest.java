@@ -17,6 +17,8 @@ import io.lockstep.storage.marks.ObjectMarks;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests I14: members get in step without an object that they cannot heal. */
 class MissingObjectTest {
@@ -163,6 +165,36 @@ class MissingObjectTest {
       image.storage(1).start();
       image.pass(10);
       return image.read(IMAGE).isOk();
+    }
+  }
+
+  /** The holder is away when a healing member is sealed, which later is its only source. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void sealOfAHealingMemberDoesNotDiscreditTheLastCopy(boolean givenUpBefore) {
+    try (ImageCase image = new ImageCase(Variants.production(), MIB)) {
+      image.storage(2).kill(false);
+      image.write(IMAGE, 0, BLOCK, true);
+      breakImage(image, 3);
+      restart(image, 3);
+      image.storage(1).kill(false);
+      image.refuse(
+          (host, request) ->
+              givenUpBefore
+                  ? request.hasClearPending()
+                  : request.hasStatObject() && host.equals("storage3"));
+      image.storage(2).start();
+      image.pass(70);
+      assertThat(image.state(2).getMissing()).isEqualTo(givenUpBefore);
+      assertThat(image.cluster.masters().config().readers()).hasSize(1);
+      image.refuseNothing();
+      image.pass(40);
+      image.storage(3).kill(false);
+      image.storage(1).start();
+      image.pass(40);
+
+      assertThat(image.state(1).getMissing()).isFalse();
+      assertThat(image.read(IMAGE)).isEqualTo(ErrorCode.OK);
     }
   }
 

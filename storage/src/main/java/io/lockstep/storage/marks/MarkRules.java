@@ -229,14 +229,18 @@ public class MarkRules {
 
   /**
    * Heal gives up on the object (I14). The copy still takes over the marks of its sources, as in
-   * {@link #onRepairBegin}: it may become the only one that tells others what they have missed.
+   * {@link #onRepairBegin}: it may become the only one that tells others what they have missed. It
+   * drops its other pending marks, since one from a seal would discredit the last good copy.
    */
   public final ObjectMarks onGivenUp(
       ObjectMarks marks,
       @Nullable DirtyMark sourceDirty,
       Collection<Integer> missedBy,
       long epoch) {
-    return onRepairBegin(marks, marks.newest(), sourceDirty, missedBy, epoch) instanceof Admit admit
+    SortedMap<Integer, Pending> kept = new TreeMap<>(marks.pending());
+    kept.keySet().retainAll(missedBy);
+    ObjectMarks own = marks.withPending(kept, marks.versions());
+    return onRepairBegin(own, marks.newest(), sourceDirty, missedBy, epoch) instanceof Admit admit
         ? admit.marks().withCopy(afterGivingUp())
         : marks;
   }

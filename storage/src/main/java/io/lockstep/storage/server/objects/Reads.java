@@ -240,7 +240,7 @@ public final class Reads {
         }
         Token token = Convert.token(request.getToken());
         // An absent member may have the last good copy, which a pending mark would discredit (I14).
-        List<Integer> absent = replica().misses(object) ? List.of() : view.config().absent();
+        List<Integer> absent = object.marks().isMissing() ? List.of() : view.config().absent();
         Decision decision = agent.markRules().onSeal(object.marks(), token, absent, view.epoch());
         if (decision instanceof Decision.Refuse refuse) {
           throw new Outcome(
