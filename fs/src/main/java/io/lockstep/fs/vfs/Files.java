@@ -453,7 +453,7 @@ public final class Files {
         return;
       }
       try {
-        file.content().fsync(file.descriptor(), true);
+        file.content().syncOwn(file.descriptor());
       } catch (Outcome e) {
         LOG.warn("inode {} could not be written back: {}", file.inode(), e.code());
       }

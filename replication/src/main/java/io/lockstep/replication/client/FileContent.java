@@ -165,12 +165,19 @@ public interface FileContent {
   }
 
   /**
-   * Waits until what was written through this mount is durable on every RW member, with its size.
+   * Waits until what was written through any mount is durable on every RW member, with its size.
    *
    * @param times whether the times of the writes must be durable, too: true for fsync(2), false for
    *     fdatasync(2)
    */
   void fsync(Descriptor descriptor, boolean times) throws Outcome;
+
+  /**
+   * As {@link #fsync} with times, for the writes of this mount alone. It waits for no new lease.
+   */
+  default void syncOwn(Descriptor descriptor) throws Outcome {
+    fsync(descriptor, true);
+  }
 
   /**
    * Returns {@code fromMaster} with the size and times that result from writes of this mount. Never

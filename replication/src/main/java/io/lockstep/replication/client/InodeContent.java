@@ -374,13 +374,24 @@ final class InodeContent implements FileContent {
 
   @Override
   public void fsync(Descriptor descriptor, boolean times) throws Outcome {
+    sync(descriptor, times, /* ofOthers= */ true);
+  }
+
+  @Override
+  public void syncOwn(Descriptor descriptor) throws Outcome {
+    sync(descriptor, /* times= */ true, /* ofOthers= */ false);
+  }
+
+  private void sync(Descriptor descriptor, boolean times, boolean ofOthers) throws Outcome {
     file.awaitFirstLease();
 
     long upTo = file.buffer().lastWrite();
     CompletableFuture<ErrorCode> synced = new CompletableFuture<>();
     ErrorCode code;
     try {
-      pieces.recallWriter();
+      if (ofOthers) {
+        pieces.recallWriter();
+      }
       session.run(() -> pieces.sync(upTo, times, synced::complete));
       code = session.await(synced);
     } catch (Outcome late) {

@@ -3,6 +3,8 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.replication.pages.CoherenceRules;
+import io.lockstep.wire.message.Request;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
@@ -45,6 +47,19 @@ class ForeignSyncTest {
           assertThat(it.first.content()).isEqualTo("new");
           delays.end(answers, it);
         });
+  }
+
+  @Test
+  void unmountWaitsForNoLease() {
+    try (SizeCase it = new SizeCase(1, 1, Variants.production())) {
+      it.first.run(file -> file.append("old").fsync());
+      it.second.run(file -> file.append("new"));
+      it.hold(Request::hasAcquireLease);
+
+      it.first.run(
+          file ->
+              assertThat(file.mount.vfs().awaitWriteBack(TimeUnit.SECONDS.toNanos(2))).isTrue());
+    }
   }
 
   private static void assertCaught(CoherenceRules mutant, BiConsumer<SizeCase, Delays> scene) {
