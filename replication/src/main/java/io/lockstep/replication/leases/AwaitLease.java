@@ -19,4 +19,9 @@ public final class AwaitLease extends LockOp<Void> {
     result.complete(null);
     lease.finish(this, Result.OK);
   }
+
+  @Override
+  boolean mayPrecedeWrite() {
+    return false;
+  }
 }

@@ -213,7 +213,7 @@ public final class FileLease implements LeaseChannel.Holder {
     if (op.kind != Kind.READ) {
       expectsWriteUntilNs = askedToRead ? nowNs + EXPECTS_WRITE_NS : expectsWriteUntilNs;
       askedToRead = false;
-    } else if (lock.isIdle() && !segment && !(op instanceof AwaitLease)) {
+    } else if (lock.isIdle() && !segment && op.mayPrecedeWrite()) {
       boolean expected = expectsWriteUntilNs - nowNs > 0;
       if (expected) {
         arrive(new ExpectedWrite(op.deadlineNs));

@@ -41,6 +41,11 @@ public abstract class LockOp<T> {
     return kind != Kind.READ;
   }
 
+  /** Whether a program may write because of what this read returns. */
+  boolean mayPrecedeWrite() {
+    return true;
+  }
+
   /** The operation does not run. */
   public void fail(ErrorCode code) {
     fail(code, "");
