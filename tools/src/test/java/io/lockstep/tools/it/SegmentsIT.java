@@ -101,7 +101,7 @@ class SegmentsIT extends ClusterCase {
             channel.write(ByteBuffer.allocate(1), 2L * MIB);
             for (JsonNode row :
                 cluster.ask("lock", "list", "--output=json").json().path("leases")) {
-              if (row.path("path").asText().endsWith("listed (its part from byte 2097152 on)")) {
+              if (row.path("file").asText().endsWith("listed (its part from byte 2097152 on)")) {
                 inodes.add(row.path("inode").asLong());
               }
             }
