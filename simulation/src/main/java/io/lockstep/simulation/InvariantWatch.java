@@ -214,7 +214,8 @@ final class InvariantWatch {
           reports.onHeard(request.getDaemonHeartbeat(), arrivedNs);
         }
       } else if (Replies.code(reply) == ErrorCode.WRONG_SIZE) {
-        sizes.onRefused(host, change, reply.getMessage());
+        ObjectContext refused = request.hasPreOp() ? request.getPreOp().getContext() : change;
+        sizes.onRefused(host, refused, reply.getMessage());
       } else if (Replies.code(reply) == ErrorCode.SESSION_ENDED && request.hasRenewSession()) {
         leases.onEnded(request.getSession(), cluster.mounts());
       }

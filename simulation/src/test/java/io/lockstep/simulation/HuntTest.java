@@ -59,10 +59,10 @@ class HuntTest {
 
   /**
    * They pause a process, end a session, fill a disk or miss a copy just before the last reads,
-   * lose the last readable copy, or kill all masters just after an entry.
+   * lose the last readable copy, kill all masters just after an entry, or have a pre-op refused.
    */
   @ParameterizedTest
-  @ValueSource(longs = {10287, 20148, 20288, 20791, 52030, 54239, 56923, 110435})
+  @ValueSource(longs = {10287, 20148, 20288, 20791, 52030, 54239, 56923, 110435, 122796})
   void seedsThatHaveMisledACheckerPass(long seed) {
     assertThat(run(seed).problems()).isEmpty();
   }
