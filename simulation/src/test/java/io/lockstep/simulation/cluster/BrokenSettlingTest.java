@@ -3,10 +3,23 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.storage.heal.HealRules;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.StatObject;
+import java.util.ArrayList;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** A mount dies with its last change on one member only, from which the others then copy (P1). */
 class BrokenSettlingTest {
+  private static final HealRules GROWS_AT_ONCE =
+      new HealRules() {
+        @Override
+        public boolean growsWithItsBytes() {
+          return false;
+        }
+      };
+
   @Test
   void keptCopyHasNoZerosThatNobodyWrote() {
     assertThat(afterLosingTheSource(HealRules.DEFAULT)).isEqualTo("old");
@@ -14,15 +27,59 @@ class BrokenSettlingTest {
 
   @Test
   void growingBeforeTheBytesArriveIsCaught() {
-    HealRules mutant =
-        new HealRules() {
-          @Override
-          public boolean growsWithItsBytes() {
-            return false;
-          }
-        };
+    assertThat(afterLosingTheSource(GROWS_AT_ONCE)).isEqualTo("old...");
+  }
 
-    assertThat(afterLosingTheSource(mutant)).isEqualTo("old...");
+  @Test
+  void healGrowsACopyOnlyWithItsBytes() {
+    assertThat(sizeWhileHealAwaitsBytes(HealRules.DEFAULT)).isEqualTo(3);
+    assertThat(sizeWhileHealAwaitsBytes(GROWS_AT_ONCE)).isEqualTo(6);
+  }
+
+  @Test
+  void truncationDuringAHealOutranksTheSizeThatItBeganWith() {
+    Delays delays = new Delays();
+    try (SizeCase it = cluster(HealRules.DEFAULT, delays)) {
+      Delays.Delay copies = healAnAppend(it, delays);
+      it.first.run(file -> file.truncate(2).fsync());
+      delays.end(copies, it);
+
+      assertThat(it.cluster.masters().config().readers()).hasSize(3);
+      assertThat(sizeOnLastMember(it)).isEqualTo(2);
+    }
+  }
+
+  private static long sizeWhileHealAwaitsBytes(HealRules rules) {
+    Delays delays = new Delays();
+    try (SizeCase it = cluster(rules, delays)) {
+      delays.drop(healAnAppend(it, delays));
+      return sizeOnLastMember(it);
+    }
+  }
+
+  private static Delays.Delay healAnAppend(SizeCase it, Delays delays) {
+    it.first.run(file -> file.append("old").fsync());
+    it.cluster.storages().get(2).kill(false);
+    it.first.run(file -> file.append("new").fsync());
+    Delays.Delay copies = delays.delay((to, request) -> request.hasPullObject());
+    it.cluster.storages().get(2).start();
+    it.pass(5);
+    return copies;
+  }
+
+  private static long sizeOnLastMember(SizeCase it) {
+    StatObject.Builder stat =
+        StatObject.newBuilder()
+            .setSet(it.cluster.masters().config().set())
+            .setInode(it.first.inode())
+            .setSettling(true);
+    List<Reply> answers = new ArrayList<>();
+    it.cluster.ask(
+        it.cluster.storages().get(2).address(),
+        Request.newBuilder().setStatObject(stat).build(),
+        reply -> answers.add(reply));
+    it.pass(0.1);
+    return answers.get(0).getObjectState().getSize();
   }
 
   @Test

@@ -147,7 +147,7 @@ public class HealRules {
     return true;
   }
 
-  /** P1: whether settling makes a copy longer only by bytes that equal the source's. */
+  /** P1: whether a repair makes a copy longer only by bytes that equal the source's. */
   public boolean growsWithItsBytes() {
     return true;
   }

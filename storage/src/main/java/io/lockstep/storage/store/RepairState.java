@@ -110,7 +110,7 @@ public final class RepairState {
     return position;
   }
 
-  /** The size to which the repair lets the copy grow; 0 if it has that size from the start. */
+  /** The size to which the repair lets the copy grow; 0 if the start or a client has set it. */
   public long finalSize() {
     return finalSize;
   }

@@ -151,6 +151,7 @@ public final class Changes {
       @Override
       void apply(StoredObject target) throws Outcome {
         take(taken -> taken.truncate(request.getSize()));
+        target.repair().setFinalSize(0);
         target.truncate(request.getSize());
         // By the writer's size: this copy has another one if it heals, or if the request is
         // repeated.

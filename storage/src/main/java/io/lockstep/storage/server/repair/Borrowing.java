@@ -64,7 +64,7 @@ final class Borrowing {
     abstract void act(DiskAgent agent, boolean atRest) throws IOException, Outcome;
 
     @Override
-    final boolean onRepair(DiskAgent agent, DbBatch batch) {
+    boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
       return true;
     }
 
@@ -116,6 +116,14 @@ final class Borrowing {
             next();
           });
       this.loan = loan;
+    }
+
+    @Override
+    boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
+      checkOwner();
+      // Shared blocks were synced, so a copy that lacks them is never kept as it is.
+      growTo(loan.endOffset());
+      return true;
     }
 
     @Override

@@ -194,11 +194,15 @@ abstract class RepairOperation extends DiskOperation {
    * The copy equals its source before this offset, but for a hole at its end, which it gets now.
    */
   final void advanceTo(long offset) throws Outcome {
+    growTo(offset);
+    object.repair().advanceTo(offset);
+  }
+
+  final void growTo(long offset) throws Outcome {
     long size = Math.min(offset, object.repair().finalSize());
     if (size > object.sizeBytes()) {
       object.truncate(size);
     }
-    object.repair().advanceTo(offset);
   }
 
   /** Submits this step again after the sync that it waited for. */

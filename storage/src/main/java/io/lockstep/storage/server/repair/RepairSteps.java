@@ -125,7 +125,7 @@ final class RepairSteps {
           new RepairBegin(
               owner(begin.task()),
               begin,
-              /* mayBeKept= */ seal != null && !copiesOther(begin.inode()),
+              /* mayBeKept= */ !copiesOther(begin.inode()),
               (code, scope) ->
                   context.toControl(() -> machine.onBegun(begin.task(), code, scope))));
     } else if (effect instanceof HealEffect.GiveUp giveUp) {

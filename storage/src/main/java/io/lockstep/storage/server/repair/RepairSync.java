@@ -43,12 +43,13 @@ final class RepairSync extends RepairOperation {
   @Override
   boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
     checkOwner();
+    growTo(Long.MAX_VALUE);
     if (agent.reserves() && tryReserveMore(agent)) {
       agent.resume(this);
       return false;
     }
     // Settling is repeated if another member fails. A heal is repeated for a new mark.
-    advanceTo(owner.settling() ? Long.MAX_VALUE : 0);
+    object().repair().advanceTo(owner.settling() ? Long.MAX_VALUE : 0);
     sync(agent);
     return false;
   }
