@@ -190,6 +190,11 @@ public final class FileLease implements LeaseChannel.Holder {
     return !ops.isEmpty();
   }
 
+  /** Whether an operation needs the buffer to be empty and closed. */
+  public boolean isBufferInTheWay() {
+    return ops.values().stream().anyMatch(LockOp::bypassesBuffer);
+  }
+
   // ---- operations
 
   public void arrive(LockOp<?> op) {

@@ -169,6 +169,9 @@ public final class WriteBack {
     armFlush(started);
     pump();
     maybeTellFirst(true);
+    if (lease.isBufferInTheWay()) {
+      end();
+    }
   }
 
   private void onNoHold(ErrorCode code) {
