@@ -551,6 +551,16 @@ class ReplicaLifeTest {
     assertThat(deletions(third, inode)).isPositive();
   }
 
+  @Test
+  void memberThatMissesTheEndOfADeletionKeepsNoTombstone() throws Exception {
+    start();
+    long inode = create("a", false).getInode();
+    daemon(1).refuseOne(Request.BodyCase.FORGET_TOMBSTONES, ErrorCode.DISCONNECTED);
+    master.ok(unlink("a"));
+
+    await().atMost(SOON).until(() -> forgotten(daemon(1), inode) == 2);
+  }
+
   private static long deletions(FakeDaemon daemon, long inode) {
     return daemon.requests(Request.BodyCase.DELETE_OBJECTS).stream()
         .filter(request -> request.getDeleteObjects().getInodesList().contains(inode))

@@ -292,7 +292,14 @@ public final class Reaper {
         config.members(),
         member -> forget,
         ports.times().memberCallNs(),
-        forgotten -> confirm(config.set(), confirmed, inodes));
+        forgotten -> {
+          if (confirmed.stream()
+              .anyMatch(id -> Replies.code(forgotten.get(id)) == ErrorCode.DISCONNECTED)) {
+            deleting.remove(config.set());
+          } else {
+            confirm(config.set(), confirmed, inodes);
+          }
+        });
   }
 
   private void confirm(long set, List<Integer> members, List<Long> inodes) {
