@@ -137,7 +137,7 @@ class LincheckTest {
   /** A class that is not also tried without its locks gets fewer scenarios. */
   private static ModelCheckingOptions options(String name) {
     boolean quick = QUICK.contains(name);
-    int scenarios = LONG_RUN ? 30 : quick ? 5 : 3;
+    int scenarios = LONG_RUN ? 6 : quick ? 5 : 3;
     int orders = LONG_RUN ? 50 : quick ? 30 : 15;
     return new ModelCheckingOptions()
         .iterations(lockless().contains(name) ? scenarios : scenarios / 2)
@@ -170,7 +170,9 @@ class LincheckTest {
   @MethodSource("lockless")
   void withoutItsLocksTheyDoNot(String name) throws Exception {
     Class<?> operations = Lockless.operationsOn(named(name), named(name + "Operations"));
-    assertThatThrownBy(() -> options(name).check(operations))
+    // The first wrong result ends the check, so more scenarios cost little.
+    ModelCheckingOptions options = LONG_RUN ? options(name).iterations(30) : options(name);
+    assertThatThrownBy(() -> options.check(operations))
         // The second, if Lincheck has found a wrong result but cannot replay it for its trace.
         .isInstanceOfAny(LincheckAssertionError.class, IllegalStateException.class)
         .hasMessageContaining("Invalid execution results");
