@@ -195,10 +195,14 @@ final class ObjectRepair {
     RareBranch.HEAL_GIVES_UP.reach();
     state = State.GIVE_UP;
     endsWhole = false;
-    // A missed write leaves a pending mark on every source (P2).
-    boolean missedNothing = !whole && pendingVersions.size() < sources.size();
+
     List<Integer> holders = sources.stream().filter(id -> !missingSources.contains(id)).toList();
-    return new HealEffect.GiveUp(inode, task, sourceDirty, missedBy, holders, missedNothing);
+    return new HealEffect.GiveUp(inode, task, sourceDirty, missedBy, holders, missedNothing());
+  }
+
+  /** A missed write leaves a pending mark on every source (P2). */
+  private boolean missedNothing() {
+    return !whole && pendingVersions.size() < sources.size();
   }
 
   @Nullable HealEffect onStat(ErrorCode code, SourceState found) {
@@ -333,7 +337,8 @@ final class ObjectRepair {
   }
 
   private HealEffect borrowOrCompare(long blocksInRegion) {
-    if (borrows && offset >= borrowed) {
+    // Borrowed blocks may be wrong until they are compared, and such a copy may be kept as it is.
+    if (borrows && !missedNothing() && offset >= borrowed) {
       RareBranch.HEAL_BORROWS_BLOCKS.reach();
       state = State.BORROW;
       int blocks = (int) Math.min(HealEffect.Borrow.BLOCKS_MAX, blocksInRegion);

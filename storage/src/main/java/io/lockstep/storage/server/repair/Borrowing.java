@@ -121,7 +121,7 @@ final class Borrowing {
     @Override
     boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
       checkOwner();
-      // Shared blocks were synced, so a copy that lacks them is never kept as it is.
+      // A copy that borrows is never kept as it is, so it may grow ahead of its bytes.
       growTo(loan.endOffset());
       return true;
     }
