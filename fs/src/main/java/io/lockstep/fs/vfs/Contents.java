@@ -13,6 +13,7 @@ import io.lockstep.wire.message.LeaseMode;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /** Gives access to the bytes of files. Any thread may call. */
@@ -28,6 +29,11 @@ public interface Contents {
       @Override
       public Attributes overlay(Attributes fromMaster) {
         return client.overlay(fromMaster);
+      }
+
+      @Override
+      public LongPredicate releasesFromNow() {
+        return client.releasesFromNow();
       }
 
       @Override
@@ -136,6 +142,11 @@ public interface Contents {
 
   /** The attributes with the size and times of this mount, if it holds the file exclusively. */
   Attributes overlay(Attributes fromMaster);
+
+  /** Returns a test for the inodes whose exclusive lease may have ended since this call. */
+  default LongPredicate releasesFromNow() {
+    return inode -> false;
+  }
 
   /** As {@link FileContent#mayHaveSetuid}, for a file that need not be open. */
   default boolean mayHaveSetuid(long inode) {

@@ -18,6 +18,7 @@ import io.lockstep.wire.message.ReadDirectoryReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Walk;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -107,7 +108,28 @@ final class Lookups {
     return name.equals(SELF) || name.equals(PARENT);
   }
 
+  private interface Query {
+    Attributes ask() throws Outcome;
+  }
+
+  /**
+   * Adds the size and times of this mount to the answer. If it has released the file meanwhile, a
+   * second answer has them.
+   */
+  private Attributes withOwnWrites(Query query) throws Outcome {
+    LongPredicate released = contents.releasesFromNow();
+    Attributes answer = query.ask();
+    Attributes shown = contents.overlay(answer);
+    return released.test(answer.getInode()) && shown.equals(answer)
+        ? contents.overlay(query.ask())
+        : shown;
+  }
+
   private Attributes walk(long parent, ByteString name) throws Outcome {
+    return withOwnWrites(() -> askName(parent, name));
+  }
+
+  private Attributes askName(long parent, ByteString name) throws Outcome {
     boolean special = isSpecial(name);
     PendingLookup ask = names.ask(special ? 0 : parent, !special);
     Walk.Builder walk = Walk.newBuilder().setInode(parent).addNames(name);
@@ -125,7 +147,7 @@ final class Lookups {
     if (!found) {
       throw new Outcome(ErrorCode.NOT_FOUND, "no such name");
     }
-    return contents.overlay(reply.getWalk().getFound(0));
+    return reply.getWalk().getFound(0);
   }
 
   Attributes attributes(long inode) throws Outcome {
@@ -134,9 +156,10 @@ final class Lookups {
     }
     Attributes known = names.attributes(inode);
     Attributes shown = known == null ? null : current(known);
-    if (shown != null) {
-      return shown;
-    }
+    return shown == null ? withOwnWrites(() -> askAttributes(inode)) : shown;
+  }
+
+  private Attributes askAttributes(long inode) throws Outcome {
     PendingLookup ask = names.askAttributes(inode);
     GetAttributes.Builder get = GetAttributes.newBuilder().setInode(inode);
     Reply reply = names.send(master, ask, Request.newBuilder().setGetAttributes(get));
@@ -146,7 +169,7 @@ final class Lookups {
     } else {
       names.cache().onNothing(ask);
     }
-    return contents.overlay(Replies.orThrow(reply).getAttributes().getAttributes());
+    return Replies.orThrow(reply).getAttributes().getAttributes();
   }
 
   /**

@@ -34,6 +34,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.LongPredicate;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -374,23 +375,25 @@ public final class Vfs implements AutoCloseable {
             .setNewParent(newParent)
             .setNewName(newName)
             .setCaller(caller);
-    return shown(changes.send(Request.newBuilder().setLinkInode(link)));
+    return sendAndShow(Request.newBuilder().setLinkInode(link));
   }
 
   /**
    * The attributes in the answer to a change. The kernel cuts its pages to their size, so this asks
    * again if the master did not know that.
    */
-  private Attributes shown(Reply reply) {
-    Attributes after = reply.getAttributes().getAttributes();
-    if (reply.getNames().getHeldElsewhere()) {
+  private Attributes sendAndShow(Request.Builder change) throws Outcome {
+    LongPredicate released = contents.releasesFromNow();
+    Reply reply = changes.send(change);
+    Attributes after = contents.overlay(reply.getAttributes().getAttributes());
+    if (reply.getNames().getHeldElsewhere() || released.test(after.getInode())) {
       try {
         return attributes(after.getInode());
       } catch (Outcome e) {
         // The change is made, and must not fail now.
       }
     }
-    return contents.overlay(after);
+    return after;
   }
 
   /**
@@ -427,11 +430,9 @@ public final class Vfs implements AutoCloseable {
       }
     }
     Attributes answered = set.hasSize() ? null : behind.trySetAttributes(set.build());
-    return answered == null ? shown(changeAtMaster(set)) : contents.overlay(answered);
-  }
-
-  private Reply changeAtMaster(SetAttributes.Builder set) throws Outcome {
-    return changes.send(Request.newBuilder().setSetAttributes(set));
+    return answered == null
+        ? sendAndShow(Request.newBuilder().setSetAttributes(set))
+        : contents.overlay(answered);
   }
 
   private Attributes changeContent(Attributes now, SetAttributes set, long handle) throws Outcome {

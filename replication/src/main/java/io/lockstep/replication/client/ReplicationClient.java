@@ -22,6 +22,7 @@ import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.replication.session.Waits;
 import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.NewFile;
+import io.lockstep.replication.writes.OwnershipEnds;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.SessionEvents;
@@ -44,6 +45,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -192,8 +194,22 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
    * @param inode 0 = the request creates it
    */
   public @Nullable LeaseProposal propose(long inode, LeaseMode mode) {
-    boolean known = inode != 0 && entries.containsKey(inode);
-    return known || !session.isLeaseValid() ? null : rides.propose(inode, mode);
+    if (!session.isLeaseValid()) {
+      return null;
+    }
+    if (inode == 0) {
+      return rides.propose(mode);
+    }
+    // Under the lock of the entry: a file that is opened meanwhile would ask for the same lease id.
+    LeaseProposal[] proposal = new LeaseProposal[1];
+    Entry unused =
+        entries.computeIfAbsent(
+            inode,
+            unknown -> {
+              proposal[0] = rides.propose(inode, mode);
+              return null;
+            });
+    return proposal[0];
   }
 
   /** The request with the proposal has failed. */
@@ -346,6 +362,11 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   public Attributes overlay(Attributes fromMaster) {
     Entry entry = entries.get(fromMaster.getInode());
     return entry == null ? fromMaster : entry.content.attributes(fromMaster);
+  }
+
+  /** See {@link OwnershipEnds#fromNow}. */
+  public LongPredicate releasesFromNow() {
+    return engine.writes.ownershipEnds().fromNow();
   }
 
   /** As {@link FileContent#mayHaveSetuid}, for a file that need not be open. */

@@ -349,6 +349,9 @@ public final class FileWrites implements LeaseUser {
 
   @Override
   public void onOwnershipEnds() {
+    if (buffer.wasOwned()) {
+      shared.ownershipEnds().add(buffer.inode());
+    }
     buffer.onLeaseGone();
   }
 

@@ -37,6 +37,7 @@ final class Refresher {
   private record Sent(WriteCycles file, long version, List<Consumer<Boolean>> then) {}
 
   private final MountSession session;
+  private final OwnershipEnds ownershipEnds = new OwnershipEnds();
   private final ClosedInodes closed = new ClosedInodes();
   private final Map<WriteCycles, List<Consumer<Boolean>>> wanted = new LinkedHashMap<>();
 
@@ -53,6 +54,10 @@ final class Refresher {
   /** By any thread. */
   ClosedInodes closed() {
     return closed;
+  }
+
+  OwnershipEnds ownershipEnds() {
+    return ownershipEnds;
   }
 
   /**

@@ -44,4 +44,9 @@ public record SharedWrites(
   public ClosedInodes closed() {
     return refresher.closed();
   }
+
+  /** By any thread. */
+  public OwnershipEnds ownershipEnds() {
+    return refresher.ownershipEnds();
+  }
 }

@@ -327,8 +327,7 @@ public final class WriteBack {
 
   private void passBarriers() {
     for (Barrier barrier : List.copyOf(barriers)) {
-      if (buffer.isReceived(barrier.write)) {
-        barriers.remove(barrier);
+      if (buffer.isReceived(barrier.write) && barriers.remove(barrier)) {
         barrier.then.run();
       }
     }

@@ -13,6 +13,7 @@ import io.lockstep.wire.Peer.ReplyHandler;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Request;
 import java.nio.ByteBuffer;
+import java.util.function.LongPredicate;
 
 /** The parts that replace those of production in an observed mount. Immutable. */
 record WatchedParts(EagerLockWatch watch) implements MountParts {
@@ -37,6 +38,11 @@ record WatchedParts(EagerLockWatch watch) implements MountParts {
       @Override
       public Attributes overlay(Attributes fromMaster) {
         return contents.overlay(fromMaster);
+      }
+
+      @Override
+      public LongPredicate releasesFromNow() {
+        return contents.releasesFromNow();
       }
 
       @Override
