@@ -40,7 +40,15 @@ class BrokenSettlingTest {
   void truncationDuringAHealOutranksTheSizeThatItBeganWith() {
     Delays delays = new Delays();
     try (SizeCase it = cluster(HealRules.DEFAULT, delays)) {
-      Delays.Delay copies = healAnAppend(it, delays);
+      it.first.run(file -> file.append("old").fsync());
+      for (int i = 0; i < 20; i++) {
+        it.first.run(file -> file.append("new").files().flush(file.handle()));
+      }
+      Delays.Delay copies = delays.delay((to, request) -> request.hasPullObject());
+      it.cluster.storages().get(2).kill(true);
+      it.cluster.storages().get(2).start();
+      it.cluster.await("the heal", 10, () -> !copies.late().isEmpty());
+      assertThat(sizeOnLastMember(it)).as("after the power cut").isLessThan(63);
       it.first.run(file -> file.truncate(2).fsync());
       delays.end(copies, it);
 
@@ -59,8 +67,13 @@ class BrokenSettlingTest {
 
   private static Delays.Delay healAnAppend(SizeCase it, Delays delays) {
     it.first.run(file -> file.append("old").fsync());
+    String last = it.cluster.storages().get(2).address();
+    Delays.Delay lost = delays.delay((to, request) -> request.hasWriteObject() && to.equals(last));
+    it.first.start(file -> file.append("new"));
+    it.pass(0.2);
+    it.first.mount.host().crash();
+    delays.drop(lost);
     it.cluster.storages().get(2).kill(false);
-    it.first.run(file -> file.append("new").fsync());
     Delays.Delay copies = delays.delay((to, request) -> request.hasPullObject());
     it.cluster.storages().get(2).start();
     it.pass(5);

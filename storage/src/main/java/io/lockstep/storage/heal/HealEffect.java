@@ -30,10 +30,25 @@ public sealed interface HealEffect {
    * @param sourceDirty a dirty mark of a source. This copy gets it too, unless it was cleared
    *     already
    * @param continues whether an earlier repair has copied the ranges before this one
+   * @param missedNothing whether this member has received every write, so that its copy may be kept
    */
   record Begin(
-      long inode, long task, SourceState source, @Nullable DirtyMark sourceDirty, boolean continues)
-      implements HealEffect {}
+      long inode,
+      long task,
+      SourceState source,
+      @Nullable DirtyMark sourceDirty,
+      boolean continues,
+      boolean missedNothing)
+      implements HealEffect {
+    public Begin(
+        long inode,
+        long task,
+        SourceState source,
+        @Nullable DirtyMark sourceDirty,
+        boolean continues) {
+      this(inode, task, source, sourceDirty, continues, false);
+    }
+  }
 
   /**
    * Durably marks the local object as missing, or leaves it to settling (I14): {@code onDone},

@@ -227,7 +227,12 @@ final class ObjectRepair {
     sourceDirty = DirtyMark.newer(sourceDirty, found.dirty());
     state = State.BEGIN;
     return new Begin(
-        inode, task, whole ? found.withoutRegions() : found, sourceDirty, range.offset() > 0);
+        inode,
+        task,
+        whole ? found.withoutRegions() : found,
+        sourceDirty,
+        range.offset() > 0,
+        missedNothing());
   }
 
   @Nullable HealEffect onCompared(ErrorCode code, byte[] source, byte[] local) {

@@ -82,11 +82,6 @@ public final class HealLoan implements AutoCloseable {
     return runs;
   }
 
-  /** The size that a borrower needs to take all blocks. */
-  public long endOffset() {
-    return lent.stream().mapToLong(run -> run.bytes().end()).max().orElse(0);
-  }
-
   /**
    * Puts the blocks into an object that is at rest and marked as being repaired; durable on return.
    *

@@ -51,7 +51,7 @@ class HealerTest {
         List.of(new Found(10, 0, OWN)));
     List<HealEffect> effects = healer.onStat(1, ErrorCode.OK, found(true, false, 0, TOKEN));
     assertThat(effects)
-        .containsExactly(new Begin(10, 1, found(true, false, 0, TOKEN), theirs, false));
+        .containsExactly(new Begin(10, 1, found(true, false, 0, TOKEN), theirs, false, true));
     healer.onDone(1, ErrorCode.OK);
     effects = healer.onDone(1, ErrorCode.OK);
     assertThat(effects).containsExactly(new Finish(10, 1, OWN, true));

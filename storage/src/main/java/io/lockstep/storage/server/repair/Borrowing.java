@@ -64,7 +64,7 @@ final class Borrowing {
     abstract void act(DiskAgent agent, boolean atRest) throws IOException, Outcome;
 
     @Override
-    boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
+    final boolean onRepair(DiskAgent agent, DbBatch batch) {
       return true;
     }
 
@@ -116,14 +116,6 @@ final class Borrowing {
             next();
           });
       this.loan = loan;
-    }
-
-    @Override
-    boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
-      checkOwner();
-      // A copy that borrows is never kept as it is, so it may grow ahead of its bytes.
-      growTo(loan.endOffset());
-      return true;
     }
 
     @Override

@@ -125,7 +125,8 @@ final class RepairSteps {
           new RepairBegin(
               owner(begin.task()),
               begin,
-              /* mayBeKept= */ !copiesOther(begin.inode()),
+              /* mayBeKept= */ (seal != null || begin.missedNothing())
+                  && !copiesOther(begin.inode()),
               (code, scope) ->
                   context.toControl(() -> machine.onBegun(begin.task(), code, scope))));
     } else if (effect instanceof HealEffect.GiveUp giveUp) {
