@@ -7,6 +7,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.Threads;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -61,6 +62,7 @@ public final class OpenInodes {
   private static final long GATHER_NS = TimeUnit.MILLISECONDS.toNanos(50);
   private static final long LINGER_NS = TimeUnit.SECONDS.toNanos(2);
   private static final int LINGERING_MAX = 4096;
+  private static final int SLOTS = 4096;
 
   private final Threads threads;
   private final ReentrantLock lock = new ReentrantLock();
@@ -74,9 +76,13 @@ public final class OpenInodes {
   @GuardedBy("lock")
   private final ArrayDeque<Lingering> lingering = new ArrayDeque<>();
 
-  /** How many leaders were sent the list of open inodes. */
+  /** How many lists of open or of closed inodes a leader has got. */
   @GuardedBy("lock")
   private long reports;
+
+  /** The last of them after which the leader may not count an inode as open. Inodes share slots. */
+  @GuardedBy("lock")
+  private final long[] closingReports = new long[SLOTS];
 
   @GuardedBy("lock")
   private boolean closed;
@@ -181,7 +187,7 @@ public final class OpenInodes {
     lock.lock();
     try {
       Entry entry = entries.get(inode);
-      if (entry == null && reports != reportsBefore) {
+      if (entry == null && closingReports[slot(inode)] > reportsBefore) {
         return false;
       }
       if (entry == null) {
@@ -200,6 +206,10 @@ public final class OpenInodes {
     } finally {
       lock.unlock();
     }
+  }
+
+  private static int slot(long inode) {
+    return Math.floorMod(Long.hashCode(inode), SLOTS);
   }
 
   public void registered(long inode) {
@@ -385,7 +395,11 @@ public final class OpenInodes {
     CompletableFuture<Void> change;
     lock.lock();
     try {
-      inodes.forEach(entries::remove);
+      reports++;
+      for (long inode : inodes) {
+        entries.remove(inode);
+        closingReports[slot(inode)] = reports;
+      }
       change = takeSettled();
     } finally {
       lock.unlock();
@@ -402,6 +416,7 @@ public final class OpenInodes {
     lock.lock();
     try {
       reports++;
+      Arrays.fill(closingReports, reports);
       List<Long> open = new ArrayList<>();
       entries.forEach(
           (inode, entry) -> {

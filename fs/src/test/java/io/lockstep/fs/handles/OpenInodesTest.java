@@ -117,4 +117,16 @@ class OpenInodesTest {
     inodes.closed(due);
     assertThat(inodes.enter(INODE, in(1000))).isTrue();
   }
+
+  @Test
+  void closeThatHasEndedBeforeTheMakerHearsOfItsFileCountsToo() throws Exception {
+    long before = inodes.reports();
+    inodes.enter(INODE, in(1000));
+    inodes.registered(INODE);
+    inodes.leave(INODE);
+    inodes.closed(inodes.takeDue(10));
+
+    assertThat(inodes.enterCreated(INODE, before)).isFalse();
+    assertThat(inodes.enterCreated(INODE + 1, before)).isTrue();
+  }
 }
