@@ -166,7 +166,7 @@ final class FuseOperations {
     maybeMarkRead(in);
     ByteBuffer target = in.data(in.askedBytes());
     long handle = in.handle();
-    Runnable ended = caches.beforeRead(in.node(), handle, in.range(), !in.usesPages());
+    Runnable ended = caches.beforeRead(in.pid(), in.node(), handle, in.range(), !in.usesPages());
     try {
       int count = caches.read(in.node(), handle, in.offset(), target, in.readsAhead());
       t.replied(fuse.fuse_reply_buf(t.request(), in.dataAddress(), count));

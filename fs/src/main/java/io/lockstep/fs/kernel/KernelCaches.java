@@ -57,6 +57,7 @@ public final class KernelCaches {
   private final Nodes nodes;
   private final ShownInodes shownInodes = new ShownInodes();
   private final BypassedPages bypassed;
+  private final OvertakenWrites overtaken;
   private final SizeNotices sizes;
   private final MovedDirectories moved;
   private final KernelAcls acls;
@@ -91,6 +92,7 @@ public final class KernelCaches {
     this.looseSeconds = looseSeconds;
     this.nodes = new Nodes(vfs.options().root());
     this.bypassed = new BypassedPages(vfs, kernel, nodes);
+    this.overtaken = new OvertakenWrites(kernel, node -> vfs.files().mayBeOpen(inode(node)));
     this.sizes = new SizeNotices(vfs, kernel, nodes, bypassed);
     this.moved = new MovedDirectories(PLACES_MAX, mountsBelow);
     this.owners = KernelOwners.of(vfs, kernel, nodes, known);
@@ -384,8 +386,22 @@ public final class KernelCaches {
    * @param direct whether the read bypasses the kernel's pages
    * @return to be run when the read is answered, or has failed
    */
+  public Runnable beforeRead(int thread, long node, long handle, Range bytes, boolean direct)
+      throws Outcome {
+    Runnable ended = bypassed.beforeRead(node, handle, bytes, direct);
+    if (direct) {
+      return ended;
+    }
+    Runnable answered = overtaken.beforeRead(thread, node, bytes);
+    return () -> {
+      ended.run();
+      answered.run();
+    };
+  }
+
+  /** The same for a read of an unknown thread. */
   public Runnable beforeRead(long node, long handle, Range bytes, boolean direct) throws Outcome {
-    return bypassed.beforeRead(node, handle, bytes, direct);
+    return beforeRead(0, node, handle, bytes, direct);
   }
 
   /**
@@ -409,7 +425,7 @@ public final class KernelCaches {
   public void write(Write write, Write.Store store, Runnable answer) throws Outcome {
     try {
       failed.checkPiece(write);
-      sizes.write(write, () -> bypassed.store(write, store), answer);
+      sizes.write(write, () -> store(write, store), answer);
     } catch (Throwable e) {
       failed.onFailed(write, e instanceof Outcome outcome ? outcome.code() : ErrorCode.IO_ERROR);
       throw e;
@@ -420,6 +436,14 @@ public final class KernelCaches {
       // The kernel does not know the real offset of an append.
       kernel.drop(write.node());
     }
+  }
+
+  private long store(Write write, Write.Store store) throws Outcome {
+    long offset = bypassed.store(write, store);
+    if (write.route() == Write.Route.PAGES) {
+      overtaken.afterStore(write);
+    }
+    return offset;
   }
 
   /** fallocate(2): {@code punch} and {@code zero} make zeros, {@code keepSize} never grows. */

@@ -20,9 +20,9 @@
  *       fuse_send_writepage}).
  *   <li>{@code BypassedPages}: In 5.15 and 6.1, direct I/O ignores the pages. 6.12 writes them back
  *       and drops them, but not at the end of an asynchronous write ({@code fuse_direct_io}).
- *   <li>{@code PagePlan}, {@code WritesUnderWay}: A read locks its pages until the answer. A write
- *       locks only a page that it cannot complete ({@code fuse_readahead}, {@code
- *       fuse_fill_write_pages}).
+ *   <li>{@code PagePlan}, {@code WritesUnderWay}, {@code OvertakenWrites}: A read locks its pages
+ *       until the answer. A write locks only a page that it cannot complete ({@code
+ *       fuse_readahead}, {@code fuse_fill_write_pages}).
  *   <li>{@code Write.Route}: Only direct reads and writes name a lock owner ({@code
  *       fuse_send_read}, {@code fuse_send_write}).
  *   <li>{@code KeptPages}, {@code PagedFiles}: An open empties the pages after its answer, unless

@@ -26,6 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class OldKernel implements KernelCache.Invalidation, AutoCloseable {
   static final int PAGE = 4096;
+  static final int READER = 7;
   static final OpenMode DIRECT = new OpenMode(true, true, false, false, true);
   static final OpenMode APPEND = new OpenMode(false, true, false, false, false, true);
 
@@ -96,7 +97,7 @@ final class OldKernel implements KernelCache.Invalidation, AutoCloseable {
 
   private byte[] ask(long handle, boolean direct) throws Outcome {
     ByteBuffer target = ByteBuffer.allocate(PAGE);
-    Runnable ended = caches.beforeRead(node, handle, new Range(0, PAGE), direct);
+    Runnable ended = caches.beforeRead(READER, node, handle, new Range(0, PAGE), direct);
     caches.read(node, handle, 0, target, false);
     ended.run();
     return target.array();
@@ -122,6 +123,17 @@ final class OldKernel implements KernelCache.Invalidation, AutoCloseable {
           size(node, bytes.end());
           run(atAnswer);
         });
+  }
+
+  /** A write through the page, which is sent only after a step of others. */
+  void writePage(int thread, String text, Step meanwhile) throws Outcome {
+    read();
+    StandardCharsets.US_ASCII.encode(text).get(page, 0, text.length());
+    meanwhile.run();
+    caches.write(
+        new Write(thread, node, plain, new Range(0, text.length()), Route.PAGES, false),
+        () -> vfs.files().write(plain, 0, StandardCharsets.US_ASCII.encode(text), false),
+        () -> {});
   }
 
   void storeThroughMapping(int offset, char letter) throws Outcome {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.fs.vfs.Files;
+import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.replication.pages.CoherenceRules;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -60,6 +61,39 @@ class OldKernelTest {
           assertThat(kernel.read()).isEqualTo("onetwo");
         };
     kernel.write(appending, Files.APPEND, "two");
+  }
+
+  @Test
+  void readThatOvertakesAWriteLeavesNoOldPage() throws Outcome {
+    cache("old");
+    kernel.writePage(
+        OldKernel.READER + 1,
+        "new",
+        () -> {
+          kernel.open(OpenMode.READ_WRITE);
+          kernel.read();
+        });
+    assertThat(kernel.read()).isEqualTo("new");
+  }
+
+  @Test
+  void keepingAnOvertakenPageIsCaught() throws Outcome {
+    CoherenceRules mutant =
+        new CoherenceRules() {
+          @Override
+          public boolean dropsOvertakenPages() {
+            return false;
+          }
+        };
+    assertCaught(mutant, this::readThatOvertakesAWriteLeavesNoOldPage);
+  }
+
+  @Test
+  void threadKeepsThePageThatItReadsAndThenWrites() throws Outcome {
+    cache("old");
+    kernel.drops.clear();
+    kernel.writePage(OldKernel.READER, "new", () -> {});
+    assertThat(kernel.drops).isEmpty();
   }
 
   @Test

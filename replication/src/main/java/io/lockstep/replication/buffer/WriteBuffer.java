@@ -74,6 +74,8 @@ public final class WriteBuffer {
   @GuardedBy("lock")
   private boolean sizeLeftToMembers;
 
+  private final Resizes resizes = new Resizes();
+
   public WriteBuffer(long inode) {
     this.inode = inode;
   }
@@ -81,6 +83,10 @@ public final class WriteBuffer {
   /** The file that it belongs to. */
   public long inode() {
     return inode;
+  }
+
+  public Resizes resizes() {
+    return resizes;
   }
 
   // ---- callers' threads

@@ -152,6 +152,11 @@ public class CoherenceRules {
     return true;
   }
 
+  /** Whether a write drops its pages if a read may have filled them since the kernel took it. */
+  public boolean dropsOvertakenPages() {
+    return true;
+  }
+
   /** Whether the pages of a write that has bypassed them are dropped before its answer. */
   public boolean dropsBypassedPages() {
     return true;

@@ -164,6 +164,28 @@ public final class KernelCache {
     }
   }
 
+  /**
+   * Drops the pages of an unanswered write through the pages. It may itself lock the last one,
+   * which no program can read then.
+   */
+  public void dropWritten(long node, Range bytes, long timeoutNs) {
+    Range pages = bytes.blocks();
+    boolean endsWhole = bytes.end() == pages.end() && bytes.length() >= PagePlan.PAGE_BYTES;
+    long lockedFrom = endsWhole ? pages.end() : pages.end() - PagePlan.PAGE_BYTES;
+    PageProbe unlocked = tryProbe(node, new Range(pages.offset(), lockedFrom));
+    PageProbe last = tryProbe(node, new Range(lockedFrom, pages.end()));
+    try {
+      if (unlocked != null) {
+        TimeUnit.NANOSECONDS.timedJoin(unlocked, timeoutNs);
+      }
+      if (last != null) {
+        last.awaitDoneOrAsleep();
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
   public CoherenceRules rules() {
     return rules;
   }
@@ -285,6 +307,18 @@ public final class KernelCache {
       skip("the kernel is not asked for a page: " + e.getMessage());
       return null;
     }
+  }
+
+  /** Starts a drop. If no thread is free, it is done later. */
+  private @Nullable PageProbe tryProbe(long node, Range pages) {
+    if (pages.isEmpty()) {
+      return null;
+    }
+    PageProbe probe = tryProbe(probesFree, () -> kernel.pages(node, pages));
+    if (probe == null) {
+      shared.add(node, pages);
+    }
+    return probe;
   }
 
   private void ended(Semaphore free, PageProbe probe) {

@@ -66,6 +66,7 @@ final class QuickRead {
     }
     // First, so that a write from now on outdates what is fetched.
     long version = source.buffer().bytesVersion();
+    long stamp = source.buffer().resizes().stamp();
     int count = source.buffer().unbuffered(offset, target.remaining());
     if (count < 0) {
       return NOT_READ;
@@ -76,7 +77,9 @@ final class QuickRead {
     }
     try {
       FileLease.ReadGrant now = source.lease().readable();
-      boolean good = rules.mayAnswer(begun.lease(), now == null ? 0 : now.lease());
+      boolean good =
+          rules.mayAnswer(begun.lease(), now == null ? 0 : now.lease())
+              && !source.buffer().resizes().overlap(stamp);
       if (!good || !session.isLeaseValid() || source.lease().isBroken(begun.epoch())) {
         return NOT_READ;
       }

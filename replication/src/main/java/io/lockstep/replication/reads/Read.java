@@ -14,6 +14,7 @@ import io.lockstep.wire.message.ReadObject;
 import io.lockstep.wire.message.Request;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 
 /**
  * A read under a lease. It first copies the buffered bytes, so that none can be sent and dropped in
@@ -75,6 +76,9 @@ final class Read extends LockOp<Read.Bytes> {
     }
   }
 
+  /** The pause before a read that a truncation has overtaken begins again. */
+  private static final long AFTER_CUT_NS = TimeUnit.MILLISECONDS.toNanos(1);
+
   private final ReadSource source;
   private final long offset;
   private final int length;
@@ -104,6 +108,7 @@ final class Read extends LockOp<Read.Bytes> {
     long from = missing.get(0).offset();
     long to = missing.get(missing.size() - 1).end();
     byte[] overlay = buffered;
+    long stamp = source.buffer().resizes().stamp();
     new ReadRunner(
             source.session(),
             source.members(),
@@ -118,14 +123,24 @@ final class Read extends LockOp<Read.Bytes> {
                     .build(),
             start.epoch(),
             (code, reply, payload) -> {
-              if (code.isOk()) {
+              if (code.isOk()
+                  && payload.sizeBytes() < to - from
+                  && source.buffer().resizes().overlap(stamp)) {
+                payload.release();
+                source.session().schedule(AFTER_CUT_NS, () -> giveUp(ErrorCode.STALE_LEASE));
+              } else if (code.isOk()) {
                 end(new Bytes(offset, count, overlay, missing, payload));
               } else {
-                fail(code);
-                source.lease().finish(this, Result.OK);
+                giveUp(code);
               }
             })
         .start();
+  }
+
+  /** After STALE_LEASE, the caller tries again. */
+  private void giveUp(ErrorCode code) {
+    fail(code);
+    source.lease().finish(this, Result.OK);
   }
 
   /** Succeeds only if the lease is valid and unbroken: else the file may have changed meanwhile. */

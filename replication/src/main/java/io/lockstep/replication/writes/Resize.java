@@ -62,6 +62,7 @@ public final class Resize extends LockOp<Attributes> {
             ? Long.MAX_VALUE
             : Convert.wholeBlocks(request.getSize());
     BlockCount cut = BlockCount.of(end == 0 ? Range.NONE : new Range(end, Long.MAX_VALUE));
+    file.buffer().resizes().step();
     // Also if the size stays: it may be that of a truncation which a power cut has undone.
     file.cycles()
         .transact(
@@ -78,8 +79,10 @@ public final class Resize extends LockOp<Attributes> {
                 file.cycles().wrote(start.cycle(), done);
                 file.buffer().onFreed(cut, end);
                 file.buffer().reshaped(request.getSize(), session.wallTimeNs());
+                file.buffer().resizes().step();
                 onResized(start);
               } else {
+                file.buffer().resizes().step();
                 fail(done.code());
                 file.lease().finish(this, WriteCycles.result(done));
               }

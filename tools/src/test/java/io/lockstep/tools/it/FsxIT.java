@@ -74,6 +74,15 @@ class FsxIT extends ClusterCase {
     TestCluster.shell("\"$@\" >&2", compile("two-views"), directory, directory, SEEDS);
   }
 
+  /** See {@code beside-readers.c}. */
+  @Test
+  void threadsThatOpenAndReadSpoilNoChange() throws Exception {
+    Path program = compile("beside-readers");
+    TestCluster.shell(
+        "\"$@\" >&2", program, here.resolve("overwritten"), "overwrite", 2000 * SEEDS);
+    TestCluster.shell("\"$@\" >&2", program, here.resolve("truncated"), "truncate", 60 * SEEDS);
+  }
+
   /** Together, the requests that the kernel sends at once are larger than the heap. */
   @Test
   @Tag("soak")
