@@ -1,5 +1,7 @@
 package io.lockstep.tools.repro;
 
+import io.lockstep.storage.registry.ReplicaRegistry;
+import io.lockstep.storage.registry.Verify;
 import io.lockstep.storage.server.ReplicaRules;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
@@ -22,5 +24,16 @@ final class TrustsMemory extends ReplicaRules {
     if (Files.exists(directory)) {
       throw new FileAlreadyExistsException(directory.toString(), null, "File exists");
     }
+  }
+
+  /** Longhorn has no quarantine, which would take the forgotten directories out of the way. */
+  @Override
+  protected Verify verify() {
+    return new Verify() {
+      @Override
+      protected boolean holds(ReplicaRegistry registry, Suspicion suspicion) {
+        return false;
+      }
+    };
   }
 }
