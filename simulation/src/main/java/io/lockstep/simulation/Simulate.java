@@ -31,7 +31,7 @@ public final class Simulate {
           "       lockstep simulate [--seeds N] [--seed S] [--operations N] [--faults A,B,...]",
           "                         [--all] [--minutes M] [--keep-going] [--trace]",
           "",
-          "Runs whole clusters of production classes (masters, three storage daemons, two or three",
+          "Runs whole clusters of production classes (masters, storage daemons, two or three",
           "mounts with applications) in one thread on virtual time, while faults happen as the"
               + " seed",
           "has it. Then the faults stop, everything must come to rest, and checkers look at what",
@@ -67,7 +67,7 @@ public final class Simulate {
           "  lockstep simulate --faults STORAGE_POWER,CUT --all --operations 300",
           "",
           "Exit code: 0 nothing was violated, 1 something was, 2 wrong usage. On a violation the",
-          "seed is printed with a smaller run that still fails, and the story of its last events.");
+          "seed is printed. Without --hunt, so is the story of its last events.");
 
   private static final Pattern DURATION =
       Pattern.compile("([0-9]{1,5}) *(s|sec|seconds?|m|min|minutes?|h|hours?)");

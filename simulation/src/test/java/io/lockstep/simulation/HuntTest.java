@@ -59,10 +59,11 @@ class HuntTest {
 
   /**
    * They pause a process, end a session, fill a disk or miss a copy just before the last reads,
-   * lose the last readable copy, kill all masters just after an entry, or have a pre-op refused.
+   * lose the last readable copy, kill all masters just after an entry, delete a marked object, or
+   * have a pre-op refused.
    */
   @ParameterizedTest
-  @ValueSource(longs = {10287, 20148, 20288, 20791, 52030, 54239, 56923, 110435, 122796})
+  @ValueSource(longs = {10287, 20148, 20288, 20791, 52030, 54239, 56923, 70701, 110435, 122796})
   void seedsThatHaveMisledACheckerPass(long seed) {
     assertThat(run(seed).problems()).isEmpty();
   }

@@ -107,8 +107,7 @@ final class SnapshotFile implements FileContent {
     } else if (ask(from -> contents.readObject(from, offset, target.duplicate()))
         < target.remaining()) {
       // The object had all bytes when the snapshot was made.
-      throw new Outcome(
-          ErrorCode.IO_ERROR, "object " + object + " has lost bytes that a snapshot needs");
+      throw new Outcome(ErrorCode.IO_ERROR, "a replica has lost bytes that a snapshot needs");
     }
   }
 
@@ -121,7 +120,7 @@ final class SnapshotFile implements FileContent {
         answer = question.ask(new FileId(asked, set));
       } catch (Outcome e) {
         if (isStillIn(asked)) {
-          throw new Outcome(e.code(), "object " + asked + ", which a snapshot needs");
+          throw new Outcome(e.code(), "set " + set + " cannot give bytes that a snapshot needs");
         }
         continue;
       }

@@ -141,6 +141,27 @@ class SegmentsIT extends ClusterCase {
   }
 
   @Test
+  void lockedRecordAcrossABoundaryCountsForBothMounts() throws Exception {
+    TestCluster.shell(
+        """
+            count='
+            import fcntl, os, sys
+            fd, at = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT), 2**21 - 1
+            for _ in range(20):
+                fcntl.lockf(fd, fcntl.LOCK_EX, 2, at)
+                os.pwrite(fd, bytes(n + 1 for n in os.pread(fd, 2, at) or bytes(2)), at)
+                fcntl.lockf(fd, fcntl.LOCK_UN, 2, at)
+            '
+            python3 -c "$count" "$1" &
+            python3 -c "$count" "$2" && wait $!
+            """,
+        here.resolve("counted"),
+        there.resolve("counted"));
+
+    assertThat(Files.readAllBytes(here.resolve("counted"))).endsWith(40, 40);
+  }
+
+  @Test
   void sizeOutOfRangeIsMisuse() {
     TestCluster.Said said = cluster.ask("volume", "create", "tiny", "--segment-size", "64KiB");
     assertThat(said.exitCode()).isEqualTo(2);
