@@ -42,6 +42,7 @@ public final class LayerSweep implements Sweep {
 
   private final Set<Long> used = new HashSet<>();
   private long from;
+  private long linkings;
 
   /** Whether the maps that this step has read are known to be durable. */
   private boolean mapsSynced;
@@ -79,6 +80,8 @@ public final class LayerSweep implements Sweep {
     layers.loans().watch(family);
     List<BlockMap> maps = readMaps();
     if (from == 0) {
+      linkings = layers.loans().linkings(family);
+      used.clear();
       frozen.clear();
       frozen.addAll(ReplicaDirectory.numbers(layers.directory(family)));
       maps.forEach(map -> frozen.remove(map.head()));
@@ -94,13 +97,14 @@ public final class LayerSweep implements Sweep {
     long end = offset(STEP_BLOCKS);
     boolean last =
         maps.stream().allMatch(map -> map.header().sizeBytes() <= end) && !hasLongTail(end, linked);
+    if (last && !used.containsAll(frozen) && !tryDeleteUnused()) {
+      from = 0;
+      return false;
+    }
     for (long layer : frozen) {
       Path file = layers.path(family, layer);
       List<Range> gaps = gaps(named.getOrDefault(layer, new BitSet()), last ? Long.MAX_VALUE : end);
-      if (last && !used.contains(layer)) {
-        syncMaps();
-        Files.deleteIfExists(file);
-      } else if (Files.exists(file) && Holes.hasData(file, gaps)) {
+      if (Files.exists(file) && Holes.hasData(file, gaps)) {
         if (linked.contains(layer) && layers.rules().sparesLinked()) {
           spared = true;
         } else {
@@ -115,6 +119,23 @@ public final class LayerSweep implements Sweep {
     }
     from += STEP_BLOCKS;
     return last;
+  }
+
+  private boolean tryDeleteUnused() throws IOException {
+    syncMaps();
+    if (!layers.loans().tryBeginDeleting(family, linkings)) {
+      return false;
+    }
+    try {
+      for (long layer : frozen) {
+        if (!used.contains(layer)) {
+          Files.deleteIfExists(layers.path(family, layer));
+        }
+      }
+      return true;
+    } finally {
+      layers.loans().endDeleting();
+    }
   }
 
   /** Whether a layer that stays has much data behind all objects. Reads wait while it is freed. */

@@ -215,6 +215,9 @@ public final class Layers {
    * possible.
    */
   boolean tryLink(Family from, Family to, Set<Long> frozen) throws IOException {
+    if (!loans().tryLinkInto(to)) {
+      return false;
+    }
     List<Path> made = new ArrayList<>();
     try {
       Path directory = directory(to);

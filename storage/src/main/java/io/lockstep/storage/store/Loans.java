@@ -24,6 +24,13 @@ final class Loans<F> {
   @GuardedBy("lock")
   private @Nullable F quiet;
 
+  /** How often links were made into a family. Families share slots. */
+  @GuardedBy("lock")
+  private final long[] linkings = new long[256];
+
+  @GuardedBy("lock")
+  private @Nullable F deleting;
+
   void begin(F family) {
     synchronized (lock) {
       open.merge(family, 1, Integer::sum);
@@ -52,5 +59,43 @@ final class Loans<F> {
     synchronized (lock) {
       return family.equals(quiet);
     }
+  }
+
+  /**
+   * A loan from another replica may use a link that a crash has left, and that no map names.
+   * Returns false if a sweep is deleting such layers.
+   */
+  boolean tryLinkInto(F family) {
+    synchronized (lock) {
+      linkings[slot(family)]++;
+      return !family.equals(deleting);
+    }
+  }
+
+  long linkings(F family) {
+    synchronized (lock) {
+      return linkings[slot(family)];
+    }
+  }
+
+  /**
+   * Returns false if layers may have come into use since that count of {@link #linkings(Object)}.
+   */
+  boolean tryBeginDeleting(F family, long linkingsBefore) {
+    synchronized (lock) {
+      deleting = linkings[slot(family)] == linkingsBefore ? family : null;
+      return deleting != null;
+    }
+  }
+
+  void endDeleting() {
+    synchronized (lock) {
+      deleting = null;
+    }
+  }
+
+  @GuardedBy("lock")
+  private int slot(F family) {
+    return Math.floorMod(family.hashCode(), linkings.length);
   }
 }

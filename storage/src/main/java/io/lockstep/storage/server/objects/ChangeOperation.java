@@ -134,7 +134,7 @@ abstract class ChangeOperation extends RequestOperation {
       object.setMarks(admit.marks());
     }
     if (durability() != Durability.RECEIVED) {
-      MissedSyncs.tryMark(agent, replica(), object, batch);
+      MissedSyncs.tryMark(agent, replica(), view, object, batch);
     }
     object.repair().noteChange(view.epoch());
     object.admit();

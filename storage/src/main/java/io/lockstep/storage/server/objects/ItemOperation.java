@@ -68,7 +68,7 @@ public abstract class ItemOperation extends DiskOperation {
     return new ItemOperation(replica, inode, gather) {
       @Override
       public boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
-        replica.checkSettling(request.getEpoch());
+        Replica.View view = replica.checkSettling(request.getEpoch());
         StoredObject object = object(agent);
         if (ObjectReset.holds(agent, replica, object, this)) {
           return false;
@@ -88,7 +88,7 @@ public abstract class ItemOperation extends DiskOperation {
         }
         checkUsable(object);
         replica.checkWhole(object);
-        if (MissedSyncs.tryMark(agent, replica, object, batch)) {
+        if (MissedSyncs.tryMark(agent, replica, view, object, batch)) {
           agent.resume(this);
           return false;
         }

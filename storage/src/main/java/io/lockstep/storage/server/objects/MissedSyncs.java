@@ -19,12 +19,15 @@ final class MissedSyncs {
   /**
    * Sets pending marks about the absent members, and about this one if its copy is not healed yet.
    * Returns whether the batch has new marks.
+   *
+   * @param view under which the sync was admitted; the replica may have a newer one by now
    */
-  static boolean tryMark(DiskAgent agent, Replica replica, StoredObject object, DbBatch batch) {
+  static boolean tryMark(
+      DiskAgent agent, Replica replica, Replica.View view, StoredObject object, DbBatch batch) {
     if (object.marks().isSettled() || !agent.healRules().notesMissedSyncs()) {
       return false;
     }
-    Replica.View view = replica.view();
+
     List<Integer> behind = new ArrayList<>(view.config().absent());
     if (view.mode() == MemberMode.WO
         && (object.repair().hasResidue() || object.marks().healing())) {

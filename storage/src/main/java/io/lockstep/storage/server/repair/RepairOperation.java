@@ -143,10 +143,9 @@ abstract class RepairOperation extends DiskOperation {
     return owner.seal() != null && owner.seal().isOlderThan(newest);
   }
 
-  /** The ranges that clients changed; empty if this member is not WO. */
+  /** The ranges that clients changed during a heal, even if its epoch ends within this step. */
   final TakenRanges taken() {
-    boolean healing = owner.replica().view().mode() == MemberMode.WO && !owner.settling();
-    return healing ? object.repair().taken(owner.epoch()) : new TakenRanges();
+    return owner.settling() ? new TakenRanges() : object.repair().taken(owner.epoch());
   }
 
   /**
