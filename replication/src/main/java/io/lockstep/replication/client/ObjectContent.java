@@ -164,7 +164,10 @@ final class ObjectContent implements Piece, Allocation.Content {
     if (session.isLeaseValid() && begun.mayGoOn()) {
       Written written =
           file.buffer()
-              .tryPlace(size -> begun.place(offset, length, size), piece, session.wallTimeNs());
+              .tryPlace(
+                  size -> begun.hasItsLocks() ? begun.place(offset, length, size) : -1,
+                  piece,
+                  session.wallTimeNs());
       if (written != null) {
         session.counters().add(Counters.Phase.BUFFERED_WRITES);
         budget.give(file.lease().budgetShare(), length - written.grownBytes());

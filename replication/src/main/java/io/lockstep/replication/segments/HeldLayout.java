@@ -6,6 +6,7 @@ import io.lockstep.replication.writes.Scope;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileLayout;
 import io.lockstep.wire.posix.Layouts;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
@@ -61,10 +62,16 @@ final class HeldLayout implements Scope {
         .build();
   }
 
+  /** A caller without a hold reads again if the layout changes meanwhile. */
   long size() {
-    FileLayout layout = logged;
-    long headSize = head.buffer().size();
-    return layout == null ? headSize : Math.max(end.get(), Layouts.size(layout, headSize));
+    while (true) {
+      FileLayout layout = logged;
+      long headSize = head.buffer().size();
+      long size = layout == null ? headSize : Math.max(end.get(), Layouts.size(layout, headSize));
+      if (Objects.equals(layout, logged)) {
+        return size;
+      }
+    }
   }
 
   /** A piece has accepted bytes up to this offset of the file, and they are not hidden. */

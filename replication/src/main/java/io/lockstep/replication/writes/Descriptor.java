@@ -95,8 +95,7 @@ public final class Descriptor {
    * on.
    */
   public boolean takeLoss(long losses) {
-    long seen = lossesSeen.get();
-    return seen < losses && lossesSeen.compareAndSet(seen, losses);
+    return lossesSeen.getAndAccumulate(losses, Math::max) < losses;
   }
 
   /**
@@ -122,7 +121,7 @@ public final class Descriptor {
   /** Whether locks were lost that were not reported. They count as reported from now on. */
   public boolean takeLostLocks() {
     long lost = locksLost.get();
-    return locksLostKnown.getAndSet(lost) < lost;
+    return locksLostKnown.getAndAccumulate(lost, Math::max) < lost;
   }
 
   public Begun begin() {
