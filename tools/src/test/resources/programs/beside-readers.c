@@ -1,61 +1,113 @@
-// One thread changes a file while others open and read it. Exits 1 at the first wrong read.
+// beside-readers DIR ROUNDS [CHECK]
 //
-// usage: beside-readers FILE overwrite|truncate ROUNDS
+// One thread changes a file and reads it back, while others open and read it. The file never has a zero.
+// Prints a line for each check. Exit code: 0 = all right, 1 = not, 2 = the test itself failed.
 #define _GNU_SOURCE
 #include <err.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
-enum { PAGE = 4096, READERS = 3 };
+#define MUST(call) ({ __auto_type result_ = (call); if ((long)result_ == -1) err(2, "%s", #call); result_; })
 
-static const char *path;
-static int truncates;
-static atomic_int done, reads;
+enum { PAGE = 4096, RECORD = 100, READERS = 3 };
 
-// Each open makes the kernel drop the pages. The file never has a zero.
+typedef struct {
+  const char *name;
+  void (*change)(int fd, int round);
+  int repeats, reader_flags;
+  bool maps;
+} Check;
+
+static Check check;
+static atomic_bool done;
+static atomic_long reads, wrong, end;
+
 static void *keep_reading(void *unused) {
-  _Alignas(PAGE) char bytes[PAGE];
+  _Alignas(PAGE) char bytes[2 * PAGE];
   while (!done) {
-    int fd = open(path, O_RDONLY | (truncates ? O_DIRECT : 0));
-    ssize_t count = pread(fd, bytes, PAGE, 0);
-    if (count < 0) err(1, "read");
-    if (memchr(bytes, 0, (size_t)count)) errx(1, "a read has returned zeros");
+    int fd = MUST(open(check.name, O_RDONLY | check.reader_flags));
+    for (int i = 0; i < 3; i++, reads++) {
+      ssize_t count = MUST(pread(fd, bytes, i ? sizeof bytes : 512, end / PAGE * PAGE));
+      wrong += memchr(bytes, 0, count) != NULL;
+    }
     close(fd);
-    reads++;
   }
   return unused;
 }
 
-static void write_and_check(int fd, int round) {
-  char written[PAGE], found[PAGE];
-  ssize_t length = round % 2 ? 100 : PAGE;
+// Stores to a part of the first page that no write touches.
+static void *keep_storing(void *page) {
+  while (!done) {
+    ((volatile char *)page)[PAGE - 1] = 'm';
+    usleep(50);
+  }
+  return NULL;
+}
+
+static void write_and_read(int fd, int round, long offset, int length, bool is_last) {
+  char written[PAGE], found[PAGE + 1];
   memset(written, 'a' + round % 26, PAGE);
-  if (pwrite(fd, written, (size_t)length, 0) != length) err(1, "write");
-  if (pread(fd, found, (size_t)length, 0) != length) err(1, "read back");
-  if (memcmp(written, found, (size_t)length)) errx(1, "round %d: wrote %c, read %c", round, written[0], found[0]);
+  MUST(pwrite(fd, written, length, offset));
+  wrong += MUST(pread(fd, found, length + is_last, offset)) != length || memcmp(written, found, length);
+}
+
+static void overwrite(int fd, int round) { write_and_read(fd, round, 0, round % 2 || check.maps ? RECORD : PAGE, false); }
+
+static void extend(int fd, int round) {
+  end = PAGE + (long)round * RECORD;
+  write_and_read(fd, round, end, RECORD, true);
+}
+
+static void cut(int fd, int round) {
+  MUST(ftruncate(fd, round % 3));
+  write_and_read(fd, round, 0, round % 2 ? RECORD : PAGE - RECORD, true);
+}
+
+static void cut_by_open(int fd, int round) {
+  close(MUST(open(check.name, O_WRONLY | O_TRUNC)));
+  write_and_read(fd, round, 0, round % 2 ? RECORD : PAGE - RECORD, true);
+}
+
+static bool passes(int rounds) {
+  done = reads = wrong = end = 0;
+  int fd = MUST(open(check.name, O_RDWR | O_CREAT | O_EXCL, 0644));
+  write_and_read(fd, 25, 0, PAGE, true);
+  void *page = check.maps ? MUST(mmap(NULL, PAGE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0)) : NULL;
+  pthread_t others[READERS + 1];
+  for (int i = 0; i < READERS + check.maps; i++) pthread_create(&others[i], NULL, i < READERS ? keep_reading : keep_storing, page);
+  for (int round = 0; round < rounds * check.repeats || reads < rounds; round++) check.change(fd, round);
+  done = true;
+  for (int i = 0; i < READERS + check.maps; i++) pthread_join(others[i], NULL);
+  if (page) MUST(munmap(page, PAGE));
+  MUST(close(fd));
+  MUST(unlink(check.name));
+  printf("%s: %ld wrong, beside %ld reads\n", check.name, wrong, reads);
+  return wrong == 0;
 }
 
 int main(int argc, char **argv) {
-  if (argc != 4) errx(2, "usage: beside-readers FILE overwrite|truncate ROUNDS");
-  path = argv[1];
-  truncates = !strcmp(argv[2], "truncate");
-  int fd = open(path, O_RDWR | O_CREAT | O_TRUNC, 0644);
-  if (fd < 0) err(1, "%s", path);
-  write_and_check(fd, 0);
-  pthread_t readers[READERS];
-  for (int i = 0; i < READERS; i++) pthread_create(&readers[i], NULL, keep_reading, NULL);
-  for (int round = 1; round <= atoi(argv[3]); round++) {
-    if (truncates && ftruncate(fd, 0)) err(1, "truncate");
-    write_and_check(fd, round);
+  static const Check checks[] = {
+      {"overwrite", overwrite, 20, 0, false},
+      {"overwrite-mapped", overwrite, 20, 0, true},
+      {"extend", extend, 10, 0, false},
+      {"cut", cut, 1, 0, false},
+      {"cut-direct", cut, 1, O_DIRECT, false},
+      {"cut-by-open", cut_by_open, 1, 0, false},
+  };
+  if (argc < 3) errx(2, "usage: beside-readers DIR ROUNDS [CHECK]");
+  MUST(chdir(argv[1]));
+  setlinebuf(stdout);
+  bool good = true;
+  for (size_t i = 0; i < sizeof checks / sizeof *checks; i++) {
+    check = checks[i];
+    if (argc == 3 || !strcmp(argv[3], check.name)) good &= passes(atoi(argv[2]));
   }
-  done = 1;
-  for (int i = 0; i < READERS; i++) pthread_join(readers[i], NULL);
-  if (reads <= READERS) errx(1, "INCONCLUSIVE: only %d reads", reads);
-  printf("%d reads\n", reads);
-  return 0;
+  return !good;
 }

@@ -154,7 +154,7 @@ final class FuseOperations {
     maybeMarkRead(in);
     OpenMode how = LinuxFlags.mode(flags);
     boolean kills = how.truncate() && in.openKillsPrivileges();
-    long handle = writes.open(in.node(), how, kills ? in::lostBits : null);
+    long handle = writes.open(in.pid(), in.node(), how, kills ? in::lostBits : null);
     journal.onOpened(handle);
     int keep = caches.tryKeepPages(handle) ? LinuxFlags.FOPEN_KEEP_CACHE : 0;
     if (replyOpened(t, handle, keep | LinuxFlags.openReply(flags)) == -ENOENT) {

@@ -73,6 +73,10 @@ final class BypassedPages {
     return () -> reads.remove(read);
   }
 
+  boolean isPagedRead(long node, Range bytes) {
+    return reads.stream().anyMatch(read -> read.node == node && read.bytes.equals(bytes));
+  }
+
   /** Runs the store of any write, and returns its result. {@link #onEnded} must follow. */
   long store(Write write, Store store) throws Outcome {
     if (write.route() != Route.DIRECT) {

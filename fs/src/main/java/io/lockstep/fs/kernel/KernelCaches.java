@@ -10,6 +10,7 @@ import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.InlineXattr;
 import io.lockstep.fs.vfs.KernelLoans;
+import io.lockstep.fs.vfs.OpenFile;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.RenameMode;
@@ -93,7 +94,7 @@ public final class KernelCaches {
     this.nodes = new Nodes(vfs.options().root());
     this.bypassed = new BypassedPages(vfs, kernel, nodes);
     this.overtaken = new OvertakenWrites(kernel, node -> vfs.files().mayBeOpen(inode(node)));
-    this.sizes = new SizeNotices(vfs, kernel, nodes, bypassed);
+    this.sizes = new SizeNotices(vfs, kernel, nodes, bypassed, overtaken);
     this.moved = new MovedDirectories(PLACES_MAX, mountsBelow);
     this.owners = KernelOwners.of(vfs, kernel, nodes, known);
     this.acls = new KernelAcls(owners::dropAttributes);
@@ -125,6 +126,7 @@ public final class KernelCaches {
   public void onRequest(int thread, Kind kind, long node) {
     moved.onRequest(thread, kind, node);
     failed.onRequest(thread, kind, node);
+    sizes.onRequest(thread);
   }
 
   /** The kernel asks for the capabilities of a file, as it does before a program changes it. */
@@ -193,10 +195,16 @@ public final class KernelCaches {
     Long size = change.newSize();
     boolean execute =
         size == null || handle == Files.NO_HANDLE || checkTruncation(thread, node, handle, size);
-    Attributes after =
-        execute
-            ? vfs.setAttributes(caller, inode(node), handle, change)
-            : vfs.attributes(inode(node));
+    Runnable resized = sizes.beforeResizing(thread, node, size);
+    Attributes after;
+    try {
+      after =
+          execute
+              ? vfs.setAttributes(caller, inode(node), handle, change)
+              : vfs.attributes(inode(node));
+    } finally {
+      resized.run();
+    }
     sizes.onSet(node, after.getSize());
     owners.onSet(node, after);
     acls.onChanged(node);
@@ -361,10 +369,21 @@ public final class KernelCaches {
 
   /** Returns the handle. With {@code dropPrivileges}, the file first loses setuid and setgid. */
   public long open(Caller caller, long node, OpenMode mode, boolean dropPrivileges) throws Outcome {
+    return open(0, caller, node, mode, dropPrivileges);
+  }
+
+  long open(int thread, Caller caller, long node, OpenMode mode, boolean dropPrivileges)
+      throws Outcome {
     if (dropPrivileges) {
       vfs.dropPrivileges(inode(node));
     }
-    long handle = vfs.files().open(caller, inode(node), mode);
+    Runnable resized = sizes.beforeResizing(thread, node, mode.truncate() ? 0L : null);
+    long handle;
+    try {
+      handle = vfs.files().open(caller, inode(node), mode);
+    } finally {
+      resized.run();
+    }
     if (mode.truncate()) {
       sizes.onTold(node, 0);
     }
@@ -417,15 +436,28 @@ public final class KernelCaches {
     if (endOfFile && ahead) {
       sizes.checkShortReadAhead(node, asked, offset + count);
     }
-    sizes.onRead(node, vfs.files().get(handle), new Range(offset, offset + count), endOfFile);
+    OpenFile file = vfs.files().get(handle);
+    sizes.onRead(node, file, new Range(offset, offset + count), endOfFile);
+    if (endOfFile && bypassed.isPagedRead(node, asked)) {
+      sizes.beforeShortAnswer(node, file);
+    }
     return count;
   }
 
   /** Stores the bytes of a write, and then answers it. */
   public void write(Write write, Write.Store store, Runnable answer) throws Outcome {
+    write(write, null, store, answer);
+  }
+
+  /**
+   * @param content what {@code store} will write; it may be corrected first
+   */
+  void write(Write write, @Nullable ByteBuffer content, Write.Store store, Runnable answer)
+      throws Outcome {
     try {
       failed.checkPiece(write);
-      sizes.write(write, () -> store(write, store), answer);
+      sizes.write(
+          write, () -> overtaken.store(write, content, () -> bypassed.store(write, store)), answer);
     } catch (Throwable e) {
       failed.onFailed(write, e instanceof Outcome outcome ? outcome.code() : ErrorCode.IO_ERROR);
       throw e;
@@ -436,14 +468,6 @@ public final class KernelCaches {
       // The kernel does not know the real offset of an append.
       kernel.drop(write.node());
     }
-  }
-
-  private long store(Write write, Write.Store store) throws Outcome {
-    long offset = bypassed.store(write, store);
-    if (write.route() == Write.Route.PAGES) {
-      overtaken.afterStore(write);
-    }
-    return offset;
   }
 
   /** fallocate(2): {@code punch} and {@code zero} make zeros, {@code keepSize} never grows. */

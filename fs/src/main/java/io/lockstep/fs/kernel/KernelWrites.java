@@ -59,11 +59,17 @@ public final class KernelWrites {
    */
   public long open(long node, OpenMode mode, @Nullable ToIntFunction<Attributes> lost)
       throws Outcome {
+    return open(0, node, mode, lost);
+  }
+
+  /** The same for this thread of a program. */
+  public long open(int thread, long node, OpenMode mode, @Nullable ToIntFunction<Attributes> lost)
+      throws Outcome {
     if (lost == null || !mode.truncate()) {
-      return caches.open(Caller.getDefaultInstance(), node, mode, false);
+      return caches.open(thread, Caller.getDefaultInstance(), node, mode, false);
     }
     vfs.dropPrivileges(caches.inode(node), lost);
-    return caches.open(Rights.NOBODY, node, mode, false);
+    return caches.open(thread, Rights.NOBODY, node, mode, false);
   }
 
   /**
@@ -79,7 +85,7 @@ public final class KernelWrites {
       Runnable answer)
       throws Outcome {
     long[] offset = new long[1];
-    caches.write(write, () -> offset[0] = store(write, bytes, sync, lost), answer);
+    caches.write(write, bytes, () -> offset[0] = store(write, bytes, sync, lost), answer);
     return offset[0];
   }
 

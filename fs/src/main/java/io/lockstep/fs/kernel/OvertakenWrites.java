@@ -1,9 +1,11 @@
 package io.lockstep.fs.kernel;
 
+import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.fs.vfs.OperationLog;
 import io.lockstep.replication.pages.KernelCache;
 import io.lockstep.replication.session.Waits;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -11,6 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongPredicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Repairs the pages of a write that a read has overtaken (P12). The kernel fills and unlocks the
@@ -20,7 +23,8 @@ import java.util.function.LongPredicate;
  * <p>Such a read comes from another thread, and after the previous write, since the kernel lets one
  * write at a time into the pages of a file.
  *
- * <p>Guarded by its concurrent map.
+ * <p>Guarded by its concurrent maps. No wait is long, because a recall may wait for the pages of
+ * its request.
  */
 final class OvertakenWrites {
   private static final long WAIT_NS = TimeUnit.SECONDS.toNanos(1);
@@ -44,6 +48,15 @@ final class OvertakenWrites {
           CompletableFuture.allOf(answered, other.answered));
     }
   }
+
+  /** A write that is not stored and repaired yet. */
+  private record Running(
+      Write write, @Nullable ByteBuffer content, CompletableFuture<Void> ended) {}
+
+  /** By node: the write through the pages. */
+  private final Map<Long, Running> writes = new ConcurrentHashMap<>();
+
+  private final Map<CompletableFuture<Void>, Write> writeBacks = new ConcurrentHashMap<>();
 
   /** By node: the reads through the pages since the last write. */
   private final Map<Long, List<Read>> reads = new ConcurrentHashMap<>();
@@ -78,22 +91,108 @@ final class OvertakenWrites {
     return all.size() <= READS_MAX ? all : List.of(all.stream().reduce(Read::with).orElseThrow());
   }
 
-  /** To be called between the store of a write through the pages and its answer. */
-  void afterStore(Write write) {
-    List<Read> since = reads.remove(write.node());
-    Read overtaking =
-        since == null
-            ? null
-            : since.stream()
-                .filter(read -> read.mayHaveOvertaken(write))
-                .reduce(Read::with)
-                .orElse(null);
-    if (overtaking != null && kernel.rules().dropsOvertakenPages()) {
-      OperationLog.phase("pages");
-      // Or the lock of that read would be taken for this write's own. Neither wait may outlast a
-      // recall that waits for this write.
-      Waits.PARK.await(overtaking.answered, WAIT_NS);
-      kernel.dropWritten(write.node(), write.bytes(), WAIT_NS);
+  /** Runs the store of any write, and returns its result. */
+  long store(Write write, @Nullable ByteBuffer content, Write.Store store) throws Outcome {
+    return switch (write.route()) {
+      case DIRECT -> store.run();
+      case MAPPING -> storeMapped(write, content, store);
+      case PAGES -> storePaged(write, content, store);
+    };
+  }
+
+  private long storePaged(Write write, @Nullable ByteBuffer content, Write.Store store)
+      throws Outcome {
+    Running running =
+        new Running(
+            write,
+            content == null || write.append() ? null : content.slice(),
+            new CompletableFuture<>());
+    writes.put(write.node(), running);
+    try {
+      if (overtaking(write) != null) {
+        awaitWriteBacks(write);
+      }
+      long offset = store.run();
+      Read read = overtaking(write);
+      if (read != null) {
+        OperationLog.phase("pages");
+        // Or the lock of that read would be taken for this write's own.
+        Waits.PARK.await(read.answered, WAIT_NS);
+        kernel.dropWritten(write.node(), write.bytes(), WAIT_NS);
+        kernel.awaitWriteBack(write.node(), WAIT_NS);
+      }
+      return offset;
+    } finally {
+      writes.remove(write.node());
+      reads.remove(write.node());
+      running.ended.complete(null);
+    }
+  }
+
+  private @Nullable Read overtaking(Write write) {
+    List<Read> since = reads.get(write.node());
+    return since == null || !kernel.rules().dropsOvertakenPages()
+        ? null
+        : since.stream()
+            .filter(read -> read.mayHaveOvertaken(write))
+            .reduce(Read::with)
+            .orElse(null);
+  }
+
+  private void awaitWriteBacks(Write write) {
+    writeBacks.forEach(
+        (ended, other) -> {
+          if (other.node() == write.node() && other.bytes().overlaps(write.bytes())) {
+            Waits.PARK.await(ended, WAIT_NS);
+          }
+        });
+  }
+
+  /**
+   * A store through a mapping may have dirtied the old page, whose write-back must not undo the
+   * write.
+   */
+  private long storeMapped(Write mapped, @Nullable ByteBuffer content, Write.Store store)
+      throws Outcome {
+    CompletableFuture<Void> ended = new CompletableFuture<>();
+    writeBacks.put(ended, mapped);
+    try {
+      // Under the lock of the entry, so that the other request keeps its memory.
+      writes.computeIfPresent(
+          mapped.node(),
+          (node, running) -> {
+            if (content != null && running.content != null && overtaking(running.write) != null) {
+              copy(running.content, running.write.bytes(), content.slice(), mapped.bytes());
+            }
+            return running;
+          });
+      return store.run();
+    } finally {
+      writeBacks.remove(ended);
+      ended.complete(null);
+    }
+  }
+
+  private static void copy(ByteBuffer source, Range from, ByteBuffer target, Range to) {
+    if (from.overlaps(to)) {
+      Range both = from.narrowedTo(to.offset(), to.end());
+      target.put(
+          (int) (both.offset() - to.offset()),
+          source,
+          (int) (both.offset() - from.offset()),
+          (int) both.length());
+    }
+  }
+
+  /**
+   * To be called before the kernel is told a size. It may count a write whose page still has zeros.
+   */
+  void awaitRepair(long node, long size) {
+    Running running = writes.get(node);
+    if (running != null
+        && running.write.bytes().end() == size
+        && overtaking(running.write) != null) {
+      Waits.PARK.await(running.ended, WAIT_NS);
     }
   }
 }

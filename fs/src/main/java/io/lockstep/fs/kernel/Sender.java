@@ -55,6 +55,11 @@ enum Sender {
     return CHOWNS.contains(systemCall(thread));
   }
 
+  /** Whether the thread sleeps uninterruptibly, which it does not for the answer to a request. */
+  static boolean waitsForPage(int thread) {
+    return read(thread, "stat", text -> true).contains(") D ");
+  }
+
   private static String systemCall(int thread) {
     return read(thread, "syscall", text -> !text.startsWith("running")).split(" ", -1)[0];
   }

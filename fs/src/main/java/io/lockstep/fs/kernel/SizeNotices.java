@@ -13,6 +13,7 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps a size that the kernel knows from doing harm after another mount has changed the file.
@@ -29,8 +30,12 @@ final class SizeNotices {
   private final KernelCache kernel;
   private final KernelSizes sizes;
   private final BypassedPages bypassed;
+  private final OvertakenWrites overtaken;
+  private final Truncations truncations = new Truncations();
 
-  SizeNotices(Vfs vfs, KernelCache kernel, Nodes nodes, BypassedPages bypassed) {
+  SizeNotices(
+      Vfs vfs, KernelCache kernel, Nodes nodes, BypassedPages bypassed, OvertakenWrites overtaken) {
+    this.overtaken = overtaken;
     this.bypassed = bypassed;
     this.vfs = vfs;
     this.kernel = kernel;
@@ -51,15 +56,19 @@ final class SizeNotices {
     if (found.getType() != FileType.REGULAR) {
       return found;
     }
+    overtaken.awaitRepair(node, found.getSize());
     if (!sizes.hasGrownElsewhere(node, found.getSize())
         || !vfs.files().isOpenToWrite(found.getInode())) {
       return bypassed.maybeDropOldEnd(node) ? raiseAfterDrop(node, found) : found;
     }
     kernel.dropAndWait(node, DROP_NS);
-    Attributes shown = newest(found);
-    bypassed.maybeDropOldEnd(node);
-    // After a drop, the kernel ignores the size in the answer.
-    raise(node, shown.getSize());
+    Attributes shown;
+    try (Truncations.Notice notice = truncations.beginNotice(node)) {
+      shown = newest(found);
+      bypassed.maybeDropOldEnd(node);
+      // After a drop, the kernel ignores the size in the answer.
+      notice.unlessOutdated(() -> raise(node, shown.getSize()));
+    }
     // A write may have begun between the first drop and the new size.
     kernel.dropAndWait(node, DROP_NS);
     return shown;
@@ -67,10 +76,12 @@ final class SizeNotices {
 
   /** The file may have been cut during the drop. A larger size would need another drop. */
   private Attributes raiseAfterDrop(long node, Attributes found) {
-    Attributes now = newest(found);
-    Attributes shown = now.getSize() < found.getSize() ? now : found;
-    raise(node, shown.getSize());
-    return shown;
+    try (Truncations.Notice notice = truncations.beginNotice(node)) {
+      Attributes now = newest(found);
+      Attributes shown = now.getSize() < found.getSize() ? now : found;
+      notice.unlessOutdated(() -> raise(node, shown.getSize()));
+      return shown;
+    }
   }
 
   private Attributes newest(Attributes found) {
@@ -85,11 +96,13 @@ final class SizeNotices {
   /** The same, when a program reads behind the end that the kernel knows. */
   Attributes beforeReadingOn(long node, long inode) throws Outcome {
     long askedNs = vfs.clock().nowNs();
-    Attributes shown = beforeShowing(node, vfs.attributes(inode));
-    if (sizes.mayIgnore(node, shown.getSize(), askedNs)) {
-      raise(node, shown.getSize());
+    try (Truncations.Notice notice = truncations.beginNotice(node)) {
+      Attributes shown = beforeShowing(node, vfs.attributes(inode));
+      if (sizes.mayIgnore(node, shown.getSize(), askedNs)) {
+        notice.unlessOutdated(() -> raise(node, shown.getSize()));
+      }
+      return shown;
     }
-    return shown;
   }
 
   /** An answer tells the kernel this size. */
@@ -100,6 +113,22 @@ final class SizeNotices {
   /** The answer to a change of attributes tells the kernel this size, which it always takes. */
   void onSet(long node, long size) {
     sizes.settled(node, size);
+  }
+
+  void onRequest(int thread) {
+    truncations.onRequest(thread);
+  }
+
+  /** A thread sets the size, unless that is null. The result is to be run before the answer. */
+  Runnable beforeResizing(int thread, long node, @Nullable Long size) {
+    return size != null && sizes.mayKnowMore(node, size)
+        ? truncations.begin(thread, node, size)
+        : () -> {};
+  }
+
+  /** A read through the pages has met the end of the file. */
+  void beforeShortAnswer(long node, OpenFile file) {
+    truncations.awaitKernel(node, file.content().knownSize(), file.content().ownsSize());
   }
 
   void onChangeAnnounced(long node) {
@@ -127,8 +156,14 @@ final class SizeNotices {
     if (sizes.mayHaveGrownElsewhere(node, size)
         && !file.mode().write()
         && !vfs.files().isOpenToWrite(file.inode())) {
-      raise(node, size);
-      sizes.told(node, size);
+      try (Truncations.Notice notice = truncations.beginNotice(node)) {
+        long now = file.content().knownSize();
+        notice.unlessOutdated(
+            () -> {
+              raise(node, now);
+              sizes.told(node, now);
+            });
+      }
     }
     sizes.read(node, bytes, endOfFile);
   }

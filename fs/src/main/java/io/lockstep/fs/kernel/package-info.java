@@ -36,6 +36,9 @@
  *       lowers it ({@code fuse_cache_read_iter}, {@code fuse_read_update_size}).
  *   <li>{@code SizeNotices}, {@code Timeouts}: A notice to store raises the size before it copies,
  *       and fails for an unknown inode ({@code fuse_notify_store}).
+ *   <li>{@code Truncations}: No short answer lowers the size during a truncation, whose caller sets
+ *       it and then waits for the locked pages ({@code fuse_read_update_size}, {@code
+ *       fuse_do_setattr}).
  *   <li>{@code SizeNotices}: Only 6.12 clears the pages between the known end and a write or {@code
  *       fallocate} ({@code fuse_perform_write}, {@code fuse_file_fallocate}).
  *   <li>{@code FailedWrites}, {@code Sender}: After a failed asynchronous write behind the end, it

@@ -312,6 +312,15 @@ public final class WriteBuffer {
     }
   }
 
+  public boolean isOwned() {
+    lock.lock();
+    try {
+      return owned;
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** The exclusive lease is gone. */
   public void onLeaseGone() {
     lock.lock();

@@ -215,4 +215,9 @@ public interface FileContent {
 
   /** Ends the descriptor. Neither flushes nor waits. */
   void close(Descriptor descriptor);
+
+  /** Whether this mount has the exclusive lease, and so decides the size. */
+  default boolean ownsSize() {
+    return true;
+  }
 }

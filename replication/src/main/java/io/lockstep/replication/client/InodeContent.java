@@ -265,6 +265,11 @@ final class InodeContent implements FileContent {
   }
 
   @Override
+  public boolean ownsSize() {
+    return file.buffer().isOwned();
+  }
+
+  @Override
   public Attributes truncate(long size, Caller caller) throws Outcome {
     return setAttributes(
         SetAttributes.newBuilder().setInode(inode()).setCaller(caller).setSize(size).build(),

@@ -320,6 +320,17 @@ public final class KernelSizes {
     }
   }
 
+  /** Whether the kernel may know a larger size. */
+  public boolean mayKnowMore(long node, long size) {
+    lock.lock();
+    try {
+      File file = files.get(node);
+      return file == null || Math.max(file.heard, file.told) > size;
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** The kernel now knows at least this size. */
   public void raised(long node, long size) {
     lock.lock();

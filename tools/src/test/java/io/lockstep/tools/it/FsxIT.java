@@ -77,10 +77,8 @@ class FsxIT extends ClusterCase {
   /** See {@code beside-readers.c}. */
   @Test
   void threadsThatOpenAndReadSpoilNoChange() throws Exception {
-    Path program = compile("beside-readers");
-    TestCluster.shell(
-        "\"$@\" >&2", program, here.resolve("overwritten"), "overwrite", 2000 * SEEDS);
-    TestCluster.shell("\"$@\" >&2", program, here.resolve("truncated"), "truncate", 60 * SEEDS);
+    Path directory = Files.createDirectory(here.resolve("beside-readers"));
+    TestCluster.shell("\"$@\" >&2", compile("beside-readers"), directory, 30 * SEEDS * SEEDS);
   }
 
   /** Together, the requests that the kernel sends at once are larger than the heap. */
