@@ -135,5 +135,6 @@ final class AttributeOperations {
     journal.onChanged(frame.inode(t.memory().node()));
     long stat = t.memory().stat(answer.attributes());
     t.replied(fuse.fuse_reply_attr(t.request(), stat, answer.attributeSeconds()));
+    caches.onAnswered(t.pid());
   }
 }

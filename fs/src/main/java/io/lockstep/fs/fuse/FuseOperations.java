@@ -160,6 +160,7 @@ final class FuseOperations {
     if (replyOpened(t, handle, keep | LinuxFlags.openReply(flags)) == -ENOENT) {
       vfs.files().release(handle);
     }
+    caches.onAnswered(in.pid());
   }
 
   void read(FuseThread t, FuseRequest in) throws Outcome {

@@ -93,7 +93,11 @@ public final class KernelCaches {
     this.looseSeconds = looseSeconds;
     this.nodes = new Nodes(vfs.options().root());
     this.bypassed = new BypassedPages(vfs, kernel, nodes);
-    this.overtaken = new OvertakenWrites(kernel, node -> vfs.files().mayBeOpen(inode(node)));
+    this.overtaken =
+        new OvertakenWrites(
+            kernel,
+            node -> vfs.files().mayBeOpen(inode(node)),
+            node -> vfs.files().isOpenToReadAndWrite(inode(node)));
     this.sizes = new SizeNotices(vfs, kernel, nodes, bypassed, overtaken);
     this.moved = new MovedDirectories(PLACES_MAX, mountsBelow);
     this.owners = KernelOwners.of(vfs, kernel, nodes, known);
@@ -127,6 +131,11 @@ public final class KernelCaches {
     moved.onRequest(thread, kind, node);
     failed.onRequest(thread, kind, node);
     sizes.onRequest(thread);
+  }
+
+  /** To be called after the answer to a request that may have truncated a file. */
+  public void onAnswered(int thread) {
+    sizes.onAnswered(thread);
   }
 
   /** The kernel asks for the capabilities of a file, as it does before a program changes it. */

@@ -9,10 +9,13 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongPredicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -56,18 +59,20 @@ final class OvertakenWrites {
   /** By node: the write through the pages. */
   private final Map<Long, Running> writes = new ConcurrentHashMap<>();
 
-  private final Map<CompletableFuture<Void>, Write> writeBacks = new ConcurrentHashMap<>();
+  private final Set<Running> writeBacks = ConcurrentHashMap.newKeySet();
 
   /** By node: the reads through the pages since the last write. */
   private final Map<Long, List<Read>> reads = new ConcurrentHashMap<>();
 
   private final KernelCache kernel;
   private final LongPredicate mayBeOpen;
+  private final LongPredicate mayBeMapped;
 
   /** Rises if few files could be forgotten, so that not each new file searches all. */
   private volatile int forgetAt = FILES_MAX;
 
-  OvertakenWrites(KernelCache kernel, LongPredicate mayBeOpen) {
+  OvertakenWrites(KernelCache kernel, LongPredicate mayBeOpen, LongPredicate mayBeMapped) {
+    this.mayBeMapped = mayBeMapped;
     this.kernel = kernel;
     this.mayBeOpen = mayBeOpen;
   }
@@ -84,11 +89,19 @@ final class OvertakenWrites {
     return () -> read.answered.complete(null);
   }
 
-  /** Too many reads become one, with their gaps. */
+  /** Too many answered reads become one, with their gaps. */
   private static List<Read> joined(List<Read> earlier, List<Read> later) {
     List<Read> all = new ArrayList<>(earlier);
     all.addAll(later);
-    return all.size() <= READS_MAX ? all : List.of(all.stream().reduce(Read::with).orElseThrow());
+    if (all.size() <= READS_MAX) {
+      return all;
+    }
+    Map<Boolean, List<Read>> byAnswered =
+        all.stream().collect(Collectors.partitioningBy(read -> read.answered.isDone()));
+    return Stream.concat(
+            byAnswered.get(true).stream().reduce(Read::with).stream(),
+            byAnswered.get(false).stream())
+        .toList();
   }
 
   /** Runs the store of any write, and returns its result. */
@@ -119,7 +132,9 @@ final class OvertakenWrites {
         // Or the lock of that read would be taken for this write's own.
         Waits.PARK.await(read.answered, WAIT_NS);
         kernel.dropWritten(write.node(), write.bytes(), WAIT_NS);
-        kernel.awaitWriteBack(write.node(), WAIT_NS);
+        if (mayBeMapped.test(write.node())) {
+          kernel.awaitWriteBack(write.node(), WAIT_NS);
+        }
       }
       return offset;
     } finally {
@@ -140,12 +155,11 @@ final class OvertakenWrites {
   }
 
   private void awaitWriteBacks(Write write) {
-    writeBacks.forEach(
-        (ended, other) -> {
-          if (other.node() == write.node() && other.bytes().overlaps(write.bytes())) {
-            Waits.PARK.await(ended, WAIT_NS);
-          }
-        });
+    for (Running other : writeBacks) {
+      if (other.write.node() == write.node() && other.write.bytes().overlaps(write.bytes())) {
+        Waits.PARK.await(other.ended, WAIT_NS);
+      }
+    }
   }
 
   /**
@@ -154,8 +168,8 @@ final class OvertakenWrites {
    */
   private long storeMapped(Write mapped, @Nullable ByteBuffer content, Write.Store store)
       throws Outcome {
-    CompletableFuture<Void> ended = new CompletableFuture<>();
-    writeBacks.put(ended, mapped);
+    Running own = new Running(mapped, null, new CompletableFuture<>());
+    writeBacks.add(own);
     try {
       // Under the lock of the entry, so that the other request keeps its memory.
       writes.computeIfPresent(
@@ -168,8 +182,8 @@ final class OvertakenWrites {
           });
       return store.run();
     } finally {
-      writeBacks.remove(ended);
-      ended.complete(null);
+      writeBacks.remove(own);
+      own.ended.complete(null);
     }
   }
 

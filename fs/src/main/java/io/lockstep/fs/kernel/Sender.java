@@ -55,9 +55,10 @@ enum Sender {
     return CHOWNS.contains(systemCall(thread));
   }
 
-  /** Whether the thread sleeps uninterruptibly, which it does not for the answer to a request. */
-  static boolean waitsForPage(int thread) {
-    return read(thread, "stat", text -> true).contains(") D ");
+  /** Whether /proc shows that the thread is not waiting for a processor, nor using one. */
+  static boolean isAtRest(int thread) {
+    String stat = read(thread, "stat", text -> true);
+    return !stat.isEmpty() && !stat.contains(") R ");
   }
 
   private static String systemCall(int thread) {

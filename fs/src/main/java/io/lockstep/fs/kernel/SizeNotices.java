@@ -115,6 +115,10 @@ final class SizeNotices {
     sizes.settled(node, size);
   }
 
+  void onAnswered(int thread) {
+    truncations.onAnswered(thread);
+  }
+
   void onRequest(int thread) {
     truncations.onRequest(thread);
   }
@@ -128,7 +132,7 @@ final class SizeNotices {
 
   /** A read through the pages has met the end of the file. */
   void beforeShortAnswer(long node, OpenFile file) {
-    truncations.awaitKernel(node, file.content().knownSize(), file.content().ownsSize());
+    truncations.awaitKernel(node, file.content().knownSize(), file.content()::ownsSize);
   }
 
   void onChangeAnnounced(long node) {

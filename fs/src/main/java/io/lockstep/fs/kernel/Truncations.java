@@ -5,7 +5,9 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 
 /**
  * Keeps the kernel from showing zeros behind the end of a file that this mount truncates (P12). It
@@ -23,13 +25,14 @@ final class Truncations {
   /**
    * @param doneNs when the mount has executed it
    */
-  private record Cut(int thread, long node, long size, CompletableFuture<Long> doneNs) {
+  private record Cut(
+      int thread, long node, long size, CompletableFuture<Long> doneNs, AtomicBoolean answered) {
     boolean isOld() {
       return doneNs.isDone() && System.nanoTime() - doneNs.join() > WAKE_NS;
     }
 
     boolean isTaken() {
-      return isOld() || (doneNs.isDone() && Sender.waitsForPage(thread));
+      return isOld() || (answered.get() && Sender.isAtRest(thread));
     }
   }
 
@@ -70,12 +73,20 @@ final class Truncations {
 
   /** A thread makes a file shorter. The result is to be run before the answer. */
   Runnable begin(int thread, long node, long size) {
-    Cut cut = new Cut(thread, node, size, new CompletableFuture<>());
+    Cut cut = new Cut(thread, node, size, new CompletableFuture<>(), new AtomicBoolean());
     cuts.add(cut);
     return () -> {
       notices.stream().filter(notice -> notice.node == node).forEach(Notice::outdate);
       cut.doneNs.complete(System.nanoTime());
     };
+  }
+
+  void onAnswered(int thread) {
+    for (Cut cut : cuts) {
+      if (cut.thread == thread && cut.doneNs.isDone()) {
+        cut.answered.set(true);
+      }
+    }
   }
 
   void onRequest(int thread) {
@@ -92,11 +103,13 @@ final class Truncations {
    * @param owned whether this mount decides the size. If not, a truncation under way has cut
    *     nothing, and its lease may wait for these pages
    */
-  void awaitKernel(long node, long size, boolean owned) {
+  void awaitKernel(long node, long size, BooleanSupplier owned) {
     for (Cut cut : cuts) {
-      if (cut.node == node && cut.size == size && (owned || cut.doneNs.isDone())) {
+      if (cut.node == node && cut.size == size) {
         OperationLog.phase("pages");
-        while (cuts.contains(cut) && !cut.isTaken()) {
+        while (cuts.contains(cut)
+            && (owned.getAsBoolean() || cut.doneNs.isDone())
+            && !cut.isTaken()) {
           LockSupport.parkNanos(POLL_NS);
         }
       }

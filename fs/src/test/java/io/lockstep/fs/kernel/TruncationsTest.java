@@ -38,6 +38,6 @@ class TruncationsTest {
   }
 
   private CompletableFuture<Void> read(long size, boolean owned) {
-    return CompletableFuture.runAsync(() -> truncations.awaitKernel(1, size, owned));
+    return CompletableFuture.runAsync(() -> truncations.awaitKernel(1, size, () -> owned));
   }
 }

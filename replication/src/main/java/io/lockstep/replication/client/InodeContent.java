@@ -266,7 +266,7 @@ final class InodeContent implements FileContent {
 
   @Override
   public boolean ownsSize() {
-    return file.buffer().isOwned();
+    return file.buffer().isOwned() && file.lease().readable() != null;
   }
 
   @Override
