@@ -2,17 +2,23 @@ package io.lockstep.simulation.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.AttributeChange;
+import io.lockstep.fs.vfs.OpenMode;
+import io.lockstep.fs.vfs.RenameMode;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.Request;
+import java.nio.charset.StandardCharsets;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The master's answer about a file arrives after its writer has released the lease. */
+/** A file's writer releases or replaces it while the master is asked about it. */
 class LateAttributesTest {
   @ParameterizedTest
   @ValueSource(strings = {"stat", "chmod"})
@@ -35,6 +41,50 @@ class LateAttributesTest {
 
       assertThat(size).hasValue(5);
     }
+  }
+
+  @Test
+  void lookupAsksTheWriterOfTheFileThatHasJustTakenTheName() {
+    try (SizeCase it = new SizeCase(1, 3, Variants.production())) {
+      Vfs writer = it.first.mount.vfs();
+      long root = writer.options().root();
+      it.first.run(file -> save(writer, "saved", "old"));
+      it.hold(Request::hasRefreshInodes);
+      AtomicLong size = new AtomicLong(-1);
+      new Applications(it.cluster)
+          .on(
+              it.second.mount,
+              () ->
+                  size.set(
+                      it.second
+                          .mount
+                          .vfs()
+                          .lookup(root, ByteString.copyFromUtf8("saved"))
+                          .getSize()));
+      it.pass(0.05);
+      it.first.start(file -> save(writer, "saved", "newer"));
+      it.pass(0.1);
+      it.holdNoMore();
+      it.deliver();
+
+      assertThat(size).hasValue(5);
+    }
+  }
+
+  private static void save(Vfs vfs, String name, String text) throws Outcome {
+    Caller caller = Caller.getDefaultInstance();
+    long root = vfs.options().root();
+    ByteString temporary = ByteString.copyFromUtf8(name + ".new");
+    long handle = vfs.files().create(caller, root, temporary, 0644, OpenMode.READ_WRITE).handle();
+    vfs.files().write(handle, 0, StandardCharsets.UTF_8.encode(text), false);
+    vfs.files().flush(handle);
+    vfs.rename(
+        caller,
+        root,
+        temporary,
+        root,
+        ByteString.copyFromUtf8(name),
+        new RenameMode(false, false, false));
   }
 
   private static Attributes attributes(SizeCase.Program file, String call) throws Outcome {

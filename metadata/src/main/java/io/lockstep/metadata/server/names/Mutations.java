@@ -506,6 +506,16 @@ public final class Mutations {
           default -> Attributes.getDefaultInstance();
         };
     return shown.getType() == FileType.REGULAR
-        && new HeldSizes(ports::pin, namespace, lockd).isHeldElsewhere(session, shown);
+        && (new HeldSizes(ports::pin, namespace, lockd).isHeldElsewhere(session, shown)
+            || isOutdated(shown));
+  }
+
+  /** A repeated request gets the first answer, and the holder may have reported and left since. */
+  private boolean isOutdated(Attributes shown) {
+    try (KvStore.Snapshot state = ports.pin()) {
+      Attributes now = state == null ? null : namespace.attributes(state, shown.getInode());
+      return now != null
+          && (now.getSize() != shown.getSize() || !now.getMtime().equals(shown.getMtime()));
+    }
   }
 }

@@ -113,6 +113,10 @@ final class PendingNames {
   private static List<Name> shown(Request request, Reply reply) {
     return switch (request.getBodyCase()) {
       case READ_DIRECTORY -> List.of(Name.listing(request.getReadDirectory().getInode()));
+      case READ_DIRECTORIES ->
+          reply.getReadDirectories().getLeasedList().stream()
+              .map(item -> Name.listing(item.getDirectory().getInode()))
+              .toList();
       case WALK -> walked(request.getWalk(), reply.getWalk().getFoundList());
       // A change has waited for earlier ones in lockd.
       default -> hasChanged(request, reply) ? List.of() : named(request);

@@ -56,6 +56,7 @@ import java.util.function.Consumer;
  * <p>Guarded by what it uses.
  */
 public final class Queries {
+  private static final int REPLACEMENTS_MAX = 16;
 
   private final ReplicatedLog log;
   private final Namespace namespace;
@@ -115,8 +116,18 @@ public final class Queries {
     TAIL
   }
 
-  /** One query on its way through the pool. Immutable. */
-  private record Work(Request request, Consumer<Reply> then, Settled settled) {
+  /**
+   * One query on its way through the pool. Immutable.
+   *
+   * @param inode the file that is settled
+   * @param replacements how often another file has taken the name meanwhile
+   */
+  private record Work(
+      Request request, Consumer<Reply> then, Settled settled, long inode, int replacements) {
+    Work(Request request, Consumer<Reply> then, Settled settled) {
+      this(request, then, settled, 0, 0);
+    }
+
     void fail(ErrorCode code, String message) {
       then.accept(Replies.failure(code, message));
     }
@@ -177,13 +188,23 @@ public final class Queries {
     }
     reply = withGrant(reply, grant);
     Attributes file = last(reply);
-    if (file == null
-        || file.getType() != FileType.REGULAR
-        || work.settled == Settled.TAIL
+    if (file == null || file.getType() != FileType.REGULAR) {
+      work.then.accept(reply);
+    } else if (work.settled != Settled.NONE && work.inode != file.getInode()) {
+      onReplaced(work);
+    } else if (work.settled == Settled.TAIL
         || (work.settled == Settled.FILE && !file.hasLayout())) {
       work.then.accept(reply);
     } else {
       settle(work, file, reply, before);
+    }
+  }
+
+  private void onReplaced(Work work) {
+    if (work.replacements < REPLACEMENTS_MAX) {
+      execute(new Work(work.request, work.then, Settled.NONE, 0, work.replacements + 1));
+    } else {
+      work.fail(ErrorCode.BUSY, "the file is replaced again and again");
     }
   }
 
@@ -308,7 +329,9 @@ public final class Queries {
             work.then,
             work.settled == Settled.NONE && (fileHeld || held == null)
                 ? Settled.FILE
-                : Settled.TAIL);
+                : Settled.TAIL,
+            inode,
+            work.replacements);
     if (held != null) {
       sizes.await(
           session,
@@ -340,7 +363,7 @@ public final class Queries {
     Consumer<Reply> then =
         reply -> {
           if (opening == OpenTable.Opening.NEW && !Replies.isOk(reply)) {
-            openTable.close(session, List.of(inode));
+            openTable.onOpenFailed(session, inode);
           }
           work.then.accept(reply);
         };

@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
@@ -26,6 +27,9 @@ public final class OpenTable {
   private static final class Session {
     final Set<Long> inodes = new HashSet<>();
     boolean complete;
+
+    /** Those of the inodes that more than one request has opened. */
+    final Set<Long> repeated = new HashSet<>();
 
     /** How many of them no program had open at its last renewal (P20). */
     int kept;
@@ -163,7 +167,24 @@ public final class OpenTable {
       if (session == null || condemned.contains(inode)) {
         return Opening.REFUSED;
       }
-      return enter(session, inode) ? Opening.NEW : Opening.AGAIN;
+      if (enter(session, inode)) {
+        return Opening.NEW;
+      }
+      session.repeated.add(inode);
+      return Opening.AGAIN;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Undoes a NEW opening, unless a repeat of its request may have succeeded. */
+  public void onOpenFailed(long id, long inode) {
+    lock.lock();
+    try {
+      Session session = sessions.get(id);
+      if (session != null && !session.repeated.contains(inode)) {
+        close(id, List.of(inode));
+      }
     } finally {
       lock.unlock();
     }
@@ -175,6 +196,7 @@ public final class OpenTable {
       Session session = sessions.get(id);
       if (session != null) {
         for (long inode : inodes) {
+          session.repeated.remove(inode);
           if (session.inodes.remove(inode)) {
             leave(inode);
           }

@@ -53,4 +53,18 @@ class OpenTableTest {
     table.tell(2, List.of(), true);
     assertThat(table.tryCondemn(OTHER)).isTrue();
   }
+
+  @Test
+  void failedOpenDoesNotUndoItsRepeat() {
+    OpenTable opened = new OpenTable();
+    opened.add(1);
+    opened.open(1, 7);
+    opened.open(1, 7);
+    opened.open(1, 8);
+    opened.onOpenFailed(1, 7);
+    opened.onOpenFailed(1, 8);
+
+    assertThat(opened.tryCondemn(7)).isFalse();
+    assertThat(opened.tryCondemn(8)).isTrue();
+  }
 }
