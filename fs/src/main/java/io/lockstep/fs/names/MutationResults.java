@@ -110,9 +110,11 @@ final class MutationResults {
       RenameEntryOrBuilder asked,
       RenameEntryReply renamed,
       NamesGrant grant) {
-    boolean alone = close(change);
+    boolean alone = endChange(change);
     Attributes moved = renamed.getMoved();
     boolean covered = touchFound(change, moved, grant);
+    // Only an open question keeps the record that the moved file has changed meanwhile.
+    lookups.end(change.ask);
     if (renamed.hasReplaced()) {
       touch(renamed.getReplaced().getInode());
     }
