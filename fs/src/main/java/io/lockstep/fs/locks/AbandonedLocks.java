@@ -1,6 +1,7 @@
 package io.lockstep.fs.locks;
 
 import io.lockstep.fs.locks.LockSpec.Whose;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -23,6 +24,8 @@ final class AbandonedLocks {
 
   /** By owner, the releases that are under way. */
   private final Map<Whose, Integer> releasing = new HashMap<>();
+
+  private final Map<Whose, List<Runnable>> heldBack = new HashMap<>();
 
   /** Owners whose locks lockd has not been told to release yet. */
   private final Set<Whose> leftovers = new HashSet<>();
@@ -80,9 +83,24 @@ final class AbandonedLocks {
 
   /** Tells lockd to release the locks of an owner, which this mount has forgotten. */
   void beginRelease(Whose key) {
+    release.accept(key, holdBackLocks(key));
+  }
+
+  /**
+   * Makes new locks of an owner wait for a release. The result is to be run when that has ended.
+   */
+  Runnable holdBackLocks(Whose key) {
     releasing.merge(key, 1, Integer::sum);
-    release.accept(
-        key, () -> releasing.compute(key, (same, count) -> count == 1 ? null : count - 1));
+    return () -> {
+      if (releasing.compute(key, (same, count) -> count == 1 ? null : count - 1) == null
+          && heldBack.containsKey(key)) {
+        heldBack.remove(key).forEach(Runnable::run);
+      }
+    };
+  }
+
+  void afterRelease(Whose key, Runnable task) {
+    heldBack.computeIfAbsent(key, same -> new ArrayList<>()).add(task);
   }
 
   /** Whether a new lock of this owner has to wait: a release under way would take it, unnoticed. */

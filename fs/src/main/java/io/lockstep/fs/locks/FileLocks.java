@@ -165,11 +165,13 @@ public final class FileLocks implements SessionEvents {
           List<Whose> orphans = held.close(handle);
           int[] left = {orphans.size()};
           for (Whose key : orphans) {
+            Runnable released = abandoned.holdBackLocks(key);
             drop(
                 key.inode(),
                 key.flock(),
                 key.owner(),
                 code -> {
+                  released.run();
                   left[0]--;
                   if (left[0] == 0) {
                     done.accept(code);
@@ -268,7 +270,7 @@ public final class FileLocks implements SessionEvents {
       answer(operation, ErrorCode.IO_ERROR);
 
     } else if (operation.isLock() && abandoned.isReleasing(operation.spec.key())) {
-      beginLater(operation);
+      abandoned.afterRelease(operation.spec.key(), () -> agent.deliver(() -> begin(operation)));
     } else if (delegated.tryExecute(operation)) {
       answer(operation, ErrorCode.OK);
     } else if (requests.size() >= OPERATIONS_MAX && operation.isLock()) {

@@ -92,9 +92,17 @@ final class OwnerLocks {
     return handles.contains(handle);
   }
 
-  /** True if what is held was locked through this one alone. */
+  /**
+   * True if what is held was locked through this one alone. The kernel may have given the same
+   * owner to the next open file, whose request then takes the locks over.
+   */
   boolean removeHandle(long handle) {
-    return handles.remove(handle) && handles.isEmpty();
+    if (!handles.contains(handle)) {
+      return false;
+    }
+    underWay.stream().filter(LockOperation::isLock).forEach(lock -> handles.add(lock.handle));
+    handles.remove(handle);
+    return handles.isEmpty();
   }
 
   /** Begins with the locks that an earlier process of the mount held. */

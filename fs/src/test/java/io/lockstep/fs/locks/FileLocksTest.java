@@ -7,6 +7,8 @@ import io.lockstep.wire.message.LockAction;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests how applications lock, wait, are interrupted and close their files. */
 class FileLocksTest extends LockCase {
@@ -112,6 +114,30 @@ class FileLocksTest extends LockCase {
     assertThat(b.lock(1, LockAction.LOCK_READ, false, 0, 1).codes).containsExactly(ErrorCode.OK);
     assertThat(b.lock(1, LockAction.LOCK_READ, false, 1, 2).codes)
         .containsExactly(ErrorCode.WOULD_BLOCK);
+  }
+
+  /** The kernel names an owner by the address of its open file, and uses that again at once. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void lateCloseLeavesTheLockOfTheNextOpenFile(boolean closeFirst) {
+    start();
+    Mount a = new Mount(11);
+    Mount b = new Mount(12);
+    List<ErrorCode> codes = new ArrayList<>();
+    LockSpec spec = new LockSpec(FILE, true, 1, 0, END, 1);
+    a.locks.set(spec, LockAction.LOCK_WRITE, true, 101, code -> {});
+    agent.advance(1);
+    Runnable close = () -> a.locks.close(101, code -> {});
+    Runnable lock = () -> a.locks.set(spec, LockAction.LOCK_WRITE, true, 102, codes::add);
+    (closeFirst ? List.of(close, lock) : List.of(lock, close)).forEach(Runnable::run);
+    agent.advance(1);
+    b.locks.set(spec, LockAction.LOCK_WRITE, true, 101, codes::add);
+    agent.advance(1_000);
+    assertThat(codes).containsExactly(ErrorCode.OK);
+
+    a.locks.close(102, code -> {});
+    agent.advance(1);
+    assertThat(codes).containsExactly(ErrorCode.OK, ErrorCode.OK);
   }
 
   @Test

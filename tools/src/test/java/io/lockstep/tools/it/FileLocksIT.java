@@ -10,6 +10,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.channels.FileLockInterruptionException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
@@ -104,6 +105,28 @@ class FileLocksIT extends ClusterCase {
       System.out.println("counted " + counted + " times, waited " + waited + " times");
       assertThat(waited).as("somebody waited for a lock").isPositive();
     }
+  }
+
+  /** The kernel releases a file after close(2) has returned, and so beside the next flock(2). */
+  @Test
+  void counterUnderFlocksThatEndByClosingIsExact() throws Exception {
+    Files.writeString(here.resolve("reopened"), "0");
+    TestCluster.shell(
+        """
+        count='
+        import fcntl, os, sys
+        for _ in range(int(sys.argv[2])):
+            fd = os.open(sys.argv[1], os.O_RDWR)
+            fcntl.flock(fd, fcntl.LOCK_EX)
+            os.pwrite(fd, b"%d" % (int(os.pread(fd, 20, 0)) + 1), 0)
+            os.close(fd)
+        '
+        python3 -c "$count" "$1" "$3" &
+        python3 -c "$count" "$2" "$3" && wait $!
+        """,
+        here.resolve("reopened"), there.resolve("reopened"), COUNTS);
+
+    assertThat(there.resolve("reopened")).hasContent(Integer.toString(2 * COUNTS));
   }
 
   @Test
