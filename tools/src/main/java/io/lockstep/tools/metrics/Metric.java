@@ -18,9 +18,11 @@ enum Metric {
   DISK_FREE_BYTES(Type.GAUGE, "The space that mounts may still fill."),
   DISK_FREE_INODES(
       Type.GAUGE, "The files that mounts may still make. Absent if the disk has no limit."),
-  REPLICA_PENDING_OBJECTS(Type.GAUGE, "Files of which another replica has missed a change."),
+  REPLICA_PENDING_OBJECTS(
+      Type.GAUGE, "Files or segments of which another replica has missed a change."),
   REPLICA_LOST_BLOCKS(Type.GAUGE, "Damaged blocks that the last scrub could not repair."),
-  HEAL_REMAINING_OBJECTS(Type.GAUGE, "Files that the running heal has found and not yet healed."),
+  HEAL_REMAINING_OBJECTS(
+      Type.GAUGE, "Files or segments that the running heal has found and not yet healed."),
   HEALED_BYTES(Type.COUNTER, "Bytes that heals have copied to this replica."),
   MASTER_LEADS(Type.GAUGE, "1 if this master leads, else 0."),
   MASTER_APPLIED_INDEX(Type.GAUGE, "The last log entry that this master has executed."),
