@@ -14,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 /** Tests creations of replicas that meet each other, and a disk that is slow with one of them. */
 class CreationsTest extends StorageCase {
@@ -30,6 +31,7 @@ class CreationsTest extends StorageCase {
   }
 
   @Test
+  @Timeout(1_200)
   void twoCreationsOfOneNameMakeOneReplica() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 1).start()) {
       for (int round = 0; round < ROUNDS; round++) {

@@ -9,6 +9,13 @@ public class LeaderLeaseOperations {
 
   private final LeaderLease lease = new LeaderLease(ELECTION_NS);
 
+  /** Starts with an answer from an earlier lead, which the next one must never count. */
+  public LeaderLeaseOperations() {
+    lease.begin(10);
+    lease.onAnswer("b", 20);
+    lease.end();
+  }
+
   @Operation
   public void begin() {
     lease.begin(10);
