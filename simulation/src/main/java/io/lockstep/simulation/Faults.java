@@ -25,7 +25,7 @@ import java.util.stream.Collectors;
  */
 final class Faults implements AimedFaults.Outages {
   private static final long SECOND_NS = 1_000_000_000L;
-  private static final long LOOK_NS = SECOND_NS / 20;
+  static final long LOOK_NS = SECOND_NS / 20;
 
   /** A slow disk moves so many bytes in the time of a sync. */
   private static final int BYTES_PER_SYNC = 256 << 10;

@@ -1,0 +1,68 @@
+package io.lockstep.simulation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Member;
+import io.lockstep.core.SetConfig;
+import io.lockstep.simulation.check.History;
+import io.lockstep.simulation.cluster.Cluster;
+import io.lockstep.simulation.cluster.MountNode;
+import io.lockstep.simulation.cluster.StorageNode;
+import io.lockstep.simulation.cluster.Variants;
+import io.lockstep.wire.message.ReportMember;
+import io.lockstep.wire.message.Request;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+/** The checkers must learn of each moment in which a set has no running member in step. */
+class FallenSetTest {
+  @Test
+  void fallThatEndsWithinMillisecondsIsSeen() {
+    try (Cluster cluster = new Cluster(1, 3, 1, Variants.production())) {
+      cluster.start();
+      cluster.await("a mount", 5, cluster.mounts().get(0)::isMounted);
+      History history = new History();
+      Random random = new Random(1);
+      new Faults(cluster, random, history, new Workload(random, history, 0), Set.of())
+          .start(List.of());
+      long beganNs = cluster.time().nowNs();
+      List<String> notes = new ArrayList<>();
+      cluster.time().tell(notes::add);
+      List<StorageNode> killed = cluster.storages().subList(0, 2);
+
+      killed.forEach(node -> node.kill(true));
+      report(cluster, cluster.storages().get(2));
+      cluster.await("the set to fall", 1, () -> !stands(cluster));
+      killed.forEach(StorageNode::start);
+      cluster.await("the set to reopen", 1, () -> stands(cluster));
+
+      assertThat(cluster.time().nowNs() - beganNs).isLessThan(Faults.LOOK_NS);
+      assertThat(notes).anyMatch(note -> note.contains("no member in step is left running"));
+    }
+  }
+
+  private static boolean stands(Cluster cluster) {
+    return !cluster.inStep(cluster.masters().config()).isEmpty();
+  }
+
+  private static void report(Cluster cluster, StorageNode node) {
+    SetConfig set = cluster.masters().config();
+    Member member = set.memberOn(node.id());
+    ReportMember.Builder report =
+        ReportMember.newBuilder()
+            .setSet(set.set())
+            .setEpoch(set.epoch())
+            .setMember(member.id())
+            .setIncarnation(member.incarnation())
+            .setCode(ErrorCode.IO_ERROR.number());
+    MountNode mount = cluster.mounts().get(0);
+    mount.call(
+        Request.newBuilder().setReportMember(report).build(),
+        Faults.LOOK_NS,
+        (reply, payload) -> {});
+  }
+}
