@@ -127,10 +127,14 @@ final class ImageCase implements AutoCloseable {
   }
 
   ObjectState state(int member) {
+    return state(member, inode());
+  }
+
+  ObjectState state(int member, long inode) {
     StatObject.Builder stat =
         StatObject.newBuilder()
             .setSet(cluster.masters().config().set())
-            .setInode(inode())
+            .setInode(inode)
             .setSettling(true);
     return ask(storage(member), Request.newBuilder().setStatObject(stat)).getObjectState();
   }

@@ -105,7 +105,7 @@ public class HealRules {
     return true;
   }
 
-  /** P2: whether a sync leaves pending marks about the copies that it does not cover. */
+  /** P2: whether a sync or loan leaves pending marks about copies that may lack synced bytes. */
   public boolean notesMissedSyncs() {
     return true;
   }

@@ -258,7 +258,7 @@ public class MarkRules {
         : marks;
   }
 
-  /** A sync does not cover the copies of these members. */
+  /** The copies of these members may lack synced bytes. */
   public final ObjectMarks onSyncMissed(
       ObjectMarks marks, Collection<Integer> members, long epoch) {
     return renewPending(marks, members, epoch);

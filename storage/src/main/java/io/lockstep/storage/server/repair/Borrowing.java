@@ -2,6 +2,7 @@ package io.lockstep.storage.server.repair;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.heal.HealEffect;
+import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.store.DbBatch;
@@ -11,6 +12,7 @@ import io.lockstep.wire.message.ListSharedBlocksReply;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.Iterator;
+import java.util.List;
 
 /**
  * Lets an object that is being healed share one range with its local relatives, as it does at the
@@ -64,7 +66,7 @@ final class Borrowing {
     abstract void act(DiskAgent agent, boolean atRest) throws IOException, Outcome;
 
     @Override
-    final boolean onRepair(DiskAgent agent, DbBatch batch) {
+    boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
       return true;
     }
 
@@ -116,6 +118,19 @@ final class Borrowing {
             next();
           });
       this.loan = loan;
+    }
+
+    /** Borrowed blocks may be wrong until they are compared. No later try may keep them (P2). */
+    @Override
+    boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
+      checkOwner();
+      ObjectMarks marks = object().marks();
+      int self = owner.replica().view().member();
+      if (marks.healing() && !marks.hasPendingFor(self) && agent.healRules().notesMissedSyncs()) {
+        ObjectMarks next = agent.markRules().onSyncMissed(marks, List.of(self), owner.epoch());
+        agent.putMarks(owner.replica(), object(), next, batch, true);
+      }
+      return true;
     }
 
     @Override
