@@ -194,8 +194,10 @@ final class Ambush implements SimNetwork.Stalls {
         downNs,
         () -> {
           for (MountNode mount : cluster.mounts()) {
-            cluster.network().loseRequestsOf(mount.host());
-            faults.killMount(mount);
+            if (mount.isMounted()) {
+              cluster.network().loseRequestsOf(mount.host());
+              faults.killMount(mount);
+            }
             cluster.network().mend(mount.host().name(), behind.name());
           }
           settleAtStatOf(behind);

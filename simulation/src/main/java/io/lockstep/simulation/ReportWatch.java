@@ -128,7 +128,10 @@ final class ReportWatch {
 
     @Override
     public void propose(LogEntry entry, Handler handler) {
-      onProposed(entry);
+      // While another master leads, this proposal cannot enter the log.
+      if (log.hasLease() || !cluster.masters().isLeading()) {
+        onProposed(entry);
+      }
       log.propose(entry, handler);
     }
 
