@@ -145,6 +145,39 @@ class MissingObjectTest {
   }
 
   @Test
+  void forgettingAFetchInAPowerCutIsCaught() {
+    HealRules mutant =
+        new HealRules() {
+          @Override
+          public boolean syncsEndOfFetch() {
+            return false;
+          }
+        };
+    assertThat(fetchedCopiesOutliveTheirSource(Variants.production())).containsOnly(true);
+    assertThat(fetchedCopiesOutliveTheirSource(Variants.production().with(mutant))).contains(false);
+  }
+
+  private static List<Boolean> fetchedCopiesOutliveTheirSource(Variants variants) {
+    try (ImageCase image = twoMissIt(variants)) {
+      mendDisks(image);
+      image.cluster.await(
+          "both copies to be fetched",
+          60,
+          () -> {
+            image.pass(0.1);
+            return !image.state(2).getMissing() && !image.state(3).getMissing();
+          });
+      image.cluster.storages().forEach(node -> node.kill(true));
+      image.pass(4);
+      image.refuse((host, request) -> request.hasHashObject());
+      image.storage(2).start();
+      image.storage(3).start();
+      image.pass(40);
+      return List.of(!image.state(2).getMissing(), !image.state(3).getMissing());
+    }
+  }
+
+  @Test
   void givingUpTheLastGoodCopyIsCaught() {
     HealRules mutant =
         new HealRules() {

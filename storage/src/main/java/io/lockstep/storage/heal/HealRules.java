@@ -105,6 +105,11 @@ public class HealRules {
     return true;
   }
 
+  /** I14: whether the record that a copy is no longer missing is durable at once. */
+  public boolean syncsEndOfFetch() {
+    return true;
+  }
+
   /** P2: whether a sync or loan leaves pending marks about copies that may lack synced bytes. */
   public boolean notesMissedSyncs() {
     return true;

@@ -190,7 +190,9 @@ public abstract class ItemOperation extends DiskOperation {
       object.flushSums(batch);
       object.repair().forgetResidue();
     }
-    agent.putMarks(replica, object, next, batch, false);
+    // Others may give up their copies for this one, so a power cut must not make it missing again.
+    boolean fetched = object.marks().isMissing() && !next.isMissing();
+    agent.putMarks(replica, object, next, batch, fetched && agent.healRules().syncsEndOfFetch());
   }
 
   /** Removes this version of the pending mark about a member that has healed the object. */
