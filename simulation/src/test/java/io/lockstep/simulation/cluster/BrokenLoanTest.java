@@ -11,6 +11,7 @@ import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
@@ -49,17 +50,29 @@ class BrokenLoanTest {
           });
       image.storage(3).start();
       image.cluster.await("a comparison after a loan", 20, () -> image.refusals() > 0);
-      image.storage(3).kill(true);
-      image.refuse((host, request) -> request.hasListMarks());
-      image.storage(3).start();
-      image.pass(3);
-      boolean marked = image.state(3, borrower.get()).getPendingCount() > 0;
+      boolean marked = isMarkedAfterAPowerCut(image, borrower.get());
+
+      AtomicBoolean compared = new AtomicBoolean();
+      image.refuse(
+          (host, request) -> {
+            compared.compareAndSet(false, request.hasHashObject());
+            return compared.get() && request.hasListMarks();
+          });
+      image.pass(10);
+      assertThat(isMarkedAfterAPowerCut(image, borrower.get())).as("once it is whole").isFalse();
 
       image.refuseNothing();
       assertThat(image.endsEqual()).isTrue();
-      assertThat(image.state(3, borrower.get()).getPendingList()).isEmpty();
       return marked;
     }
+  }
+
+  private static boolean isMarkedAfterAPowerCut(ImageCase image, long inode) {
+    image.storage(3).kill(true);
+    image.refuse((host, request) -> request.hasListMarks());
+    image.storage(3).start();
+    image.pass(3);
+    return image.state(3, inode).getPendingCount() > 0;
   }
 
   private static void snapshot(ImageCase image) {

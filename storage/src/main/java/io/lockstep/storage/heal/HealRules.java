@@ -105,7 +105,7 @@ public class HealRules {
     return true;
   }
 
-  /** I14: whether the record that a copy is no longer missing is durable at once. */
+  /** I14: whether the record that a copy no longer lacks synced bytes is durable at once. */
   public boolean syncsEndOfFetch() {
     return true;
   }

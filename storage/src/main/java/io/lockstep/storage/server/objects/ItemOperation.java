@@ -190,9 +190,13 @@ public abstract class ItemOperation extends DiskOperation {
       object.flushSums(batch);
       object.repair().forgetResidue();
     }
-    // Others may give up their copies for this one, so a power cut must not make it missing again.
-    boolean fetched = object.marks().isMissing() && !next.isMissing();
-    agent.putMarks(replica, object, next, batch, fetched && agent.healRules().syncsEndOfFetch());
+    // From now on this may be the last good copy, which a power cut must not discredit again.
+    boolean restored = !mayBeKept(replica, object.marks()) && !next.healing();
+    agent.putMarks(replica, object, next, batch, restored && agent.healRules().syncsEndOfFetch());
+  }
+
+  private static boolean mayBeKept(Replica replica, ObjectMarks marks) {
+    return !marks.isMissing() && !marks.hasPendingFor(replica.view().member());
   }
 
   /** Removes this version of the pending mark about a member that has healed the object. */

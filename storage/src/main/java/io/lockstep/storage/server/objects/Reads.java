@@ -136,6 +136,8 @@ public final class Reads {
   /** Returns an object's state. CORRUPT if damaged, so that no member heals from it (P15). */
   public static DiskOperation stat(Call call, StatObject request) {
     return new RequestOperation(call) {
+      private Reply found = Reply.getDefaultInstance();
+
       @Override
       public boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
         StoredObject object = object(agent, request.getInode());
@@ -175,8 +177,14 @@ public final class Reads {
               .setUnsettledRegions(ByteString.copyFrom(regions.unsettled().encode()))
               .setMissedRegions(ByteString.copyFrom(regions.missed().encode()));
         }
-        reply(reply.build());
-        return false;
+        found = reply.build();
+        return true;
+      }
+
+      /** This batch may have made the copy whole, and the caller may give up its own (I14). */
+      @Override
+      public void onCommitted(DiskAgent agent) {
+        reply(found);
       }
     };
   }

@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
  * just then.
  *
  * <p>A mark is removed by its version, so a mark that is renewed meanwhile stays (P10). A mark that
- * is left over does no harm: the next heal of the member that it names checks one object too many.
+ * is left over costs the next heal one object more, and its copy if all sources fail (I14).
  *
  * <p>Confined to the control agent.
  */
@@ -115,7 +115,7 @@ public final class StaleMarks {
       Decision decision =
           agent.markRules().onClearPending(object.marks(), mark.member(), mark.version());
       if (decision instanceof Decision.Admit admit && admit.persist()) {
-        agent.putMarks(replica, object, admit.marks(), batch, false);
+        agent.putMarks(replica, object, admit.marks(), batch, true);
       }
       return false;
     }
