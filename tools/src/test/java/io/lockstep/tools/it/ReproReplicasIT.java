@@ -57,6 +57,6 @@ class ReproReplicasIT {
   @Tag("soak")
   void longhornBeforeItsFixNeverComesBack() throws Exception {
     JsonNode report = repro(1, "crash-loop", "--variant=longhorn-before");
-    assertThat(report.path("problem").asText()).contains("File exists");
+    assertThat(report.path("problem").asText()).contains("creating it failed", "is there already");
   }
 }
