@@ -72,11 +72,6 @@ class HuntTest {
   }
 
   @Test
-  void fetchedCopyOutlivesAPowerCut() {
-    assertThat(run(134606).problems()).isEmpty();
-  }
-
-  @Test
   void writerThatMissedAnEpochAsksNoFormerMember() {
     assertThat(run(59030).problems()).isEmpty();
   }

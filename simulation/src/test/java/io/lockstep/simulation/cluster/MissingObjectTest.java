@@ -14,6 +14,7 @@ import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.Copy;
 import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.wire.message.Request;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
@@ -174,6 +175,33 @@ class MissingObjectTest {
       image.storage(3).start();
       image.pass(40);
       return List.of(!image.state(2).getMissing(), !image.state(3).getMissing());
+    }
+  }
+
+  @Test
+  void fetchingAnUnfinishedWriteIsCaught() {
+    HealRules mutant =
+        new HealRules() {
+          @Override
+          public boolean takesDirtyMark() {
+            return false;
+          }
+        };
+    assertThat(fetchEndsBesideAWrite(Variants.production())).isFalse();
+    assertThat(fetchEndsBesideAWrite(Variants.production().with(mutant))).isTrue();
+  }
+
+  private static boolean fetchEndsBesideAWrite(Variants variants) {
+    try (ImageCase image = new ImageCase(variants, MIB)) {
+      spoil(image, 3);
+      mendDisks(image);
+      ImageCase.Held comparison = image.hold(Request::hasHashObject);
+      image.dieWriting(0, comparison.host());
+      comparison.release().run();
+      image.pass(1);
+      boolean fetched = !image.state(3).getMissing();
+      assertThat(image.endsEqual()).isTrue();
+      return fetched;
     }
   }
 

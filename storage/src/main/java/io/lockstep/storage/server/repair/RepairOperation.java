@@ -477,7 +477,8 @@ abstract class RepairOperation extends DiskOperation {
           object().repair().end();
           Decision.Admit whole =
               (Decision.Admit) agent.markRules().onRepairEnd(marks, /* ownDirty= */ null);
-          boolean usable = hasTakenPart() && object().failure() == null && !marks.isMissing();
+          boolean usable =
+              hasTakenPart() && object().failure() == null && !marks.copy().isUntrusted();
           boolean begun = marks.dirty() != null && isOvertaken(marks.dirty().token());
           if (usable && begun && whole.persist()) {
             agent.putMarks(owner.replica(), object(), whole.marks(), batch, true);

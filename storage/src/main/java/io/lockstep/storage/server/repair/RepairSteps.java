@@ -306,6 +306,15 @@ final class RepairSteps {
     return context.disks().get(0).healRules().takesDirtyMark() ? dirty(state) : null;
   }
 
+  /**
+   * The mark of a change that may be under way at the source (I13). A seal does not hold back the
+   * next lease while a missing copy is fetched. The token of that lease then ends the repair.
+   */
+  private @Nullable DirtyMark markOfChange(long inode, ObjectState state) {
+    DirtyMark dirty = copiesOther(inode) ? null : takenOver(state);
+    return dirty != null && (seal == null || seal.isOlderThan(dirty.token())) ? dirty : null;
+  }
+
   static Set<Integer> missedBy(ObjectState state) {
     return state.getPendingList().stream().map(PendingMark::getMember).collect(Collectors.toSet());
   }
@@ -369,9 +378,7 @@ final class RepairSteps {
                   effect.inode(),
                   new Range(effect.offset(), effect.offset() + effect.length()),
                   payload,
-
-                  // The source of a settling is sealed, and that of a copy is another object.
-                  seal == null ? takenOver(reply.getObjectState()) : null,
+                  markOfChange(effect.inode(), reply.getObjectState()),
                   done(effect.task())));
         });
   }
@@ -488,7 +495,7 @@ final class RepairSteps {
       if (missing > 0) {
         return;
       }
-      DirtyMark dirty = seal == null && failure.isOk() ? takenOver(source.getState()) : null;
+      DirtyMark dirty = failure.isOk() ? markOfChange(effect.inode(), source.getState()) : null;
       if (dirty == null) {
         end();
         return;
