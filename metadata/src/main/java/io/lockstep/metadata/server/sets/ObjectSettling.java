@@ -193,7 +193,7 @@ final class ObjectSettling {
             : Result.SETTLED);
   }
 
-  /** The source changes again only after a newer seal or epoch, and either one ends the fetch. */
+  /** The next lease does not wait for the fetch, which fails if it meets a write of that lease. */
   private void onEqual() {
     List<Member> sources = members.stream().filter(each -> each.mode() == MemberMode.RW).toList();
     if (!missing.isEmpty()) {
