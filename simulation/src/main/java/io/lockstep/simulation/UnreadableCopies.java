@@ -6,15 +6,15 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Notices when unsynced writes were left only on disks that cannot read them, and the set went on
- * without them (I14). That is like a power cut of these disks. Confined to the thread of the
- * simulation.
+ * Notices when unsynced writes were left only on disks that cannot read or sync them, and the set
+ * went on without them (I14). That is like a power cut of these disks. Confined to the thread of
+ * the simulation.
  */
 final class UnreadableCopies {
   private final Cluster cluster;
 
   /**
-   * By set, if it had too few members in step, and all their disks had refused files: its last
+   * By set, if it had too few members in step, and all their disks had I/O errors: its last
    * reopening.
    */
   private final Map<Long, Long> stuck = new HashMap<>();
@@ -31,7 +31,7 @@ final class UnreadableCopies {
       givenUp |= reopened != null && reopened < set.reopenedEpoch();
       if (set.open()
           && !set.isWritable()
-          && cluster.inStep(set).stream().allMatch(node -> node.disk().hasRefusedFiles())) {
+          && cluster.inStep(set).stream().allMatch(node -> node.disk().hasHadIoErrors())) {
         stuck.put(set.set(), set.reopenedEpoch());
       }
     }

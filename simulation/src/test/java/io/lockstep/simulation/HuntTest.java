@@ -59,13 +59,25 @@ class HuntTest {
 
   /**
    * They pause a process, end a session, fill a disk or miss a copy just before the last reads,
-   * lose the last readable copy, kill all masters just after an entry, delete a marked object, have
-   * a pre-op refused, wake a former leader, or ambush a mount that is starting.
+   * lose the last readable or syncable copy, kill all masters just after an entry, delete a marked
+   * object, have a pre-op refused, wake a former leader, or ambush a mount that is starting.
    */
   @ParameterizedTest
   @ValueSource(
       longs = {
-        10287, 20148, 20288, 20791, 52030, 54239, 56923, 70701, 110435, 122796, 134441, 134587
+        10287,
+        20148,
+        20288,
+        20791,
+        52030,
+        54239,
+        56923,
+        70701,
+        110435,
+        122796,
+        134441,
+        134587,
+        1798677248
       })
   void seedsThatHaveMisledACheckerPass(long seed) {
     assertThat(run(seed).problems()).isEmpty();

@@ -54,6 +54,7 @@ public final class SimDisk {
   private final List<Observer> observers = new ArrayList<>();
   private final Set<Path> refused = new HashSet<>();
   private boolean failed;
+  private boolean syncFailed;
   private boolean damaged;
   private long byteNs;
   private long bytesRead;
@@ -112,9 +113,14 @@ public final class SimDisk {
     return !refused.isEmpty();
   }
 
-  /** Whether that has happened, a sync has failed, or the disk was filled. */
+  /** Whether that has happened, or a sync has failed. */
+  public boolean hasHadIoErrors() {
+    return hasRefusedFiles() || syncFailed;
+  }
+
+  /** Whether one of these has happened, or the disk was filled. */
   public boolean hasFailed() {
-    return hasRefusedFiles() || failed;
+    return hasHadIoErrors() || failed;
   }
 
   /** Whether this file could ever not be opened or read. */
@@ -294,7 +300,7 @@ public final class SimDisk {
   boolean takeSyncFailure() {
     if (syncFailures > 0) {
       syncFailures--;
-      failed = true;
+      syncFailed = true;
       return true;
     }
     return false;
