@@ -1,9 +1,13 @@
 package io.lockstep.simulation;
+import io.lockstep.core.MemberMode;
+import io.lockstep.core.Member;
+import io.lockstep.simulation.cluster.StorageNode;
 
 import io.lockstep.core.SetConfig;
 import io.lockstep.simulation.cluster.Cluster;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.UUID;
 
 /**
  * Notices when unsynced writes were left only on disks that cannot read or sync them, and the set
@@ -19,6 +23,11 @@ final class UnreadableCopies {
    */
   private final Map<Long, Long> stuck = new HashMap<>();
 
+  private record Replica(long set, UUID daemon) {}
+
+  /** How many syncs its disk had failed when it was last out. Heal has made up for those. */
+  private final Map<Replica, Integer> healedFailures = new HashMap<>();
+
   UnreadableCopies(Cluster cluster) {
     this.cluster = cluster;
   }
@@ -27,14 +36,29 @@ final class UnreadableCopies {
   boolean wereGivenUp() {
     boolean givenUp = false;
     for (SetConfig set : cluster.masters().configs()) {
+      noteAbsent(set);
       Long reopened = stuck.remove(set.set());
       givenUp |= reopened != null && reopened < set.reopenedEpoch();
       if (set.open()
           && !set.isWritable()
-          && cluster.inStep(set).stream().allMatch(node -> node.disk().hasHadIoErrors())) {
+          && cluster.inStep(set).stream().allMatch(node -> hasIoErrors(set, node))) {
         stuck.put(set.set(), set.reopenedEpoch());
       }
     }
     return givenUp;
+  }
+
+  private void noteAbsent(SetConfig set) {
+    for (StorageNode node : cluster.storages()) {
+      Member member = set.memberOn(node.id());
+      if (member == null || member.mode() == MemberMode.ERR) {
+        healedFailures.put(new Replica(set.set(), node.id()), node.disk().failedSyncs());
+      }
+    }
+  }
+
+  private boolean hasIoErrors(SetConfig set, StorageNode node) {
+    int healed = healedFailures.getOrDefault(new Replica(set.set(), node.id()), 0);
+    return node.disk().hasRefusedFiles() || node.disk().failedSyncs() > healed;
   }
 }

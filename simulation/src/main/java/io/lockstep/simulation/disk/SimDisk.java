@@ -54,7 +54,7 @@ public final class SimDisk {
   private final List<Observer> observers = new ArrayList<>();
   private final Set<Path> refused = new HashSet<>();
   private boolean failed;
-  private boolean syncFailed;
+  private int failedSyncs;
   private boolean damaged;
   private long byteNs;
   private long bytesRead;
@@ -113,14 +113,13 @@ public final class SimDisk {
     return !refused.isEmpty();
   }
 
-  /** Whether that has happened, or a sync has failed. */
-  public boolean hasHadIoErrors() {
-    return hasRefusedFiles() || syncFailed;
+  public int failedSyncs() {
+    return failedSyncs;
   }
 
   /** Whether one of these has happened, or the disk was filled. */
   public boolean hasFailed() {
-    return hasHadIoErrors() || failed;
+    return hasRefusedFiles() || failedSyncs > 0 || failed;
   }
 
   /** Whether this file could ever not be opened or read. */
@@ -300,7 +299,7 @@ public final class SimDisk {
   boolean takeSyncFailure() {
     if (syncFailures > 0) {
       syncFailures--;
-      syncFailed = true;
+      failedSyncs++;
       return true;
     }
     return false;
