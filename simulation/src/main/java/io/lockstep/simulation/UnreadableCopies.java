@@ -1,10 +1,10 @@
 package io.lockstep.simulation;
-import io.lockstep.core.MemberMode;
-import io.lockstep.core.Member;
-import io.lockstep.simulation.cluster.StorageNode;
 
+import io.lockstep.core.Member;
+import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.simulation.cluster.Cluster;
+import io.lockstep.simulation.cluster.StorageNode;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.UUID;
