@@ -270,6 +270,13 @@ static void hard_cases(struct descriptor *a, struct descriptor *b) {
   set_flags(a, O_APPEND);
   for (int i = 0; i < 2; i++) compare(i ? a : b, page);
   compare(a, (struct call){PLAIN, false, 0, PAGE, 1});
+  // No notice follows such an append: the kernel would ignore the end that the next read finds.
+  for (int i = 0; i < 20; i++) {
+    resize(a, 20 * PAGE);
+    resize(b, PAGE + i);
+    compare(a, (struct call){PLAIN, true, 0, i % 2 ? 3 * PAGE : 100, 1});
+    compare(a, (struct call){PLAIN, false, local_size() - 10, 2 * PAGE, 1});
+  }
 }
 
 static void prepare(struct place *place, const char *path, int number) {

@@ -420,6 +420,7 @@ public final class KernelCaches {
     if (direct) {
       return ended;
     }
+    sizes.beforePagedRead(node);
     Runnable answered = overtaken.beforeRead(thread, node, bytes);
     return () -> {
       ended.run();
@@ -472,10 +473,6 @@ public final class KernelCaches {
       throw e;
     } finally {
       bypassed.onEnded(write);
-    }
-    if (write.append() && write.route() == Write.Route.PAGES) {
-      // The kernel does not know the real offset of an append.
-      kernel.drop(write.node());
     }
   }
 

@@ -130,6 +130,10 @@ final class SizeNotices {
         : () -> {};
   }
 
+  void beforePagedRead(long node) {
+    sizes.readBegins(node);
+  }
+
   /** A read through the pages has met the end of the file. */
   void beforeShortAnswer(long node, OpenFile file) {
     truncations.awaitKernel(node, file.content().knownSize(), file.content()::ownsSize);
@@ -203,18 +207,26 @@ final class SizeNotices {
     boolean repair = paged && sizes.takeDoubt(write.node());
     long size;
     try {
-      // An append through the pages may have gone elsewhere. Programs can read it at the wrong
-      // place if it fills a page, or if the page was read before, which has raised a doubt.
-      Range bytes = write.bytes();
-      boolean moved = store.run() != bytes.offset();
-      repair |= paged && moved && bytes.end() - bytes.offset() >= PAGE_BYTES;
+      // An append through the pages may have gone elsewhere. A drop after the answer would make the
+      // kernel ignore the end that the next read finds, and show zeros behind it.
+      boolean moved = store.run() != write.bytes().offset();
+      repair |= paged && moved && mayShowWrongPlace(write);
     } finally {
       size = repair ? file.content().dropPages(write.bytes()) : 0;
     }
     if (repair) {
-      raise(write.node(), size);
+      // The answer raises the size to the end of the write. A notice would leave an empty page,
+      // which splits a read-ahead into parts too small to be refused.
+      if (size > write.bytes().end()) {
+        raise(write.node(), size);
+      }
       sizes.settled(write.node(), size);
     }
+  }
+
+  /** Programs can read a page only if a read or a write has filled it. */
+  private boolean mayShowWrongPlace(Write append) {
+    return sizes.takeReads(append.node()) || append.bytes().length() >= PAGE_BYTES;
   }
 
   private void raise(long node, long size) {

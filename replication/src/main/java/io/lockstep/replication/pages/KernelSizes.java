@@ -67,6 +67,7 @@ public final class KernelSizes {
     private final Deque<Long> offered = new ArrayDeque<>(1);
 
     private boolean doubt;
+    private boolean read;
     private boolean written;
     private int writes;
     private boolean changed;
@@ -171,6 +172,29 @@ public final class KernelSizes {
         file.heard = size;
       }
       tell(file, size);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The kernel reads into its pages. */
+  public void readBegins(long node) {
+    lock.lock();
+    try {
+      file(node).read = true;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Whether such a read has begun since the last call. */
+  public boolean takeReads(long node) {
+    lock.lock();
+    try {
+      File file = file(node);
+      boolean read = file.read;
+      file.read = false;
+      return read;
     } finally {
       lock.unlock();
     }

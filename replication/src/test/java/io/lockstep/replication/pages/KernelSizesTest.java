@@ -183,4 +183,12 @@ class KernelSizesTest {
     sizes.told(NODE, 65_000);
     assertThat(sizes.refusesReadAhead(NODE, ahead, 100)).as("shortened again").isTrue();
   }
+
+  @Test
+  void readCountsBeforeItsAnswerAndOnlyOnce() {
+    assertThat(sizes.takeReads(NODE)).isFalse();
+    sizes.readBegins(NODE);
+    assertThat(sizes.takeReads(NODE)).isTrue();
+    assertThat(sizes.takeReads(NODE)).isFalse();
+  }
 }
