@@ -14,7 +14,6 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Counts the open descriptors of each inode. The mount reports the first and the last one to the
@@ -56,12 +55,7 @@ public final class OpenInodes {
     private int descriptors;
   }
 
-  /** A descriptor that is closed, and still counted. */
-  private record Lingering(long inode, long untilNs) {}
-
   private static final long GATHER_NS = TimeUnit.MILLISECONDS.toNanos(50);
-  private static final long LINGER_NS = TimeUnit.SECONDS.toNanos(2);
-  private static final int LINGERING_MAX = 4096;
   private static final int SLOTS = 4096;
 
   private final Threads threads;
@@ -72,9 +66,6 @@ public final class OpenInodes {
 
   @GuardedBy("lock")
   private final ArrayDeque<Long> dueInodes = new ArrayDeque<>();
-
-  @GuardedBy("lock")
-  private final ArrayDeque<Lingering> lingering = new ArrayDeque<>();
 
   /** How many lists of open or of closed inodes a leader has got. */
   @GuardedBy("lock")
@@ -287,38 +278,6 @@ public final class OpenInodes {
     }
   }
 
-  /** As {@link #leave}, but after 2 to 3 s. Until then, an open of the inode costs no message. */
-  public void leaveLater(long inode) {
-    lock.lock();
-    try {
-      lingering.add(new Lingering(inode, threads.clock().nowNs() + LINGER_NS));
-    } finally {
-      lock.unlock();
-    }
-    endLingering();
-  }
-
-  private void endLingering() {
-    for (Lingering over = takeLingering(); over != null; over = takeLingering()) {
-      leave(over.inode);
-    }
-  }
-
-  private @Nullable Lingering takeLingering() {
-    lock.lock();
-    try {
-      Lingering oldest = lingering.peek();
-      boolean stays =
-          oldest == null
-              || (!closed
-                  && lingering.size() <= LINGERING_MAX
-                  && oldest.untilNs - threads.clock().nowNs() > 0);
-      return stays ? null : lingering.remove();
-    } finally {
-      lock.unlock();
-    }
-  }
-
   @GuardedBy("lock")
   private void becomeDue(long inode, Entry entry) {
     entry.state = State.DUE;
@@ -344,7 +303,6 @@ public final class OpenInodes {
    * moment costs no message. Does not wait after {@link #close}.
    */
   void gatherDue(int max, long timeoutNs) {
-    endLingering();
     awaitDue(1, timeoutNs);
     awaitDue(max, GATHER_NS);
   }
@@ -435,7 +393,7 @@ public final class OpenInodes {
   boolean isClosed() {
     lock.lock();
     try {
-      return closed && dueInodes.isEmpty() && lingering.isEmpty();
+      return closed && dueInodes.isEmpty();
     } finally {
       lock.unlock();
     }

@@ -311,28 +311,24 @@ final class Opener {
     }
   }
 
-  /** Ends a descriptor. */
+  /**
+   * Ends a descriptor. A file that may soon be read stays open at the master until its lease ends,
+   * so that reading it needs no message. Compilers and git read what was just written.
+   */
   void leave(OpenFile file) {
-    boolean young = behind.isYoungAndSmall(file);
+    long inode = file.inode();
+    boolean stays =
+        behind.isYoungAndSmall(file) || (!file.mode().write() && contents.hasLeaseBudget());
     try {
       file.content().close(file.descriptor());
     } finally {
-      if (young) {
-        // Compilers and git read what was just written.
-        openInodes.leaveLater(file.inode());
-      } else if (!SnapshotTree.contains(file.inode())) {
-        leaveWithLease(file);
+      if (!SnapshotTree.contains(inode)) {
+        if (stays) {
+          file.content().atLeaseEnd(() -> openInodes.leave(inode));
+        } else {
+          openInodes.leave(inode);
+        }
       }
-    }
-  }
-
-  /** A file that was read stays open at the master, so that reading it again needs no message. */
-  private void leaveWithLease(OpenFile file) {
-    long inode = file.inode();
-    if (!file.mode().write() && contents.hasLeaseBudget()) {
-      file.content().atLeaseEnd(() -> openInodes.leave(inode));
-    } else {
-      openInodes.leave(inode);
     }
   }
 }

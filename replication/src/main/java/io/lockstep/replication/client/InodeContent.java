@@ -113,7 +113,7 @@ final class InodeContent implements FileContent {
 
   @Override
   public void atLeaseEnd(Runnable task) {
-    file.lease().atEnd(task);
+    file.atLeaseEnd(task);
   }
 
   @Override

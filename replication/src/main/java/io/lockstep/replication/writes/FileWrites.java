@@ -179,6 +179,16 @@ public final class FileWrites implements LeaseUser {
     }
   }
 
+  /** By any thread. As {@link FileLease#atEnd}, where a new file first gets its lease. */
+  public void atLeaseEnd(Runnable task) {
+    NewFile created = unleased;
+    if (created == null) {
+      lease.atEnd(task);
+    } else {
+      CompletableFuture<?> unused = created.leased().thenRun(() -> lease.atEnd(task));
+    }
+  }
+
   /** The log has the new file. */
   public void onLogged() {
     writeBack.holdFirst(this::onFirstHold);
