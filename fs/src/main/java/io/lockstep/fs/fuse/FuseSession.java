@@ -58,6 +58,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   private final OperationTable table;
   private final AppendOrder appends = new AppendOrder();
   private final MappedWrites mappedWrites;
+  private final Standby standby = new Standby(System::nanoTime);
   private final CountDownLatch initialized = new CountDownLatch(1);
   private final CountDownLatch ended = new CountDownLatch(1);
   private final AtomicInteger idle = new AtomicInteger();
@@ -218,11 +219,22 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
     int size =
         in.takeInherited()
             ? into.length()
-            : fuse.fuse_chan_recv(channelSlot.address(), into.address(), into.bytes().capacity());
+            : standby.receive(
+                () ->
+                    fuse.fuse_chan_recv(
+                        channelSlot.address(), into.address(), into.bytes().capacity()));
+    if (size > 0 && into.hasCaller()) {
+      standby.onRequest(into.pid(), into.mayBeAsynchronous());
+    }
     if (size > 0 && idle.decrementAndGet() == 0) {
       addThreads(1);
     }
     return size;
+  }
+
+  @Override
+  public void awaitNeed() {
+    standby.awaitNeed();
   }
 
   private void serveInit(FuseRequest request) {

@@ -32,6 +32,9 @@ final class FuseThread extends Thread implements MappedWrites.Receiver {
     /** Serves the request. False if too many threads are idle, so that the calling one must end. */
     boolean process(FuseRequest request, Journal.Slot in);
 
+    /** Waits until the calling thread, which holds no request, is needed for the next one. */
+    void awaitNeed();
+
     /**
      * A thread ends.
      *
@@ -102,6 +105,9 @@ final class FuseThread extends Thread implements MappedWrites.Receiver {
           spare = !source.process(memory, requestSlot);
           mappedWrite = null;
           endTurn();
+          if (!spare) {
+            source.awaitNeed();
+          }
         }
         more = size > 0 || size == -EINTR || size == -EAGAIN;
       }

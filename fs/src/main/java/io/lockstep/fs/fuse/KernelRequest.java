@@ -125,6 +125,16 @@ public class KernelRequest {
     return opcode() != FORGET && opcode() != BATCH_FORGET && opcode() != INTERRUPT;
   }
 
+  /** False for what the kernel sends on its own. */
+  boolean hasCaller() {
+    return needsAnswer() && opcode() != RELEASE && opcode() != RELEASEDIR;
+  }
+
+  /** Whether its caller may go on before the answer. */
+  boolean mayBeAsynchronous() {
+    return opcode() == READ || (opcode() == WRITE && (isMappedWrite() || !usesPages()));
+  }
+
   /** INIT: the version 7.x that the kernel speaks. */
   int offeredMinor() {
     return bytes.getInt(BODY + 4);

@@ -1,0 +1,80 @@
+package io.lockstep.fs.fuse;
+
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.IntSupplier;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Lets one thread serve a {@link LoneCaller}, by keeping the others away from the device. The
+ * kernel would give each request to the thread that has slept longest, and that change of threads
+ * costs as much as a request that the cache answers.
+ *
+ * <p>The first of the others watches. It returns to the device when nobody has been there for a
+ * tick, so a slow request holds up another one for two ticks at most. All return when a second
+ * caller comes, or the mount is quiet.
+ *
+ * <p>Guarded by its atomics and volatile fields.
+ */
+final class Standby {
+  static final long TICK_NS = TimeUnit.MILLISECONDS.toNanos(2);
+  static final long QUIET_NS = TimeUnit.MILLISECONDS.toNanos(50);
+
+  private final LongSupplier clock;
+  private final LoneCaller caller = new LoneCaller();
+  private final AtomicInteger atDevice = new AtomicInteger();
+  private final Semaphore watch = new Semaphore(1);
+  private volatile @Nullable Thread watcher;
+  private volatile long receivedNs;
+
+  Standby(LongSupplier clock) {
+    this.clock = clock;
+  }
+
+  /** Waits for a request at the device, and returns the result of {@code read}. */
+  int receive(IntSupplier read) {
+    atDevice.incrementAndGet();
+    try {
+      return read.getAsInt();
+    } finally {
+      receivedNs = clock.getAsLong();
+      atDevice.decrementAndGet();
+    }
+  }
+
+  /** See {@link LoneCaller#onRequest}. */
+  void onRequest(int thread, boolean mayOverlap) {
+    caller.onRequest(thread, mayOverlap);
+    if (!caller.isAlone()) {
+      LockSupport.unpark(watcher);
+    }
+  }
+
+  /** Called between two requests. Returns when this thread is to go to the device again. */
+  void awaitNeed() {
+    if (!caller.isAlone() || atDevice.get() == 0) {
+      return;
+    }
+    watch.acquireUninterruptibly();
+    watcher = Thread.currentThread();
+    try {
+      while (caller.isAlone() && sinceReceivedNs() < QUIET_NS) {
+        // First, so that a thread which has just left the watch reaches the device.
+        LockSupport.parkNanos(TICK_NS);
+        if (atDevice.get() == 0 && sinceReceivedNs() >= TICK_NS) {
+          return;
+        }
+      }
+    } finally {
+      watcher = null;
+      watch.release();
+    }
+  }
+
+  private long sinceReceivedNs() {
+    return clock.getAsLong() - receivedNs;
+  }
+}
