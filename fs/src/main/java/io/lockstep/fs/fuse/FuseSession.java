@@ -225,6 +225,8 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
                         channelSlot.address(), into.address(), into.bytes().capacity()));
     if (size > 0 && into.hasCaller()) {
       standby.onRequest(into.pid(), into.mayBeAsynchronous());
+    } else {
+      standby.onUnawaited();
     }
     if (size > 0 && idle.decrementAndGet() == 0) {
       addThreads(1);

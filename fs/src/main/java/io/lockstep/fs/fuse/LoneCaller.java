@@ -1,30 +1,45 @@
 package io.lockstep.fs.fuse;
 
+import java.util.concurrent.atomic.AtomicLong;
+
 /**
  * Guesses whether the kernel's requests come from one thread that waits for each answer. A wrong
- * guess costs only time, so updates may race. Guarded by its volatile fields.
+ * guess costs only time, so updates may race. Guarded by its atomics and its volatile field.
  */
 final class LoneCaller {
-  private static final int CREDIT_NEEDED = 16;
-  private static final int CREDIT_MAX = 2 * CREDIT_NEEDED;
+  private static final int STREAK_MIN = 16;
 
-  /** A small file is read among five other requests, and a stream among none. */
-  private static final int OVERLAP_COST = 3;
+  /** A small file takes so many reads in a row. A stream takes more. */
+  private static final int UNAWAITED_MAX = 2;
 
+  private final AtomicLong streak = new AtomicLong();
+  private final AtomicLong unawaited = new AtomicLong();
   private volatile int caller;
-  private volatile int credit;
 
   /**
    * @param thread 0 = the kernel does not say which
    * @param mayOverlap whether the thread may send more before it has the answer
    */
   void onRequest(int thread, boolean mayOverlap) {
-    int earned = thread == caller && thread != 0 ? credit + (mayOverlap ? -OVERLAP_COST : 1) : 0;
-    caller = thread;
-    credit = Math.max(0, Math.min(CREDIT_MAX, earned));
+    if (thread != caller || thread == 0) {
+      caller = thread;
+      streak.set(0);
+    } else if (mayOverlap) {
+      onUnawaited();
+    } else {
+      unawaited.set(0);
+      streak.incrementAndGet();
+    }
+  }
+
+  /** Nobody may be waiting for a request, so others may be queued behind it. */
+  void onUnawaited() {
+    if (unawaited.incrementAndGet() > UNAWAITED_MAX) {
+      streak.set(0);
+    }
   }
 
   boolean isAlone() {
-    return credit >= CREDIT_NEEDED;
+    return streak.get() >= STREAK_MIN;
   }
 }

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * costs as much as a request that the cache answers.
  *
  * <p>The first of the others watches. It returns to the device when nobody has been there for a
- * tick, so a slow request holds up another one for two ticks at most. All return when a second
+ * tick, so a slow request holds up the next one for two ticks at most. All return when a second
  * caller comes, or the mount is quiet.
  *
  * <p>Guarded by its atomics and volatile fields.
@@ -48,6 +48,16 @@ final class Standby {
   /** See {@link LoneCaller#onRequest}. */
   void onRequest(int thread, boolean mayOverlap) {
     caller.onRequest(thread, mayOverlap);
+    maybeCallBack();
+  }
+
+  /** The kernel has sent a request of its own, or has ended the connection. */
+  void onUnawaited() {
+    caller.onUnawaited();
+    maybeCallBack();
+  }
+
+  private void maybeCallBack() {
     if (!caller.isAlone()) {
       LockSupport.unpark(watcher);
     }

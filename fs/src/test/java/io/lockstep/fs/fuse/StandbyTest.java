@@ -104,11 +104,19 @@ class StandbyTest {
   @Test
   void streamCallsThemBackButSmallFilesDoNot() throws Exception {
     for (int file = 0; file < 100; file++) {
-      send(CALLER, true, 1);
+      send(CALLER, true, 2);
       send(CALLER, false, 5);
     }
     assertAllStay();
-    send(CALLER, true, 6);
+    send(CALLER, true, 3);
+    await(returned, 2);
+  }
+
+  @Test
+  void backlogOfReleasesCallsThemBack() throws Exception {
+    for (int i = 0; i < 3; i++) {
+      standby.onUnawaited();
+    }
     await(returned, 2);
   }
 
