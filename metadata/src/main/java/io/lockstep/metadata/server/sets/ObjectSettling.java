@@ -1,5 +1,6 @@
 package io.lockstep.metadata.server.sets;
 
+import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
@@ -14,6 +15,7 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ClearDirty;
+import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.RefreshInodes;
@@ -249,13 +251,18 @@ final class ObjectSettling {
 
   private void pull(Member source, List<Member> copying, Runnable next) {
     Request pull = settleRequest(source, REPORT_MS);
-    // Older daemons answer only at the end.
-    int calls = ports.level() >= FeatureLevel.SECOND ? 1 : PULL_CALLS;
+    int calls = copying.stream().anyMatch(this::answersOnlyAtTheEnd) ? PULL_CALLS : 1;
     ports.askAll(
         copying,
         member -> pull,
         TimeUnit.MILLISECONDS.toNanos(REPORT_MS) + calls * ports.times().memberCallNs(),
         pulled -> onPulled(source, copying, pulled, next));
+  }
+
+  /** A newer daemon reports its progress at any feature level. */
+  private boolean answersOnlyAtTheEnd(Member member) {
+    DaemonRecord daemon = ports.catalogue(all -> all.daemon(member.daemon()));
+    return daemon != null && Build.parse(daemon.getVersion()).level() < FeatureLevel.SECOND;
   }
 
   /**
