@@ -278,6 +278,16 @@ public final class OpenInodes {
     }
   }
 
+  /**
+   * As {@link #leave}.
+   *
+   * @deprecated call that method when the file's lease ends
+   */
+  @Deprecated
+  public void leaveLater(long inode) {
+    leave(inode);
+  }
+
   @GuardedBy("lock")
   private void becomeDue(long inode, Entry entry) {
     entry.state = State.DUE;
