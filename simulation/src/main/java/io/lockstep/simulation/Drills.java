@@ -2,6 +2,7 @@ package io.lockstep.simulation;
 
 import io.lockstep.core.Check;
 import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.namespace.Cloning;
@@ -10,6 +11,7 @@ import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MasterNodes;
 import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.simulation.disk.Damage;
+import io.lockstep.storage.server.StorageReport;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.CloneSnapshot;
@@ -109,7 +111,7 @@ final class Drills {
     if (random.nextBoolean()) {
       readVolume().requireSameAs(before, "with damaged files");
     }
-    new Convergence(cluster).scrub(node);
+    scrub(node);
     stage.rest();
     stage.replicate(replicas);
     readVolume().requireSameAs(before, "after a scrub");
@@ -128,6 +130,22 @@ final class Drills {
     node.start();
     stage.replicate(masters.volume().getReplicas());
     return node;
+  }
+
+  /** A daemon repairs files only from members that it knows to be in step. */
+  private void scrub(StorageNode node) {
+    cluster.await(
+        "the daemon to adopt its epochs",
+        END_SECONDS,
+        () -> masters.configs().stream().noneMatch(set -> isBehind(node, set)));
+    new Convergence(cluster).scrub(node);
+  }
+
+  private static boolean isBehind(StorageNode node, SetConfig set) {
+    return set.memberOn(node.id()) != null
+        && node.daemon().report().replicas().stream()
+            .map(StorageReport.OfReplica::row)
+            .noneMatch(row -> row.getSet() == set.set() && row.getEpoch() == set.epoch());
   }
 
   private boolean hasSpareDaemon() {
@@ -221,7 +239,7 @@ final class Drills {
         END_SECONDS,
         () -> masters.volume().getSetsList().containsAll(sets));
     stage.replicate(replicas);
-    damaged.ifPresent(new Convergence(cluster)::scrub);
+    damaged.ifPresent(this::scrub);
     stage.rest();
     readVolume().requireFilesOf(before, "after a restore");
   }

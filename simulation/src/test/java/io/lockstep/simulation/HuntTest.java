@@ -60,7 +60,8 @@ class HuntTest {
   /**
    * They pause a process, end a session, fill a disk or miss a copy just before the last reads,
    * lose the last readable or syncable copy, kill all masters just after an entry, delete a marked
-   * object, have a pre-op refused, wake a former leader, or ambush a mount that is starting.
+   * object, have a pre-op refused, wake a former leader, ambush a mount that is starting, or hold a
+   * new epoch until a scrub.
    */
   @ParameterizedTest
   @ValueSource(
@@ -77,6 +78,7 @@ class HuntTest {
         122796,
         134441,
         134587,
+        201289,
         1798677248
       })
   void seedsThatHaveMisledACheckerPass(long seed) {

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.storage.heal.HealRules;
+import io.lockstep.wire.message.Request;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -60,6 +61,33 @@ class BadFileTest {
       assertThat(it.first.await()).isNotEqualTo(ErrorCode.OK);
       it.second.start(file -> file.append("!").fsync());
       return it.second.await().isOk() && it.second.content().matches("old(new)?!");
+    }
+  }
+
+  @Test
+  void latePostOpThatClearsTheMarkOfALostCopyIsCaught() {
+    HealRules mutant =
+        new HealRules() {
+          @Override
+          public boolean keepsMarkOfLostCopy() {
+            return false;
+          }
+        };
+    assertThat(isDirtyAfterLatePostOp(HealRules.DEFAULT)).isTrue();
+    assertThat(isDirtyAfterLatePostOp(mutant)).isFalse();
+  }
+
+  /** Settling has sealed the copy, but not repaired it yet. */
+  private static boolean isDirtyAfterLatePostOp(HealRules rules) {
+    try (ImageCase image = new ImageCase(Variants.production().with(rules), BLOCK)) {
+      image.write(IMAGE, 0, BLOCK, false);
+      image.refuse((host, request) -> request.hasSettleObject());
+      image.storage(1).disk().failSyncs(1);
+      assertThat(image.syncsOn(1)).isFalse();
+      image.seal(1, image.state(2).getNewestToken());
+      image.hold(Request::hasClearDirty).release().run();
+      image.pass(0.1);
+      return image.state(1).getDirty();
     }
   }
 

@@ -141,8 +141,11 @@ final class ImageCase implements AutoCloseable {
 
   /** Does the first step of settling the image, on one member. */
   void seal(int member) {
+    seal(member, state(member).getNewestToken());
+  }
+
+  void seal(int member, TokenMessage last) {
     SetConfig config = cluster.masters().config();
-    TokenMessage last = state(member).getNewestToken();
     ask(
         storage(member),
         Request.newBuilder()

@@ -90,6 +90,11 @@ public class HealRules {
     return true;
   }
 
+  /** I13: whether a lost copy stays dirty after a post-op. Its disk may lack the written bytes. */
+  public boolean keepsMarkOfLostCopy() {
+    return true;
+  }
+
   /** I5: whether a lost copy is written again before a repair relies on what it reads. */
   public boolean rewritesLostCopy() {
     return true;

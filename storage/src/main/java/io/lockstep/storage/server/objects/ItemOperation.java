@@ -148,6 +148,9 @@ public abstract class ItemOperation extends DiskOperation {
           return true;
         }
         checkUsable(object);
+        if (byMount && replica.lacks(object) && agent.healRules().keepsMarkOfLostCopy()) {
+          return true;
+        }
         if (admit.marks().dirty() != null) {
           // Only the regions of an earlier cycle go. The sender has had their bytes synced.
           object.storeSums();
