@@ -8,6 +8,7 @@ import io.lockstep.simulation.check.FileChange.Promise;
 import io.lockstep.simulation.check.History;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 
 /**
@@ -122,8 +123,11 @@ final class CellWork implements Application.Work {
   private void read(OpenFile file, int first, int cells) {
     long startNs = app.time.nowNs();
     ByteBuffer bytes = ByteBuffer.allocate(cells * Cells.BYTES);
+    // As in a real mount, the buffer has been used before, and only the counted bytes leave it.
+    Arrays.fill(bytes.array(), (byte) 0xA5);
     try {
       int count = app.vfs().files().read(file.handle, (long) first * Cells.BYTES, bytes);
+      Arrays.fill(bytes.array(), count, bytes.capacity(), (byte) 0);
       long endNs = app.time.nowNs();
       List<Integer> values = new ArrayList<>();
       for (int i = 0; i < cells; i++) {

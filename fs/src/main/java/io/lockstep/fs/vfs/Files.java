@@ -178,7 +178,7 @@ public final class Files {
   /**
    * Reads from {@code offset} into {@code target} until it is full or the file ends.
    *
-   * @return bytes read; 0 at the end of the file
+   * @return bytes read; 0 at the end of the file. The rest of {@code target} may have changed, too
    */
   public int read(long handle, long offset, ByteBuffer target) throws Outcome {
     OpenFile file = handles.get(handle);
