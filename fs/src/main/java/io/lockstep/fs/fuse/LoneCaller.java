@@ -3,7 +3,7 @@ package io.lockstep.fs.fuse;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Guesses whether the kernel's requests come from one thread that waits for each answer. A wrong
+ * Guesses whether the kernel's requests come in quick succession from one thread that waits for each answer. A wrong
  * guess costs only time, so updates may race. Guarded by its atomics and its volatile field.
  */
 final class LoneCaller {
@@ -37,6 +37,10 @@ final class LoneCaller {
     if (unawaited.incrementAndGet() > UNAWAITED_MAX) {
       streak.set(0);
     }
+  }
+
+  void onPause() {
+    streak.set(0);
   }
 
   boolean isAlone() {

@@ -13,15 +13,14 @@ import org.jspecify.annotations.Nullable;
  * kernel would give each request to the thread that has slept longest, and that change of threads
  * costs as much as a request that the cache answers.
  *
- * <p>The first of the others watches. It returns to the device when nobody has been there for a
- * tick, so a slow request holds up the next one for two ticks at most. All return when a second
- * caller comes, or the mount is quiet.
+ * <p>The first of the others watches. All return when a second caller comes, or no request was
+ * received for a tick. So a slow request holds up the next one for two ticks at most, and a caller
+ * that often waits does not pay for the watch.
  *
  * <p>Guarded by its atomics and volatile fields.
  */
 final class Standby {
   static final long TICK_NS = TimeUnit.MILLISECONDS.toNanos(2);
-  static final long QUIET_NS = TimeUnit.MILLISECONDS.toNanos(50);
 
   private final LongSupplier clock;
   private final LoneCaller caller = new LoneCaller();
@@ -40,7 +39,7 @@ final class Standby {
     try {
       return read.getAsInt();
     } finally {
-      receivedNs = clock.getAsLong();
+      receivedNs = noticePause();
       atDevice.decrementAndGet();
     }
   }
@@ -71,12 +70,9 @@ final class Standby {
     watch.acquireUninterruptibly();
     watcher = Thread.currentThread();
     try {
-      while (caller.isAlone() && sinceReceivedNs() < QUIET_NS) {
-        // First, so that a thread which has just left the watch reaches the device.
+      while (caller.isAlone()) {
         LockSupport.parkNanos(TICK_NS);
-        if (atDevice.get() == 0 && sinceReceivedNs() >= TICK_NS) {
-          return;
-        }
+        noticePause();
       }
     } finally {
       watcher = null;
@@ -84,7 +80,12 @@ final class Standby {
     }
   }
 
-  private long sinceReceivedNs() {
-    return clock.getAsLong() - receivedNs;
+  /** Returns the time. */
+  private long noticePause() {
+    long nowNs = clock.getAsLong();
+    if (nowNs - receivedNs >= TICK_NS) {
+      caller.onPause();
+    }
+    return nowNs;
   }
 }

@@ -89,9 +89,9 @@ class StandbyTest {
 
   @Test
   void quietMountCallsThemBack() throws Exception {
-    nowNs.set(Standby.TICK_NS);
+    nowNs.set(Standby.TICK_NS - 1);
     assertAllStay();
-    nowNs.set(Standby.QUIET_NS);
+    nowNs.set(Standby.TICK_NS);
     await(returned, 2);
   }
 
@@ -118,6 +118,22 @@ class StandbyTest {
       standby.onUnawaited();
     }
     await(returned, 2);
+  }
+
+  @Test
+  void callerThatPausesBeginsNoWatch() {
+    Standby paused = new Standby(() -> nowNs.addAndGet(Standby.TICK_NS));
+    for (int i = 0; i < 100; i++) {
+      paused.receive(() -> 1);
+      paused.onRequest(CALLER, false);
+    }
+    paused.receive(
+        () -> {
+          long beforeNs = nowNs.get();
+          paused.awaitNeed();
+          assertThat(nowNs).as("the clock, which a watch would read").hasValue(beforeNs);
+          return 1;
+        });
   }
 
   @Test
