@@ -155,7 +155,7 @@ final class Faults implements AimedFaults.Outages {
     seenIndex = cluster.masters().appliedIndex();
     Set<Long> now =
         cluster.masters().configs().stream()
-            .filter(set -> cluster.inStep(set).isEmpty())
+            .filter(this::hasFallen)
             .map(SetConfig::set)
             .collect(Collectors.toSet());
     if (!fallen.containsAll(now)) {
@@ -164,9 +164,14 @@ final class Faults implements AimedFaults.Outages {
     fallen = now;
   }
 
-  /** A set may fall and reopen between two looks. */
+  /** A member counts as down if it hangs until the others have restarted and the set is closed. */
+  private boolean hasFallen(SetConfig set) {
+    return cluster.inStep(set).stream().allMatch(node -> !set.open() && node.host().isPaused());
+  }
+
+  /** A set may fall and reopen between two looks, or over a pause that outlasts the faults. */
   private void afterEvent() {
-    if (!stopped && cluster.masters().appliedIndex() != seenIndex) {
+    if (cluster.masters().appliedIndex() != seenIndex && (!stopped || lingers())) {
       noteFallenSets();
     }
   }

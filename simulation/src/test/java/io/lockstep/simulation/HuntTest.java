@@ -58,10 +58,10 @@ class HuntTest {
   }
 
   /**
-   * They pause a process, end a session, fill a disk or miss a copy just before the last reads,
-   * lose the last readable or syncable copy, kill all masters just after an entry, delete a marked
-   * object, have a pre-op refused, wake a former leader, ambush a mount that is starting, read
-   * hidden bytes of a first piece, or hold a new epoch until a scrub.
+   * They pause a process or the last member, end a session, fill a disk or miss a copy just before
+   * the last reads, lose the last readable or syncable copy, kill all masters just after an entry,
+   * delete a marked object, have a pre-op refused, wake a former leader, ambush a mount that is
+   * starting, read hidden bytes of a first piece, or hold a new epoch until a scrub.
    */
   @ParameterizedTest
   @ValueSource(
@@ -80,6 +80,7 @@ class HuntTest {
         134587,
         201289,
         231960,
+        243045,
         1798677248
       })
   void seedsThatHaveMisledACheckerPass(long seed) {

@@ -3,8 +3,9 @@ package io.lockstep.fs.fuse;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Guesses whether the kernel's requests come in quick succession from one thread that waits for each answer. A wrong
- * guess costs only time, so updates may race. Guarded by its atomics and its volatile field.
+ * Guesses whether the kernel's requests come in quick succession from one thread that waits for
+ * each answer. A wrong guess costs only time, so updates may race. Guarded by its atomics and its
+ * volatile field.
  */
 final class LoneCaller {
   private static final int STREAK_MIN = 16;

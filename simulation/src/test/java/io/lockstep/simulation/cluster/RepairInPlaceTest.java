@@ -5,12 +5,17 @@ import static io.lockstep.simulation.cluster.ImageCase.IMAGE;
 import static io.lockstep.simulation.cluster.ImageCase.SMALL;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.ErrorCode;
+import io.lockstep.simulation.disk.SimLayerRules;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.MarkRules;
+import io.lockstep.wire.message.CreateSnapshot;
+import io.lockstep.wire.message.Request;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.StandardOpenOption;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** Tests I14: a copy whose sync has failed keeps its bytes, and they mend other copies. */
@@ -74,6 +79,54 @@ class RepairInPlaceTest {
         };
     assertThat(isEqualAfterHealAndPowerCut(Variants.production())).isTrue();
     assertThat(isEqualAfterHealAndPowerCut(Variants.production().with(mutant))).isFalse();
+  }
+
+  @Test
+  void trustingTheLengthOfAFailedSyncIsCaught() {
+    Variants mutant = Variants.production();
+    mutant.layers =
+        blocks ->
+            new SimLayerRules(blocks) {
+              @Override
+              protected boolean rewritesUnmappedEnd() {
+                return false;
+              }
+            };
+    assertThat(readsAfterSettlingAndPowerCut(Variants.production())).isTrue();
+    assertThat(readsAfterSettlingAndPowerCut(mutant)).isFalse();
+  }
+
+  /** The only copy shares its blocks with a snapshot, and fails to sync a write behind its end. */
+  private static boolean readsAfterSettlingAndPowerCut(Variants variants) {
+    try (SizeCase it = new SizeCase(1, 1, variants)) {
+      StorageNode only = it.cluster.storages().get(0);
+      it.first.run(file -> file.append("x".repeat(32 * BLOCK)).fsync());
+      var snapshot =
+          it.order(
+              Request.newBuilder()
+                  .setCreateSnapshot(
+                      CreateSnapshot.newBuilder()
+                          .setVolume(Cluster.VOLUME)
+                          .setName("before")
+                          .setRequestId(1)));
+      it.cluster.await("the snapshot", 30, snapshot::isDone);
+      it.first.run(file -> file.write(0, "y").fsync());
+      only.disk().failSyncs(1);
+      it.first.start(file -> file.append("end").fsync());
+      assertThat(it.first.await()).isNotEqualTo(ErrorCode.OK);
+      only.kill(false);
+      only.start();
+      it.pass(20);
+
+      // The start makes the end of the settling durable.
+      for (boolean power : List.of(false, true)) {
+        only.kill(power);
+        only.start();
+        it.pass(20);
+      }
+      it.second.start(file -> file.read(0, 1));
+      return it.second.await().isOk();
+    }
   }
 
   private static boolean isEqualAfterHealAndPowerCut(Variants variants) {

@@ -73,6 +73,11 @@ public class LayerRules {
     return true;
   }
 
+  /** Whether the rewrite of a lost copy makes the length of its head durable, too. */
+  protected boolean rewritesUnmappedEnd() {
+    return true;
+  }
+
   /** Whether a new run finishes a freeze that a crash has interrupted. */
   protected boolean finishesFreeze() {
     return true;

@@ -115,6 +115,17 @@ final class LayeredFile implements ObjectBytes {
     return size;
   }
 
+  /**
+   * A failed write may have left the head's length only in memory, and no entry in the map. The
+   * length reaches the disk with a byte at the end, which is never read.
+   */
+  void rewriteUnmappedEnd() throws IOException {
+    long last = size() - 1;
+    if (map.layer(last / BLOCK) != map.head() && layers.rules().rewritesUnmappedEnd()) {
+      head.write(ByteBuffer.allocate(1), last);
+    }
+  }
+
   /** A frozen block cannot lose its end, so a block that the new size cuts moves to the head. */
   private void moveCutBlock(long size) throws IOException {
     boolean cuts = size < map.header().sizeBytes() && size % BLOCK != 0;

@@ -50,6 +50,10 @@ final class Rewriting {
         for (Range part : backing.map() == null ? List.of(chunk) : backing.map().inHead(chunk)) {
           rewrite(open, part);
         }
+        if (chunk.end() == size && open instanceof LayeredFile layered) {
+          backing.onChanged();
+          layered.rewriteUnmappedEnd();
+        }
       }
       return at;
     } catch (IOException e) {
