@@ -1,5 +1,6 @@
 package io.lockstep.simulation;
 
+import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.simulation.check.History;
 import io.lockstep.simulation.cluster.Cluster;
@@ -14,7 +15,9 @@ import io.lockstep.simulation.world.Weather;
 import io.lockstep.wire.message.Request.BodyCase;
 import java.util.ArrayList;
 import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -46,6 +49,7 @@ final class Faults implements AimedFaults.Outages {
   private final int gapSecondsMax;
 
   private boolean stopped;
+  private final Map<Long, Long> reopenedEpochs = new HashMap<>();
   private long seenIndex;
   private Set<Long> fallen = Set.of();
   private long calmUntilNs;
@@ -155,18 +159,27 @@ final class Faults implements AimedFaults.Outages {
     seenIndex = cluster.masters().appliedIndex();
     Set<Long> now =
         cluster.masters().configs().stream()
-            .filter(this::hasFallen)
+            .filter(set -> cluster.inStep(set).isEmpty())
             .map(SetConfig::set)
             .collect(Collectors.toSet());
     if (!fallen.containsAll(now)) {
       onNobodyStands();
     }
     fallen = now;
+    cluster.masters().configs().forEach(this::noteReopening);
   }
 
-  /** A member counts as down if it hangs until the others have restarted and the set is closed. */
-  private boolean hasFallen(SetConfig set) {
-    return cluster.inStep(set).stream().allMatch(node -> !set.open() && node.host().isPaused());
+  /** A member counts as down if it hangs until the others have restarted and reopened the set. */
+  private void noteReopening(SetConfig set) {
+    Long before = reopenedEpochs.put(set.set(), set.reopenedEpoch());
+    if (before != null
+        && before < set.reopenedEpoch()
+        && cluster.members(set).stream()
+            .anyMatch(
+                node ->
+                    node.host().isPaused() && set.memberOn(node.id()).mode() == MemberMode.ERR)) {
+      onNobodyStands();
+    }
   }
 
   /** A set may fall and reopen between two looks, or over a pause that outlasts the faults. */
