@@ -1,14 +1,12 @@
 package io.lockstep.wire.netty;
 
 import com.google.protobuf.CodedInputStream;
-import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.MessageLite;
-import io.lockstep.core.Check;
 import io.lockstep.core.Limits;
 import io.lockstep.wire.Payload;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
 
 /**
@@ -82,7 +80,8 @@ final class FrameFormat {
     }
     FrameType type = FrameType.ofNumber(frame.getUnsignedByte(start + 7));
     int headerBytes = frame.getInt(start + 8);
-    MessageLite message = parse(type, frame.nioBuffer(start + PREFIX_BYTES, headerBytes));
+    MessageLite message =
+        parse(type, ByteBufUtil.getBytes(frame, start + PREFIX_BYTES, headerBytes));
     int payloadBytes = covered - PREFIX_BYTES - headerBytes;
     Payload payload =
         payloadBytes == 0
@@ -92,7 +91,8 @@ final class FrameFormat {
     return new InboundFrame(type, message, payload);
   }
 
-  private static MessageLite parse(FrameType type, ByteBuffer header) throws BadFrame {
+  /** From an array, because the code that Protobuf has for direct buffers is much larger. */
+  private static MessageLite parse(FrameType type, byte[] header) throws BadFrame {
     CodedInputStream in = CodedInputStream.newInstance(header);
     in.setRecursionLimit(RECURSION_MAX);
     in.setSizeLimit(Limits.HEADER_BYTES_MAX);
@@ -126,15 +126,6 @@ final class FrameFormat {
     out.writeByte(type.number());
     out.writeInt(headerBytes);
     out.writeInt(0);
-    CodedOutputStream stream =
-        CodedOutputStream.newInstance(out.nioBuffer(out.writerIndex(), headerBytes));
-    try {
-      header.writeTo(stream);
-      stream.flush();
-      stream.checkNoSpaceLeft();
-    } catch (IOException e) {
-      throw Check.unreachable("%s did not fit its own size %d: %s", type, headerBytes, e);
-    }
-    out.writerIndex(out.writerIndex() + headerBytes);
+    out.writeBytes(header.toByteArray());
   }
 }
