@@ -121,7 +121,9 @@ final class LayeredFile implements ObjectBytes {
    */
   void rewriteUnmappedEnd() throws IOException {
     long last = size() - 1;
-    if (map.layer(last / BLOCK) != map.head() && layers.rules().rewritesUnmappedEnd()) {
+    if (last >= 0
+        && map.layer(last / BLOCK) != map.head()
+        && layers.rules().rewritesUnmappedEnd()) {
       head.write(ByteBuffer.allocate(1), last);
     }
   }

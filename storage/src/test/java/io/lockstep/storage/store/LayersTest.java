@@ -405,6 +405,14 @@ class LayersTest {
   }
 
   @Test
+  void rewriteLeavesAHeadThatAnotherProgramHasEmptied() throws Exception {
+    copy();
+    Files.write(file.backing().path(), new byte[0]);
+    file.rewriteSome();
+    assertThat(file.backing().path()).isEmptyFile();
+  }
+
+  @Test
   void sweepThatFreesNothingSyncsNothing() throws Exception {
     write(70L * MIB, 2, 100);
     copy();
