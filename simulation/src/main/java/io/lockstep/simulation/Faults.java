@@ -1,7 +1,5 @@
 package io.lockstep.simulation;
 
-import io.lockstep.core.MemberMode;
-import io.lockstep.core.SetConfig;
 import io.lockstep.simulation.check.History;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MasterNode;
@@ -15,12 +13,9 @@ import io.lockstep.simulation.world.Weather;
 import io.lockstep.wire.message.Request.BodyCase;
 import java.util.ArrayList;
 import java.util.EnumSet;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Random;
 import java.util.Set;
-import java.util.stream.Collectors;
 
 /**
  * Injects random faults while the applications work, and ends all of them afterwards. Confined to
@@ -49,9 +44,7 @@ final class Faults implements AimedFaults.Outages {
   private final int gapSecondsMax;
 
   private boolean stopped;
-  private final Map<Long, Long> reopenedEpochs = new HashMap<>();
-  private long seenIndex;
-  private Set<Long> fallen = Set.of();
+  private final FallenSets fallen;
   private long calmUntilNs;
   private final UnreadableCopies unreadable;
   private long stalledUntilNs;
@@ -60,6 +53,7 @@ final class Faults implements AimedFaults.Outages {
 
   Faults(Cluster cluster, Random random, History history, Workload workload, Set<Fault> kinds) {
     this.cluster = cluster;
+    this.fallen = new FallenSets(cluster);
     this.unreadable = new UnreadableCopies(cluster);
     this.time = cluster.time();
     this.random = random;
@@ -151,40 +145,15 @@ final class Faults implements AimedFaults.Outages {
     return stall;
   }
 
-  /**
-   * Notes when no member in step is left running. A kill is not the only cause: the master may log
-   * a running member ERR before it learns that the last other member in step is dead.
-   */
   private void noteFallenSets() {
-    seenIndex = cluster.masters().appliedIndex();
-    Set<Long> now =
-        cluster.masters().configs().stream()
-            .filter(set -> cluster.inStep(set).isEmpty())
-            .map(SetConfig::set)
-            .collect(Collectors.toSet());
-    if (!fallen.containsAll(now)) {
-      onNobodyStands();
-    }
-    fallen = now;
-    cluster.masters().configs().forEach(this::noteReopening);
-  }
-
-  /** A member counts as down if it hangs until the others have restarted and reopened the set. */
-  private void noteReopening(SetConfig set) {
-    Long before = reopenedEpochs.put(set.set(), set.reopenedEpoch());
-    if (before != null
-        && before < set.reopenedEpoch()
-        && cluster.members(set).stream()
-            .anyMatch(
-                node ->
-                    node.host().isPaused() && set.memberOn(node.id()).mode() == MemberMode.ERR)) {
+    if (fallen.look()) {
       onNobodyStands();
     }
   }
 
   /** A set may fall and reopen between two looks, or over a pause that outlasts the faults. */
   private void afterEvent() {
-    if (cluster.masters().appliedIndex() != seenIndex && (!stopped || lingers())) {
+    if (fallen.isBehind() && (!stopped || lingers())) {
       noteFallenSets();
     }
   }
