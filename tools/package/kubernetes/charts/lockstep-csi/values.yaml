@@ -5,7 +5,7 @@ tokenSecret: ""
 
 global:
   # As tools/package/image names it.
-  image: localhost/lockstep:0.3.0
+  image: localhost/lockstep:0.4.0
   imagePullSecrets: []
 
 storageClass:

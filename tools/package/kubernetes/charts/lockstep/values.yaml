@@ -1,6 +1,6 @@
 global:
   # As tools/package/image names it.
-  image: localhost/lockstep:0.3.0
+  image: localhost/lockstep:0.4.0
   imagePullSecrets: []
 
 # The nodes that store data. The first three also run a master.

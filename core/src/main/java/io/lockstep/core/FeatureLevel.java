@@ -17,8 +17,11 @@ public final class FeatureLevel {
   /** Of version 0.3. */
   public static final int THIRD = 3;
 
+  /** Of version 0.4. */
+  public static final int FOURTH = 4;
+
   /** The highest level that this software knows. A new cluster begins at it. */
-  public static final int HIGHEST = THIRD;
+  public static final int HIGHEST = FOURTH;
 
   private FeatureLevel() {}
 
