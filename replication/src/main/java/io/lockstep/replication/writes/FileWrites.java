@@ -362,6 +362,8 @@ public final class FileWrites implements LeaseUser {
     if (buffer.wasOwned()) {
       shared.ownershipEnds().add(buffer.inode());
     }
+    // The cached attributes may be older than the last write.
+    outdateAttributes();
     buffer.onLeaseGone();
   }
 

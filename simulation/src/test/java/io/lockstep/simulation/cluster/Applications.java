@@ -17,7 +17,7 @@ import java.util.List;
  * events themselves. Confined to the thread of the simulation.
  */
 final class Applications {
-  private static final ByteString NAME = ByteString.copyFromUtf8("file");
+  static final ByteString NAME = ByteString.copyFromUtf8("file");
 
   interface Task {
     void run() throws Outcome;

@@ -43,6 +43,24 @@ class LateAttributesTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void rewrittenFileIsNotEmptyWhileItsLeaseEnds(boolean recalled) {
+    try (SizeCase it = new SizeCase(1, 3, Variants.production())) {
+      Vfs writer = it.first.mount.vfs();
+      it.first.run(file -> writer.lookup(writer.options().root(), Applications.NAME));
+      it.first.run(file -> file.truncate(0).append("hello").fsync());
+      it.hold(request -> request.hasReleaseLease() || request.hasReleaseLeases());
+      if (recalled) {
+        it.second.start(file -> file.read(0, 5));
+      }
+      it.pass(recalled ? 0.5 : 7);
+
+      assertThat(it.first.stat().getSize()).isEqualTo(5);
+      it.deliver();
+    }
+  }
+
   @Test
   void lookupAsksTheWriterOfTheFileThatHasJustTakenTheName() {
     try (SizeCase it = new SizeCase(1, 3, Variants.production())) {
