@@ -143,6 +143,7 @@ public final class LeasedNames {
   private List<ReleaseNames.Item> released = new ArrayList<>();
   private long sizeBytes;
   private @Nullable Directory largest;
+  private boolean notesUses = true;
 
   /**
    * @param sizeBytesMax of heap
@@ -158,8 +159,21 @@ public final class LeasedNames {
     return directories.values().stream().mapToInt(each -> 1 + each.entries.count()).sum();
   }
 
+  void noteUses(boolean on) {
+    notesUses = on;
+  }
+
   @Nullable Directory directory(long inode) {
-    return directories.get(inode);
+    if (notesUses) {
+      return directories.get(inode);
+    }
+    // The map has no get that keeps its order.
+    for (Directory directory : directories.values()) {
+      if (directory.inode == inode) {
+        return directory;
+      }
+    }
+    return null;
   }
 
   List<Long> filesFrom(long file, int max) {
@@ -206,7 +220,7 @@ public final class LeasedNames {
       return null;
     }
     for (DirectoryEntry entry : page.getEntriesList()) {
-      if (entry.getType() == FileType.DIRECTORY) {
+      if (notesUses && entry.getType() == FileType.DIRECTORY) {
         directory.subdirectories.add(entry.getInode());
       }
     }
@@ -253,7 +267,7 @@ public final class LeasedNames {
   }
 
   @Nullable Attributes attributes(long inode) {
-    Directory directory = directories.get(inode);
+    Directory directory = directory(inode);
     if (directory != null) {
       return directory.own;
     }

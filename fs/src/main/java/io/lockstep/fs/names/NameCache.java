@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongConsumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -75,6 +76,25 @@ public final class NameCache {
   }
 
   // ---- answers
+
+  /** Runs a query that affects neither which directory is evicted, nor which is fetched ahead. */
+  public <T> @Nullable T unnoticed(Supplier<@Nullable T> query) {
+    noteUses(false);
+    try {
+      return query.get();
+    } finally {
+      noteUses(true);
+    }
+  }
+
+  private void noteUses(boolean on) {
+    lock.lock();
+    try {
+      names.noteUses(on);
+    } finally {
+      lock.unlock();
+    }
+  }
 
   /** Whether the name is known to belong to this inode. */
   public boolean hasEntry(long parent, ByteString name, long inode) {

@@ -90,17 +90,33 @@ final class Lookups {
     if (snapshots.contains(parent, name)) {
       return snapshots.peek(parent, name);
     }
+    NameCache.Found known = cachedEntry(parent, name);
+    return known == null ? null : known.attributes();
+  }
+
+  /** Null if the master has to be asked. */
+  NameCache.@Nullable Found cachedEntry(long parent, ByteString name) {
     NameCache.Found known = names.lookup(parent, name);
-    return known == null || known.attributes() == null ? null : current(known.attributes());
+    if (known == null || known.attributes() == null) {
+      return known;
+    }
+    Attributes shown = current(known.attributes());
+    return shown == null ? null : new NameCache.Found(shown);
+  }
+
+  /** Null if the master has to be asked. */
+  @Nullable Attributes cachedAttributes(long inode) {
+    Attributes known = names.attributes(inode);
+    return known == null ? null : current(known);
   }
 
   /** Null if the master has to be asked. */
   private @Nullable Attributes cached(long parent, ByteString name) throws Outcome {
-    NameCache.Found known = names.lookup(parent, name);
+    NameCache.Found known = cachedEntry(parent, name);
     if (known != null && known.attributes() == null) {
       throw new Outcome(ErrorCode.NOT_FOUND, "no such name");
     }
-    return known == null ? null : current(known.attributes());
+    return known == null ? null : known.attributes();
   }
 
   /** Whether the name is "." or "..", which the cache does not keep. */
@@ -154,8 +170,7 @@ final class Lookups {
     if (SnapshotTree.contains(inode)) {
       return snapshots.attributes(inode);
     }
-    Attributes known = names.attributes(inode);
-    Attributes shown = known == null ? null : current(known);
+    Attributes shown = cachedAttributes(inode);
     return shown == null ? withOwnWrites(() -> askAttributes(inode)) : shown;
   }
 

@@ -129,6 +129,11 @@ public final class Vfs implements AutoCloseable {
     return loans;
   }
 
+  /** Internal. */
+  public CachedAnswers cached() {
+    return new CachedAnswers(lookups, names);
+  }
+
   public OperationLog operations() {
     return operations;
   }

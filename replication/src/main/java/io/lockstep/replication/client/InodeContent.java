@@ -74,6 +74,10 @@ final class InodeContent implements FileContent {
     return file;
   }
 
+  SegmentedFile pieces() {
+    return pieces;
+  }
+
   FileReads reads() {
     return reads;
   }

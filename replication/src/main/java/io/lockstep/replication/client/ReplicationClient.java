@@ -13,6 +13,7 @@ import io.lockstep.replication.leases.PiggybackedLeases;
 import io.lockstep.replication.members.FileId;
 import io.lockstep.replication.pages.CacheDropper;
 import io.lockstep.replication.pages.WaitingRequests;
+import io.lockstep.replication.reads.FileReads;
 import io.lockstep.replication.reads.ObjectReads;
 import io.lockstep.replication.reads.WholeFiles;
 import io.lockstep.replication.segments.Piece;
@@ -367,6 +368,20 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   /** See {@link OwnershipEnds#fromNow}. */
   public LongPredicate releasesFromNow() {
     return engine.writes.ownershipEnds().fromNow();
+  }
+
+  /**
+   * Internal, for the simulator's watcher, while the agent is idle. Reads within one page, and
+   * changes nothing. Returns the number of bytes, or -1 if a read would need a message.
+   */
+  public int peek(long inode, long offset, ByteBuffer target) {
+    Entry entry = entries.get(inode);
+    return entry == null ? -1 : entry.content.pieces().peek(offset, target, this::readsOf);
+  }
+
+  private @Nullable FileReads readsOf(long inode) {
+    Entry entry = entries.get(inode);
+    return entry == null ? null : entry.content.reads();
   }
 
   /** As {@link FileContent#mayHaveSetuid}, for a file that need not be open. */

@@ -90,6 +90,23 @@ public final class ChunkCache {
     }
   }
 
+  /** As {@link #get}, but slow, and does not count as a use. */
+  @Nullable Chunk peek(Key key) {
+    lock.lock();
+    try {
+      if (chunks.containsKey(key)) {
+        for (Map.Entry<Key, Chunk> each : chunks.entrySet()) {
+          if (each.getKey().equals(key)) {
+            return each.getValue();
+          }
+        }
+      }
+      return null;
+    } finally {
+      lock.unlock();
+    }
+  }
+
   void put(Key key, Chunk chunk) {
     lock.lock();
     try {

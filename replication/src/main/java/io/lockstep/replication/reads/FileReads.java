@@ -117,6 +117,15 @@ public final class FileReads {
     return count;
   }
 
+  /**
+   * As {@link #readNow}, but changes nothing, and returns -1 if it would need the agent or a
+   * member.
+   */
+  public int peek(long offset, ByteBuffer target) {
+    int count = session.isLeaseValid() ? source.buffer().tryRead(offset, target) : -1;
+    return count >= 0 ? count : quick.peek(offset, target);
+  }
+
   /** The {@link Step} that reads the object. */
   public int readNow(long offset, ByteBuffer target, int length, long deadlineNs) throws Outcome {
     pages.countUse();

@@ -45,6 +45,11 @@ final class QuickRead {
 
   private record Answer(Reply reply, Payload payload) {}
 
+  /** Finds the bytes of a range, or returns null. */
+  private interface Finder {
+    @Nullable Payload find(FileLease.ReadGrant begun, long version, long offset, int count);
+  }
+
   private final MountSession session;
   private final ReadSource source;
   private final CoherenceRules rules;
@@ -60,6 +65,19 @@ final class QuickRead {
 
   /** Reads into the remaining bytes of {@code target}. Returns how many, or {@link #NOT_READ}. */
   int read(long offset, ByteBuffer target) {
+    int count = read(offset, target, this::get);
+    if (count != NOT_READ) {
+      session.counters().add(Counters.Phase.QUICK_READS);
+    }
+    return count;
+  }
+
+  /** As {@link #read}, if that needs no message. Changes nothing. */
+  int peek(long offset, ByteBuffer target) {
+    return read(offset, target, this::peekChunks);
+  }
+
+  private int read(long offset, ByteBuffer target, Finder finder) {
     FileLease.ReadGrant begun = source.lease().readable();
     if (begun == null || !session.isLeaseValid()) {
       return NOT_READ;
@@ -71,7 +89,7 @@ final class QuickRead {
     if (count < 0) {
       return NOT_READ;
     }
-    Payload payload = count == 0 ? Payload.EMPTY : get(begun, version, offset, count);
+    Payload payload = count == 0 ? Payload.EMPTY : finder.find(begun, version, offset, count);
     if (payload == null) {
       return NOT_READ;
     }
@@ -84,7 +102,6 @@ final class QuickRead {
         return NOT_READ;
       }
       copy(payload, target, count);
-      session.counters().add(Counters.Phase.QUICK_READS);
       return count;
     } finally {
       payload.release();
@@ -104,11 +121,36 @@ final class QuickRead {
   private Payload get(FileLease.ReadGrant begun, long version, long offset, int count) {
     source.lease().onRead();
     ChunkCache.Chunk whole = source.writtenFiles().get(new ChunkCache.Key(identity, 0));
-    if (isCurrent(whole, begun, version) && offset + count <= whole.bytes.length) {
+    Payload kept = partOf(whole, begun, version, offset, count);
+    if (kept != null) {
       session.counters().add(Counters.Phase.READS_FROM_CHUNKS);
-      return Payload.of(ByteBuffer.wrap(whole.bytes, (int) offset, count));
+      return kept;
     }
     return getFromChunk(begun, version, offset, count);
+  }
+
+  private @Nullable Payload peekChunks(
+      FileLease.ReadGrant begun, long version, long offset, int count) {
+    ChunkCache.Chunk whole = source.writtenFiles().peek(new ChunkCache.Key(identity, 0));
+    Payload kept = partOf(whole, begun, version, offset, count);
+    if (kept != null) {
+      return kept;
+    }
+    long inChunk = offset % ChunkCache.CHUNK_BYTES;
+    ChunkCache.Chunk chunk = source.chunks().peek(new ChunkCache.Key(identity, offset - inChunk));
+    return partOf(chunk, begun, version, inChunk, count);
+  }
+
+  /** Null unless the chunk is current, and has all these bytes. */
+  private @Nullable Payload partOf(
+      ChunkCache.@Nullable Chunk kept,
+      FileLease.ReadGrant begun,
+      long version,
+      long at,
+      int count) {
+    return isCurrent(kept, begun, version) && kept.bytes != null && at + count <= kept.bytes.length
+        ? Payload.of(ByteBuffer.wrap(kept.bytes, (int) at, count))
+        : null;
   }
 
   private boolean isCurrent(

@@ -74,6 +74,18 @@ final class Holds {
     return hold;
   }
 
+  /** Whether the lease is held, and no call is changing the layout. */
+  boolean admitsReads() {
+    FileLease.ReadGrant held = head.lease().readable();
+    return !alone && held != null && isTrusted(held);
+  }
+
+  private boolean isTrusted(FileLease.ReadGrant held) {
+    return session.isLeaseValid()
+        && !head.lease().isBroken(held.epoch())
+        && !head.buffer().isSizeLeftToMembers();
+  }
+
   void onWanted() {
     wants++;
     offer(null);
@@ -149,12 +161,7 @@ final class Holds {
     /** Whether the layout, map and size that this mount knows are still right. */
     boolean isValid() {
       FileLease.ReadGrant held = head.lease().readable();
-      return users.get() > 0
-          && held != null
-          && held.lease() == started.lease()
-          && session.isLeaseValid()
-          && !head.lease().isBroken(held.epoch())
-          && !head.buffer().isSizeLeftToMembers();
+      return users.get() > 0 && held != null && held.lease() == started.lease() && isTrusted(held);
     }
 
     /** On the agent. Starts an operation on the head, even while the lease is being recalled. */

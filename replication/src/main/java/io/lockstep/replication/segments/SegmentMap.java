@@ -57,6 +57,14 @@ public final class SegmentMap {
     return first(new Range(offset, offset + 1));
   }
 
+  /** Whether {@link #at} needs no message. */
+  synchronized boolean knows(long offset) {
+    return known != null
+        && known.segments.size() <= ENTRIES_MAX
+        && (known.segments.containsKey(offset)
+            || known.searched.gaps(new Range(offset, offset + 1)).isEmpty());
+  }
+
   private void fetch(Known into, long offset) throws Outcome {
     SegmentsReply page = source.find(offset);
     long end =

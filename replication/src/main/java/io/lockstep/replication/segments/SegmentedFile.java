@@ -5,6 +5,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.replication.leases.AwaitLease;
 import io.lockstep.replication.leases.FileLease;
+import io.lockstep.replication.reads.FileReads;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.Resize;
@@ -16,6 +17,8 @@ import io.lockstep.wire.message.FileLayout;
 import io.lockstep.wire.message.SetAttributes;
 import java.nio.ByteBuffer;
 import java.util.function.Consumer;
+import java.util.function.LongFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Passes the calls on a file to its pieces (P26). A call is first tried on the head alone, which is
@@ -61,6 +64,17 @@ public final class SegmentedFile {
         Holds.Access.READ,
         new Range(offset, offset + target.remaining()),
         call -> call.reader().read(offset, target.slice().limit(length)));
+  }
+
+  /**
+   * On the agent. As {@link FileReads#peek}, for a range within one piece.
+   *
+   * @param segments finds the reads of a segment that this mount has in memory
+   */
+  public int peek(long offset, ByteBuffer target, LongFunction<@Nullable FileReads> segments) {
+    return isLarge()
+        ? new CachedPieces(parts, segments).peek(offset, target)
+        : head.reads().peek(offset, target);
   }
 
   public long seek(long offset, boolean hole) throws Outcome {
