@@ -16,7 +16,7 @@
 
   <build>
     <plugins>
-      <!-- Its agent on virtual time is that of the tests of other modules too. -->
+      <!-- The tests of other modules use its agent on virtual time, and its patches. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>

@@ -11,16 +11,6 @@ public class SegmentRules {
 
   // ---- the master and lockd
 
-  /** Whether the layout stays when a size of the head is reported: that is not the file's size. */
-  public boolean keepsLayoutAtReport() {
-    return true;
-  }
-
-  /** Whether a report about a segment leaves the file's token, by which the head's are judged. */
-  public boolean keepsTokenOfFile() {
-    return true;
-  }
-
   /** Whether a report about a segment changes its file in a way that backups and diffs see. */
   public boolean countsChanges() {
     return true;

@@ -1,6 +1,7 @@
 package io.lockstep.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.simulation.cluster.SegmentMutant;
 import java.util.stream.LongStream;
@@ -17,12 +18,15 @@ class SegmentHuntTest {
     "NO_TRIM, 15"
   })
   void seedsWithSegmentsFindIt(SegmentMutant mutant, long first) {
-    boolean found =
-        LongStream.rangeClosed(first, HuntTest.FIXED_SEEDS)
-            .mapToObj(Recipe::of)
-            .filter(recipe -> recipe.features().contains(Recipe.Feature.SEGMENTS))
-            .anyMatch(recipe -> !recipe.simulation(mutant.variants()).run(note -> {}).isOk());
+    assertThatThrownBy(() -> mutant.run(() -> hunt(mutant, first)))
+        .isInstanceOf(AssertionError.class);
+  }
 
-    assertThat(found).isTrue();
+  private static void hunt(SegmentMutant mutant, long first) {
+    LongStream.rangeClosed(first, HuntTest.FIXED_SEEDS)
+        .mapToObj(Recipe::of)
+        .filter(recipe -> recipe.features().contains(Recipe.Feature.SEGMENTS))
+        .map(recipe -> recipe.simulation(mutant.variants()).run(note -> {}))
+        .forEach(result -> assertThat(result.problems()).isEmpty());
   }
 }

@@ -36,8 +36,6 @@ final class Refresh {
         take(inode, outlivesCopy(inode, update) ? keepingTimes(inode, update) : update);
         if (inode.isSegment()) {
           new Segments(change).onReported(inode, formerBytes, rules);
-        } else if (inode.hasLayout() && !rules.keepsLayoutAtReport()) {
-          inode.change().getLayoutBuilder().setFloor(update.getSize()).setTail(0);
         }
       }
     }

@@ -154,9 +154,6 @@ final class Segments {
       file.change().getLayoutBuilder().setChanges(file.layout().getChanges() + 1);
       passTimes(segment.attributes(), file);
     }
-    if (!rules.keepsTokenOfFile()) {
-      file.change().setSizeToken(segment.attributes().getSizeToken());
-    }
   }
 
   /**

@@ -2,11 +2,25 @@ package io.lockstep.simulation.cluster;
 
 import io.lockstep.core.SegmentRules;
 import io.lockstep.core.SizeRules;
+import io.lockstep.core.patch.Patch;
 
-/** Each turns one of the {@link SegmentRules} around. */
+/** Each is a patch, or turns one of the {@link SegmentRules} around. */
 public enum SegmentMutant {
-  HEAD_SIZE_CUTS_FILE,
-  SEGMENT_MOVES_TOKEN,
+  HEAD_SIZE_CUTS_FILE(
+      Patch.of(
+          "io.lockstep.metadata.namespace.Refresh",
+          "if (inode.isSegment()) {",
+          """
+          if (inode.hasLayout() && !inode.isSegment()) {
+            inode.change().getLayoutBuilder().setFloor(update.getSize()).setTail(0);
+          } else if (inode.isSegment()) {""")),
+  SEGMENT_MOVES_TOKEN(
+      Patch.of(
+          "io.lockstep.metadata.namespace.Segments",
+          "passTimes(segment.attributes(), file);",
+          """
+          passTimes(segment.attributes(), file);
+          file.change().setSizeToken(segment.attributes().getSizeToken());""")),
   HIDES_CHANGES,
   IGNORES_TAIL,
   COUNTS_ONLY_BYTES,
@@ -22,6 +36,25 @@ public enum SegmentMutant {
   CLOSES_UNSYNCED,
   SETTLES_HEAD_ALONE,
   KEEPS_LOSSES;
+
+  private final Patch patch;
+
+  SegmentMutant() {
+    this(null);
+  }
+
+  SegmentMutant(Patch patch) {
+    this.patch = patch;
+  }
+
+  /** Runs a scenario that uses {@link #variants}, with the patch if there is one. */
+  public void run(Patch.Scenario scenario) throws Exception {
+    if (patch == null) {
+      scenario.run();
+    } else {
+      patch.run(scenario);
+    }
+  }
 
   public Variants variants() {
     SegmentRules rules = new Rules(this);
@@ -39,16 +72,6 @@ public enum SegmentMutant {
 
     Rules(SegmentMutant mutant) {
       this.mutant = mutant;
-    }
-
-    @Override
-    public boolean keepsLayoutAtReport() {
-      return mutant != HEAD_SIZE_CUTS_FILE;
-    }
-
-    @Override
-    public boolean keepsTokenOfFile() {
-      return mutant != SEGMENT_MOVES_TOKEN;
     }
 
     @Override

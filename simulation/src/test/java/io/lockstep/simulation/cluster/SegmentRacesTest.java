@@ -47,11 +47,11 @@ class SegmentRacesTest {
 
   @ParameterizedTest
   @EnumSource
-  void productionIsRightWhereTheMutantIsNot(SegmentMutant mutant) {
+  void productionIsRightWhereTheMutantIsNot(SegmentMutant mutant) throws Exception {
     for (int seed = 1; seed <= SEEDS_MAX; seed++) {
       run(seed, Variants.production(), () -> scene(mutant));
       try {
-        run(seed, mutant.variants(), () -> scene(mutant));
+        runMutant(seed, mutant);
       } catch (AssertionError caught) {
         System.out.println(
             mutant + ", seed " + seed + ": " + caught.getMessage().replaceAll("\\s+", " "));
@@ -59,6 +59,14 @@ class SegmentRacesTest {
       }
     }
     throw new AssertionError(mutant + " survives " + SEEDS_MAX + " seeds");
+  }
+
+  private static void runMutant(long seed, SegmentMutant mutant) throws Exception {
+    mutant.run(
+        () -> {
+          SegmentRacesTest test = new SegmentRacesTest();
+          test.run(seed, mutant.variants(), () -> test.scene(mutant));
+        });
   }
 
   private void scene(SegmentMutant mutant) {

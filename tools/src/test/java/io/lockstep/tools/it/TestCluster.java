@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.lockstep.core.DurableFiles;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.fuse.Posix;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.Commands;
@@ -57,14 +58,20 @@ final class TestCluster implements AutoCloseable {
   private final List<Path> mountPoints = new ArrayList<>();
   private final List<Path> disks = new ArrayList<>();
   private final List<Closeable> parts = new ArrayList<>();
+  private final Map<String, Planted> planted = new HashMap<>();
+  private final Path launcher;
+  private final Map<String, String> variables = new HashMap<>(environment());
   private boolean failed;
+
+  /** A mutant, and what starts processes with it. */
+  private record Planted(Patch patch, LocalCluster starter) {}
 
   private TestCluster(Path top, Path launcher, Map<String, String> environment) throws IOException {
     this.top = top;
     this.directory = new ClusterDirectory(top);
-    Map<String, String> all = new HashMap<>(environment());
-    all.putAll(environment);
-    this.cluster = new LocalCluster(directory, launcher, true, all);
+    this.launcher = launcher;
+    variables.putAll(environment);
+    this.cluster = new LocalCluster(directory, launcher, true, variables);
     Files.createDirectories(directory.run());
     SecretFile.ensure(directory.secretFile());
   }
@@ -259,8 +266,32 @@ final class TestCluster implements AutoCloseable {
 
   // ---- processes
 
+  /** From now on, the mount, storage daemon or only master of this role starts with the patch. */
+  void plant(String role, Patch patch) throws IOException {
+    Map<String, String> all = new HashMap<>(System.getenv());
+    all.putAll(variables);
+    all.merge("LOCKSTEP_JVM_OPTS", " " + patch.jvmOption(top), String::concat);
+    planted.put(role, new Planted(patch, new LocalCluster(directory, launcher, true, all)));
+  }
+
+  /**
+   * Fails unless the process has loaded its patch and had no linkage error. Call it after a catch.
+   */
+  void checkPlanted(String role) throws IOException {
+    planted
+        .get(role)
+        .patch()
+        .checkOutput(
+            Files.readString(directory.errorFile(role), StandardCharsets.ISO_8859_1)
+                + Files.readString(directory.logFile(role), StandardCharsets.ISO_8859_1));
+  }
+
+  private LocalCluster starter(String role) {
+    return planted.containsKey(role) ? planted.get(role).starter() : cluster;
+  }
+
   void startMaster() throws Exception {
-    cluster.startMaster(directory.masterPort().choose(ClusterDirectory.HOST));
+    starter(MASTER).startMaster(directory.masterPort().choose(ClusterDirectory.HOST));
   }
 
   /**
@@ -333,7 +364,7 @@ final class TestCluster implements AutoCloseable {
   }
 
   void startStorage(int number) throws Exception {
-    cluster.startStorage(storage(number), directory.masterAddress());
+    starter(storage(number)).startStorage(storage(number), directory.masterAddress());
   }
 
   /** Starts a storage daemon whose replica check runs all the time, and counts into a file. */
@@ -371,7 +402,7 @@ final class TestCluster implements AutoCloseable {
       words.add("-o");
       words.add(option);
     }
-    cluster.startMount(role, directory.masterAddress(), volume, mountPoint, words);
+    starter(role).startMount(role, directory.masterAddress(), volume, mountPoint, words);
     return mountPoint;
   }
 
