@@ -63,6 +63,9 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   private final Random random;
   final PeerDirectory peers;
   final Agent agent;
+  final ClusterClock clock;
+
+  /** Their clock shows the time of the cluster. */
   final Threads threads;
 
   /** Requests since the start, by kind: shows what an operation costs in messages. */
@@ -86,14 +89,16 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     this.masters = List.copyOf(masters);
     this.peers = peers;
     this.agent = agent;
-    this.threads = threads;
+    this.clock = new ClusterClock(threads.clock());
+    this.threads = new Threads(clock, threads.waits(), threads.starter());
     this.random = random;
     this.current = newClient();
   }
 
   private MasterClient newClient() {
     MasterClient client =
-        new MasterClient(masters, peers, agent, Times.DEFAULT, new Random(random.nextLong()));
+        new MasterClient(
+            masters, clock.listeningTo(peers), agent, Times.DEFAULT, new Random(random.nextLong()));
     client.addListener(new Events(client));
     client.setWaits(threads.waits()::await);
     return client;

@@ -67,6 +67,8 @@ public final class MountClient {
             opened,
             session.threads.waits(),
             rules.lockSeam());
+    files.useClusterClock(
+        session.clock, ctimeNs -> session.clock.isCtimeReplaced(ctimeNs, session.level()));
     this.locks = new FileLocks(session, session.agent, rules.times(), rules.lockDelegation());
     this.queue = behind == null ? null : new ChangeQueue(session, session.agent, behind);
     this.names = rules.names(session.threads.clock(), this::tell, queue);

@@ -31,6 +31,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
 import io.lockstep.wire.posix.AttributeUpdate;
+import io.lockstep.wire.posix.ChangeTimes;
 import io.lockstep.wire.posix.EntryNames;
 import io.lockstep.wire.posix.Inodes;
 import java.util.List;
@@ -265,7 +266,9 @@ final class WriteBehind {
     if (queued == null) {
       return null;
     }
-    update.apply(timeOf(change));
+    if (update.apply(timeOf(change))) {
+      maybeReplaceCtime(after, change);
+    }
     return new NameChanges.Result(NameChanges.replyWith(after.build()), queued);
   }
 
@@ -278,11 +281,19 @@ final class WriteBehind {
   }
 
   /** What the master would say of a directory that has gained or lost an entry. */
-  private static NamesGrant.Builder counted(
+  private NamesGrant.Builder counted(
       Attributes directory, FileType entry, int by, ApplyChanges.Change.Builder change) {
     Attributes.Builder after = directory.toBuilder();
     Inodes.countEntry(after, entry, by, timeOf(change));
+    maybeReplaceCtime(after, change);
     return NamesGrant.newBuilder().addDirectories(after);
+  }
+
+  private void maybeReplaceCtime(Attributes.Builder inode, ApplyChanges.Change.Builder change) {
+    long ctimeNs = Convert.nanos(inode.getCtime());
+    if (ChangeTimes.isReplaced(ctimeNs, change.getWallTimeNs(), master.level())) {
+      inode.setCtime(timeOf(change));
+    }
   }
 
   /**

@@ -9,6 +9,7 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.InodeRecord;
 import io.lockstep.wire.message.Timestamp;
+import io.lockstep.wire.posix.ChangeTimes;
 import io.lockstep.wire.posix.Inodes;
 import java.util.Map;
 import java.util.TreeMap;
@@ -55,6 +56,14 @@ final class Change {
     return StoredLevel.of(transaction);
   }
 
+  /** Whether this time lies so far ahead that the time of any change replaces it (P27). */
+  boolean isFromWrongClock(Timestamp time) {
+    long timeNs = Convert.nanos(time);
+    // The first test saves nearly all changes the read of the level.
+    return ChangeTimes.isInFuture(timeNs, loggedNs)
+        && ChangeTimes.isReplaced(timeNs, loggedNs, level());
+  }
+
   Rows rows() {
     return rows;
   }
@@ -67,6 +76,9 @@ final class Change {
     }
     Inode read = rows.inode(id);
     if (read != null) {
+      if (isFromWrongClock(read.ctime())) {
+        read.distrustCtime();
+      }
       inodes.put(id, read);
       usageBefore.put(id, read.usage());
       exemptBefore.put(id, read.exempt());
@@ -113,6 +125,7 @@ final class Change {
   private void countEntry(Inode directory, Dentry dentry, int by) {
     directory.addEntries(by);
     Inodes.countEntry(directory.change(), dentry.type(), by, now);
+    directory.maybeReplaceCtime(now);
   }
 
   /** Called after a name of {@code inode} was removed. Without names it becomes an orphan. */

@@ -22,6 +22,7 @@ final class Inode {
   private InodeRecord.Builder record;
   private Attributes.Builder attributes;
   private boolean changed;
+  private boolean ctimeDistrusted;
 
   Inode(InodeRecord.Builder record) {
     this.record = record;
@@ -195,6 +196,23 @@ final class Inode {
 
   void changedAt(Timestamp now) {
     Inodes.changedAt(change(), now);
+    maybeReplaceCtime(now);
+  }
+
+  Timestamp ctime() {
+    return attributes.getCtime();
+  }
+
+  /** A wrong clock has left the ctime in the future, so a change may take it back (P27). */
+  void distrustCtime() {
+    ctimeDistrusted = true;
+  }
+
+  void maybeReplaceCtime(Timestamp time) {
+    if (ctimeDistrusted) {
+      ctimeDistrusted = false;
+      change().setCtime(time);
+    }
   }
 
   /** Executes chmod, chown, utimens and truncate. */
@@ -203,6 +221,7 @@ final class Inode {
     ErrorCode code = update.check();
     if (code.isOk() && update.apply(now)) {
       changed = true;
+      maybeReplaceCtime(now);
       if (asked.hasMtime() || asked.getMtimeNow() || asked.hasSize()) {
         setMtime(
             attributes.getMtime(), asked.hasMtime() ? Convert.token(asked.getToken()) : Token.NONE);
@@ -216,6 +235,7 @@ final class Inode {
    * changed the inode since, the newer ctime stays. The holder shows that one, too.
    */
   void wasChangedAt(Timestamp time) {
+    maybeReplaceCtime(time);
     if (Convert.nanos(time) > Convert.nanos(attributes.getCtime())) {
       change().setCtime(time);
     }

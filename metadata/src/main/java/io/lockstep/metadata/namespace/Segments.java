@@ -12,6 +12,7 @@ import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SegmentsReply;
 import io.lockstep.wire.message.SetAttributes;
+import io.lockstep.wire.message.Timestamp;
 import io.lockstep.wire.posix.Layouts;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -160,10 +161,15 @@ final class Segments {
    * Only the head's reports are in order with a time that a program chooses, so they alone replace
    * it.
    */
-  private static void passTimes(Attributes segment, Inode file) {
+  private void passTimes(Attributes segment, Inode file) {
+    if (change.isFromWrongClock(segment.getMtime())) {
+      return;
+    }
+    Timestamp known = file.attributes().getMtime();
     file.wasChangedAt(segment.getMtime());
     if (file.mtimeChosenUnder().equals(Token.NONE)
-        && Convert.nanos(segment.getMtime()) > Convert.nanos(file.attributes().getMtime())) {
+        && (Convert.nanos(segment.getMtime()) > Convert.nanos(known)
+            || change.isFromWrongClock(known))) {
       file.setMtime(segment.getMtime(), Token.NONE);
     }
   }

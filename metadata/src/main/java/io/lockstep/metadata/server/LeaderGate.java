@@ -1,8 +1,11 @@
 package io.lockstep.metadata.server;
 
+import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.SystemClock;
 import io.lockstep.metadata.raft.MasterGroup;
 import io.lockstep.metadata.server.names.StaleReads;
+import io.lockstep.wire.DatedResponder;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Replies;
@@ -18,22 +21,28 @@ import java.util.function.Consumer;
  * Lets answers of the master and of lockd out only while this master leads for sure. A leader that
  * was suspended or cut off does not notice that another one has taken over. What it answers then is
  * replaced by NOT_LEADER, and the client asks the others, under the same id. An answer may first
- * wait for proof of the lead ({@link HeldAnswers}). Immutable.
+ * wait for proof of the lead ({@link HeldAnswers}). Answers to sessions get the time of the cluster
+ * (P27). Immutable.
  */
 public final class LeaderGate implements RequestHandler {
   private final RequestHandler handler;
   private final BooleanSupplier hasLease;
   private final Consumer<Consumer<Boolean>> awaitProof;
+  private final Clock clock;
 
   /**
    * @param hasLease whether this master leads for sure; called on any thread
    */
   public LeaderGate(RequestHandler handler, BooleanSupplier hasLease) {
-    this(handler, hasLease, then -> then.accept(false));
+    this(handler, hasLease, then -> then.accept(false), SystemClock.INSTANCE);
   }
 
   LeaderGate(
-      RequestHandler handler, BooleanSupplier hasLease, Consumer<Consumer<Boolean>> awaitProof) {
+      RequestHandler handler,
+      BooleanSupplier hasLease,
+      Consumer<Consumer<Boolean>> awaitProof,
+      Clock clock) {
+    this.clock = clock;
     this.handler = handler;
     this.awaitProof = awaitProof;
     this.hasLease = hasLease;
@@ -43,7 +52,9 @@ public final class LeaderGate implements RequestHandler {
   public void onRequest(Request request, Payload payload, Responder responder) {
     boolean anyMaster =
         MasterGroup.KINDS.contains(request.getBodyCase()) || StaleReads.serves(request);
-    handler.onRequest(request, payload, anyMaster ? responder : new Gated(responder));
+    boolean ofSession = request.getSession() != 0 || request.hasOpenSession();
+    Responder dated = ofSession ? new DatedResponder(responder, clock) : responder;
+    handler.onRequest(request, payload, anyMaster ? responder : new Gated(dated));
   }
 
   @Override

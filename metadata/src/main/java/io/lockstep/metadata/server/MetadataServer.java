@@ -249,7 +249,8 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
 
   /** Wraps the handler of all requests of this process, so that only a leader answers. */
   public LeaderGate gating(RequestHandler all) {
-    return new LeaderGate(all, raft::hasLease, new HeldAnswers(agent, raft::proofOfLead)::hold);
+    return new LeaderGate(
+        all, raft::hasLease, new HeldAnswers(agent, raft::proofOfLead)::hold, clock);
   }
 
   /** Starts the log. Returns before this master leads. */

@@ -3,6 +3,7 @@ package io.lockstep.metadata.server;
 import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
+import io.lockstep.core.SystemClock;
 import io.lockstep.core.Token;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
@@ -149,7 +150,7 @@ final class FakeDaemon implements Peer {
         .setDirtyToken(Convert.message(token))
         .setDirtyCycle(cycle)
         .setNewestToken(Convert.message(token))
-        .setMtime(Convert.timestamp(2_000_000_000_000_000_000L))
+        .setMtime(Convert.timestamp(SystemClock.INSTANCE.wallTimeNs()))
         .setSize(size);
   }
 

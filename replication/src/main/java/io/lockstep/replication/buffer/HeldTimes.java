@@ -5,6 +5,8 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
+import io.lockstep.wire.posix.ChangeTimes;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,6 +15,11 @@ import org.jspecify.annotations.Nullable;
  * WriteBuffer}.
  */
 final class HeldTimes {
+  private final LongPredicate isCtimeReplaced;
+
+  /** The ctime that the master had when its times were last right. */
+  private long masterCtimeNs;
+
   /**
    * When the file was last written or its times were set; 0 = the times of the master are right.
    */
@@ -33,8 +40,16 @@ final class HeldTimes {
   /** Whether a segment was written since the master last had the right times. */
   private boolean segmentWritten;
 
+  /**
+   * @param isCtimeReplaced whether the master will replace a ctime, even by an earlier one (P27)
+   */
+  HeldTimes(LongPredicate isCtimeReplaced) {
+    this.isCtimeReplaced = isCtimeReplaced;
+  }
+
   /** The times of the master are right. */
-  void clear() {
+  void clear(Attributes master) {
+    masterCtimeNs = Convert.nanos(master.getCtime());
     segmentWritten = false;
     changedAtNs = 0;
     mtime = null;
@@ -43,8 +58,8 @@ final class HeldTimes {
   }
 
   /** The master has executed this change. */
-  void setByMaster(SetAttributes change) {
-    clear();
+  void setByMaster(SetAttributes change, Attributes after) {
+    clear(after);
     noteChoice(change);
   }
 
@@ -77,8 +92,13 @@ final class HeldTimes {
       mtimeChosen = false;
       untoldAt = version;
     }
-    changedAtNs = wallTimeNs;
-    mtime = Convert.timestamp(wallTimeNs);
+    mtime = advance(wallTimeNs);
+  }
+
+  /** Each change gets a later time, even if its thread or this mount's clock is a little late. */
+  private Timestamp advance(long wallTimeNs) {
+    changedAtNs = ChangeTimes.after(changedAtNs == 0 ? masterCtimeNs : changedAtNs, wallTimeNs);
+    return Convert.timestamp(changedAtNs);
   }
 
   /**
@@ -96,8 +116,7 @@ final class HeldTimes {
    * @param version of the buffer after this change
    */
   void set(SetAttributes times, long wallTimeNs, long version) {
-    Timestamp now = Convert.timestamp(wallTimeNs);
-    changedAtNs = wallTimeNs;
+    Timestamp now = advance(wallTimeNs);
     untoldAt = version;
     noteChoice(times);
     if (times.hasMtime() || times.getMtimeNow()) {
@@ -115,9 +134,21 @@ final class HeldTimes {
     if (atime != null) {
       attributes.setAtime(atime);
     }
-    if (changedAtNs != 0 && Convert.nanos(master.getCtime()) < changedAtNs) {
+    long knownNs = Convert.nanos(master.getCtime());
+    if (changedAtNs != 0 && outlasts(knownNs)) {
       attributes.setCtime(Convert.timestamp(changedAtNs));
     }
+  }
+
+  /**
+   * Whether the held ctime counts rather than this one of the master. The later one usually does.
+   */
+  private boolean outlasts(long knownNs) {
+    if (knownNs > changedAtNs) {
+      return isCtimeReplaced.test(knownNs);
+    }
+    // If the leader's clock was set back, an earlier ctime may be that of a later change.
+    return knownNs == masterCtimeNs || !isCtimeReplaced.test(changedAtNs);
   }
 
   void tell(RefreshInodes.Update.Builder update) {

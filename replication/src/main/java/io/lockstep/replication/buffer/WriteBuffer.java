@@ -11,6 +11,7 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongConsumer;
+import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
 
 /**
@@ -52,7 +53,7 @@ public final class WriteBuffer {
   private boolean wasOwned;
 
   @GuardedBy("lock")
-  private final HeldTimes times = new HeldTimes();
+  private final HeldTimes times;
 
   @GuardedBy("lock")
   private final HeldBlocks blocks = new HeldBlocks();
@@ -77,6 +78,14 @@ public final class WriteBuffer {
   private final Resizes resizes = new Resizes();
 
   public WriteBuffer(long inode) {
+    this(inode, ctimeNs -> false);
+  }
+
+  /**
+   * @param isCtimeReplaced whether the master will replace a ctime, even by an earlier one (P27)
+   */
+  public WriteBuffer(long inode, LongPredicate isCtimeReplaced) {
+    this.times = new HeldTimes(isCtimeReplaced);
     this.inode = inode;
   }
 
@@ -234,7 +243,7 @@ public final class WriteBuffer {
     try {
       size = attributes.getSize();
       receivedSize = size;
-      times.clear();
+      times.clear(attributes);
       blocks.take(attributes);
       told = version;
       sizeLeftToMembers = false;
@@ -643,7 +652,7 @@ public final class WriteBuffer {
     lock.lock();
     try {
       size = attributes.getSize();
-      times.setByMaster(change);
+      times.setByMaster(change, attributes);
       blocks.take(attributes);
       told = version;
     } finally {

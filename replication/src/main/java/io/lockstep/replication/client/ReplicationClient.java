@@ -1,6 +1,7 @@
 package io.lockstep.replication.client;
 
 import io.lockstep.core.Agent;
+import io.lockstep.core.Clock;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Times;
@@ -442,6 +443,15 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   private void learnSets(SessionReply opened) {
     session.onGrowthTerms(opened.getGrowth());
     session.run(() -> opened.getSetsList().forEach(engine.members.configs()::learn));
+  }
+
+  /**
+   * Dates changes by this clock instead of the agent's (P27). Call this before the first change.
+   *
+   * @param isCtimeReplaced whether the master will replace a ctime, even by an earlier one
+   */
+  public void useClusterClock(Clock clock, LongPredicate isCtimeReplaced) {
+    session.useClusterClock(clock, isCtimeReplaced);
   }
 
   /** A new session has replaced one that ended. Files can be used again. */

@@ -1,6 +1,7 @@
 package io.lockstep.replication.session;
 
 import io.lockstep.core.Agent;
+import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
@@ -14,6 +15,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,6 +45,8 @@ public final class MountSession {
   /** The newest term of lockd that has taken or refused each lease of this mount. */
   private volatile long reportedTerm;
 
+  private volatile Clock clusterClock;
+  private volatile LongPredicate replacedCtimes = ctimeNs -> false;
   private volatile int leaseBudget;
   private volatile GrowthTerms growth = GrowthTerms.getDefaultInstance();
   private final AtomicInteger generation = new AtomicInteger();
@@ -51,6 +55,7 @@ public final class MountSession {
       Peer master, Agent agent, Times times, ReplicationOptions options, Waits waits) {
     this.master = master;
     this.agent = agent;
+    this.clusterClock = agent.clock();
     this.times = times;
     this.options = options;
     this.waits = waits;
@@ -77,8 +82,19 @@ public final class MountSession {
     return agent.clock().nowNs();
   }
 
+  public void useClusterClock(Clock clock, LongPredicate isCtimeReplaced) {
+    clusterClock = clock;
+    replacedCtimes = isCtimeReplaced;
+  }
+
+  /** The time for a change of a file (P27). */
   public long wallTimeNs() {
-    return agent.clock().wallTimeNs();
+    return clusterClock.wallTimeNs();
+  }
+
+  /** Whether the master will replace this ctime, even by an earlier one. */
+  public boolean isCtimeReplaced(long ctimeNs) {
+    return replacedCtimes.test(ctimeNs);
   }
 
   /** How long the operation of the calling thread may still last. */

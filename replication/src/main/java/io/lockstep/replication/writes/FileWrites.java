@@ -68,7 +68,7 @@ public final class FileWrites implements LeaseUser {
     this.lease = lease;
     this.pages = pages;
     this.busy = busy;
-    this.buffer = new WriteBuffer(lease.file().inode());
+    this.buffer = new WriteBuffer(lease.file().inode(), shared.session()::isCtimeReplaced);
 
     this.cycles = new WriteCycles(shared.session(), shared.transactions(), lease, buffer);
     this.losses =

@@ -39,6 +39,7 @@ import io.lockstep.storage.store.RocksRows;
 import io.lockstep.storage.store.RowStore;
 import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.storage.store.StoreFailure;
+import io.lockstep.wire.DatedResponder;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.PeerIdentity;
@@ -421,6 +422,9 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
       }
       case READ_OBJECTS -> ReadBundle.unpack(request, payload, responder, this::serve);
       case WRITE_OBJECTS -> WriteBundle.unpack(request, payload, responder, this::serve);
+      // The leader converts the mtimes in these answers to its own clock (P27).
+      case SEAL_OBJECT, SETTLE_OBJECT, LIST_OBJECTS ->
+          serve(request, payload, new DatedResponder(responder, clock()));
       default -> serve(request, payload, responder);
     }
   }

@@ -118,8 +118,9 @@ public final class Inodes {
   }
 
   /**
-   * Sets ctime to now. ctime never goes back, even if the machine that changed the inode before has
-   * a clock that is ahead. So programs that compare ctimes notice the change.
+   * Sets ctime to now. If the ctime is ahead of now, it rises by a nanosecond, so that programs
+   * which compare ctimes notice the change. The caller replaces one that is far ahead ({@link
+   * ChangeTimes}).
    */
   public static void changedAt(Attributes.Builder inode, Timestamp now) {
     long before = Convert.nanos(inode.getCtime());

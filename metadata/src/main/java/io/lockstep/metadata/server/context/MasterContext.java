@@ -196,6 +196,7 @@ public final class MasterContext {
   /** The same at an address that the log may not have yet. Another daemon there does not answer. */
   public void askAt(
       String address, UUID daemon, Request request, long timeoutNs, Consumer<Reply> then) {
+    long sentNs = wallTimeNs();
     peers
         .daemon(address, daemon)
         .call(
@@ -203,7 +204,8 @@ public final class MasterContext {
             timeoutNs,
             (reply, payload) -> {
               payload.release();
-              enter(() -> then.accept(reply));
+              long arrivedNs = wallTimeNs();
+              enter(() -> then.accept(MemberTimes.convert(reply, sentNs, arrivedNs)));
             });
   }
 

@@ -24,6 +24,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SealObject;
 import io.lockstep.wire.message.SettleObject;
 import io.lockstep.wire.message.SyncObjects;
+import io.lockstep.wire.message.Timestamp;
 import io.lockstep.wire.posix.Layouts;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -391,9 +392,6 @@ final class ObjectSettling {
       then.onEnded(Result.SETTLED);
       return;
     }
-    // A chmod or rename raises the ctime alone, and an application may choose a future mtime.
-    long knownNs = Math.min(Convert.nanos(now.getMtime()), Convert.nanos(now.getCtime()));
-    boolean newer = settled.hasMtime() && Convert.nanos(settled.getMtime()) > knownNs;
     if (!rules.logsSettledSize(wasDirty, Layouts.objectSize(now), settled.getSize())) {
       next.run();
       return;
@@ -414,8 +412,10 @@ final class ObjectSettling {
     if (settled.hasAllocated()) {
       update.setAllocated(settled.getAllocated());
     }
-    if (newer) {
-      update.setMtime(settled.getMtime()).setCtime(settled.getMtime());
+    Timestamp written =
+        SettledTime.of(now, settled, wasDirty ? writer : Token.NONE, ports.wallTimeNs());
+    if (written != null) {
+      update.setMtime(written).setCtime(written);
       update.setCopyWrittenUnder(Convert.message(writer));
     }
     ports.log(
