@@ -10,7 +10,9 @@ import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
+import io.lockstep.fs.vfs.Contents;
 import io.lockstep.tools.fixture.lower.LooksUp;
+import io.lockstep.wire.message.Attributes;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -114,6 +116,18 @@ class ModulesTest {
   @MethodSource("modules")
   void arrowsPointDownOnly(String module) {
     arrows(ROOT, module, ARROWS.get(module)).check(PRODUCTION);
+  }
+
+  @Test
+  void onlyOneClassAddsWhatTheMountHoldsToAttributes() {
+    assertThat(
+            PRODUCTION
+                .get(Contents.class)
+                .getMethod("overlay", Attributes.class)
+                .getAccessesToSelf())
+        .isNotEmpty()
+        .allMatch(
+            use -> use.getOriginOwner().getName().startsWith(ROOT + "fs.vfs.InodeAttributes"));
   }
 
   private static List<String> parts(String whole, String... parts) {

@@ -198,7 +198,7 @@ final class SnapshotFile implements FileContent {
   public void fsync(Descriptor descriptor, boolean times) {}
 
   @Override
-  public Attributes attributes(Attributes fromMaster) {
+  public Attributes withHeldValues(Attributes fromMaster) {
     return fromMaster;
   }
 

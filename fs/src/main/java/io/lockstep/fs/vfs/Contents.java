@@ -13,6 +13,7 @@ import io.lockstep.wire.message.LeaseMode;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
+import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
@@ -28,12 +29,28 @@ public interface Contents {
 
       @Override
       public Attributes overlay(Attributes fromMaster) {
-        return client.overlay(fromMaster);
+        return client.withHeldValues(fromMaster);
       }
 
       @Override
       public LongPredicate releasesFromNow() {
         return client.releasesFromNow();
+      }
+
+      @Override
+      public void awaitOwner(long inode) throws Outcome {
+        client.awaitOwner(inode);
+      }
+
+      @Override
+      public boolean tryAnnounceChanges(LongConsumer listener) {
+        client.changeListener(listener);
+        return true;
+      }
+
+      @Override
+      public boolean isOpenToWrite(long inode) {
+        return client.isOpenToWrite(inode);
       }
 
       @Override
@@ -143,9 +160,25 @@ public interface Contents {
   /** The attributes with the size and times of this mount, if it holds the file exclusively. */
   Attributes overlay(Attributes fromMaster);
 
-  /** Returns a test for the inodes whose exclusive lease may have ended since this call. */
+  /** Returns a test for the inodes whose size and times have changed hands since this call. */
   default LongPredicate releasesFromNow() {
     return inode -> false;
+  }
+
+  /** Blocks while neither this mount nor the master knows the size of the file. */
+  default void awaitOwner(long inode) throws Outcome {}
+
+  /**
+   * Has the listener called after each change of what {@link #overlay} adds. If this returns false,
+   * the kernel may keep no attributes of files.
+   */
+  default boolean tryAnnounceChanges(LongConsumer listener) {
+    return false;
+  }
+
+  /** Whether further writes to the file are likely. */
+  default boolean isOpenToWrite(long inode) {
+    return true;
   }
 
   /** As {@link FileContent#mayHaveSetuid}, for a file that need not be open. */

@@ -67,13 +67,11 @@ public final class Directories {
   }
 
   private final Lookups lookups;
-  private final Contents contents;
   private final long root;
   private final HandleTable<OpenDirectory> handles;
 
-  Directories(Lookups lookups, Contents contents, VfsOptions options) {
+  Directories(Lookups lookups, VfsOptions options) {
     this.lookups = lookups;
-    this.contents = contents;
     this.root = options.root();
     this.handles = new HandleTable<>(options);
   }
@@ -104,6 +102,8 @@ public final class Directories {
     }
     // A listing from the start does not use the last page, which may be old.
     Page page = cursor == 0 ? null : directory.page;
+    boolean fetchedEarlier = page != null;
+    InodeAttributes.Moment asked = lookups.inodes().now();
     if (page == null) {
       page = keep(directory, 0, lookups.listFromStart(directory.inode, withAttributes));
     }
@@ -115,11 +115,19 @@ public final class Directories {
       int index = page.indexBehind(at);
       if (index < 0) {
         page = fetch(directory, at, page);
+        fetchedEarlier = false;
         index = 0;
       }
       for (; index < page.entries.size(); index++) {
         DirectoryEntry entry = page.entries.get(index);
-        if (!offer(entry, withAttributes, sink)) {
+        Attributes shown = null;
+        if (withAttributes && entry.hasAttributes()) {
+          shown =
+              fetchedEarlier
+                  ? lookups.cachedAttributes(entry.getInode())
+                  : asked.tryShow(entry.getAttributes());
+        }
+        if (!offer(entry, shown, sink)) {
           return;
         }
         at = entry.getCursor();
@@ -140,11 +148,8 @@ public final class Directories {
         || sink.onEntry(PARENT, parent, FileType.DIRECTORY, BEHIND_DOTS, none);
   }
 
-  private boolean offer(DirectoryEntry entry, boolean withAttributes, Sink sink) {
-    Attributes attributes =
-        withAttributes && entry.hasAttributes()
-            ? contents.overlay(entry.getAttributes())
-            : Attributes.getDefaultInstance();
+  private static boolean offer(DirectoryEntry entry, @Nullable Attributes shown, Sink sink) {
+    Attributes attributes = shown == null ? Attributes.getDefaultInstance() : shown;
     return sink.onEntry(
         entry.getName(),
         entry.getInode(),

@@ -283,18 +283,14 @@ public final class Files {
       master.awaitChanges(true);
     }
     OperationLog.phase("content");
-    try {
-      long start =
-          mapped
-              ? file.content().writeMapped(offset, source, sync, file.descriptor())
-              : withRoom(() -> file.content().write(offset, source, sync, file.descriptor()));
-      if (sync) {
-        behind.onSynced(file.inode());
-      }
-      return start;
-    } finally {
-      names.takeBack(file.inode());
+    long start =
+        mapped
+            ? file.content().writeMapped(offset, source, sync, file.descriptor())
+            : withRoom(() -> file.content().write(offset, source, sync, file.descriptor()));
+    if (sync) {
+      behind.onSynced(file.inode());
     }
+    return start;
   }
 
   /**
@@ -380,15 +376,11 @@ public final class Files {
     file.checkLocks();
     checkEnd(offset, length);
     OperationLog.phase("content");
-    try {
-      withRoom(
-          () -> {
-            file.content().allocate(offset, length, keepSize, punch, zero, file.descriptor());
-            return offset;
-          });
-    } finally {
-      names.takeBack(file.inode());
-    }
+    withRoom(
+        () -> {
+          file.content().allocate(offset, length, keepSize, punch, zero, file.descriptor());
+          return offset;
+        });
   }
 
   /**
@@ -406,39 +398,35 @@ public final class Files {
       if (change.hasSize()) {
         file.checkLocks();
       }
-      return setAttributes(of, change, file.content(), file.descriptor());
+      return setAttributes(change, file.content(), file.descriptor());
     }
     FileContent content = contents.open(of);
     Descriptor descriptor = content.newDescriptor(false);
     try {
-      return setAttributes(of, change, content, descriptor);
+      return setAttributes(change, content, descriptor);
     } finally {
       content.close(descriptor);
     }
   }
 
-  private Attributes setAttributes(
-      Attributes of, SetAttributes change, FileContent content, Descriptor descriptor)
+  private Attributes setAttributes(SetAttributes change, FileContent content, Descriptor descriptor)
       throws Outcome {
-    if (holdsTimes && content.trySetTimes(change)) {
-      return contents.overlay(of);
-    }
     master.awaitChanges(true);
     OperationLog.phase("content");
     return content.setAttributes(change, descriptor);
   }
 
   /**
-   * Sets the change time of a file to now, without a message. False unless this mount is writing
-   * the file, and so keeps its times.
+   * Sets times without a message, at least the change time. That works only for times alone, and
+   * while this mount is writing the file.
    */
-  boolean tryMarkChanged(Attributes of) {
-    if (!holdsTimes || contents.overlay(of).equals(of)) {
+  boolean trySetTimes(Attributes of, SetAttributes times) {
+    if (!holdsTimes) {
       return false;
     }
     FileContent content = contents.open(of);
     try {
-      return content.trySetTimes(SetAttributes.getDefaultInstance());
+      return content.trySetTimes(times);
     } finally {
       content.close(content.newDescriptor(false));
     }

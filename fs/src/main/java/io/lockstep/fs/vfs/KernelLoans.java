@@ -18,7 +18,6 @@ public final class KernelLoans {
 
   private final Names names;
   private final Lookups lookups;
-  private final Contents contents;
   private final Threads threads;
   private final NameCacheRules rules;
   private final LentNames lent;
@@ -26,10 +25,9 @@ public final class KernelLoans {
   /** Not with a successor, which would not know what this process has lent (P17). */
   private final boolean lends;
 
-  KernelLoans(Names names, Lookups lookups, Contents contents, Threads threads, boolean lends) {
+  KernelLoans(Names names, Lookups lookups, Threads threads, boolean lends) {
     this.names = names;
     this.lookups = lookups;
-    this.contents = contents;
     this.threads = threads;
     this.lends = lends;
     this.rules = names.cache().rules();
@@ -52,10 +50,10 @@ public final class KernelLoans {
    * 0 = not at all. If they change before, the listener of {@link #onOutdated} is called.
    */
   public long lend(Attributes shown) {
-    long lentNs = lends ? names.lend(shown) : 0;
-    // A write that has ended since the query found nothing to take back.
-    boolean current = lentNs > 0 && contents.overlay(shown).equals(shown);
-    return current && (!rules.attributesGuardNames() || areCached(shown.getInode())) ? lentNs : 0;
+    long lentNs = lends ? lookups.inodes().lend(shown) : 0;
+    return lentNs > 0 && (!rules.attributesGuardNames() || areCached(shown.getInode()))
+        ? lentNs
+        : 0;
   }
 
   /** Whether attributes with another access control list may have been lent since this query. */

@@ -12,19 +12,17 @@ import io.lockstep.fs.names.PendingLookup;
 import io.lockstep.fs.snapshots.SnapshotTree;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
-import io.lockstep.wire.message.GetAttributes;
 import io.lockstep.wire.message.ReadDirectory;
 import io.lockstep.wire.message.ReadDirectoryReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Walk;
-import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Looks up names and attributes: in the cache if a directory lease covers them, else at the master,
- * which may grant new leases with its answer. Size and times that this mount holds replace those of
- * the answer. What is in a snapshot comes from the {@link SnapshotTree}. Immutable.
+ * which may grant new leases with its answer. Attributes come through {@link InodeAttributes}. What
+ * is in a snapshot comes from the {@link SnapshotTree}. Immutable.
  */
 final class Lookups {
 
@@ -35,17 +33,21 @@ final class Lookups {
   record Page(ReadDirectoryReply entries, LeasedNames.@Nullable Listing listing) {}
 
   private final MasterCalls master;
-  private final Contents contents;
+  private final InodeAttributes inodes;
   private final Names names;
   private final SnapshotTree snapshots;
   private final DirectoriesAhead ahead;
 
   Lookups(MasterCalls master, Contents contents, Names names, long root) {
     this.master = master;
-    this.contents = contents;
+    this.inodes = new InodeAttributes(master, contents, names);
     this.names = names;
     this.ahead = new DirectoriesAhead(master, contents, names);
     this.snapshots = new SnapshotTree(master, contents, root);
+  }
+
+  InodeAttributes inodes() {
+    return inodes;
   }
 
   SnapshotTree snapshots() {
@@ -100,14 +102,13 @@ final class Lookups {
     if (known == null || known.attributes() == null) {
       return known;
     }
-    Attributes shown = current(known.attributes());
+    Attributes shown = inodes.cached(known.attributes().getInode());
     return shown == null ? null : new NameCache.Found(shown);
   }
 
   /** Null if the master has to be asked. */
   @Nullable Attributes cachedAttributes(long inode) {
-    Attributes known = names.attributes(inode);
-    return known == null ? null : current(known);
+    return inodes.cached(inode);
   }
 
   /** Null if the master has to be asked. */
@@ -124,25 +125,8 @@ final class Lookups {
     return name.equals(SELF) || name.equals(PARENT);
   }
 
-  private interface Query {
-    Attributes ask() throws Outcome;
-  }
-
-  /**
-   * Adds the size and times of this mount to the answer. If it has released the file meanwhile, a
-   * second answer has them.
-   */
-  private Attributes withOwnWrites(Query query) throws Outcome {
-    LongPredicate released = contents.releasesFromNow();
-    Attributes answer = query.ask();
-    Attributes shown = contents.overlay(answer);
-    return released.test(answer.getInode()) && shown.equals(answer)
-        ? contents.overlay(query.ask())
-        : shown;
-  }
-
   private Attributes walk(long parent, ByteString name) throws Outcome {
-    return withOwnWrites(() -> askName(parent, name));
+    return inodes.ask(() -> askName(parent, name));
   }
 
   private Attributes askName(long parent, ByteString name) throws Outcome {
@@ -167,33 +151,7 @@ final class Lookups {
   }
 
   Attributes attributes(long inode) throws Outcome {
-    if (SnapshotTree.contains(inode)) {
-      return snapshots.attributes(inode);
-    }
-    Attributes shown = cachedAttributes(inode);
-    return shown == null ? withOwnWrites(() -> askAttributes(inode)) : shown;
-  }
-
-  private Attributes askAttributes(long inode) throws Outcome {
-    PendingLookup ask = names.askAttributes(inode);
-    GetAttributes.Builder get = GetAttributes.newBuilder().setInode(inode);
-    Reply reply = names.send(master, ask, Request.newBuilder().setGetAttributes(get));
-    if (Replies.isOk(reply)) {
-      names.cache().onAttributes(ask, reply.getAttributes().getAttributes(), reply.getNames());
-      names.release();
-    } else {
-      names.cache().onNothing(ask);
-    }
-    return Replies.orThrow(reply).getAttributes().getAttributes();
-  }
-
-  /**
-   * Adds the size and times of this mount. Null if the cache has changed meanwhile: this mount may
-   * have sent its size and times to the master between the two steps.
-   */
-  private @Nullable Attributes current(Attributes known) {
-    Attributes shown = contents.overlay(known);
-    return names.isCurrent(known) ? shown : null;
+    return SnapshotTree.contains(inode) ? snapshots.attributes(inode) : inodes.get(inode);
   }
 
   /** The first page of a directory. It comes from the cache if no attributes are needed. */

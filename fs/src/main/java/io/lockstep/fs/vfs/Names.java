@@ -144,12 +144,6 @@ public final class Names implements SessionEvents {
     return isValid() ? cache.listing(directory) : null;
   }
 
-  /** Whether the cache still has this very object, and not only equal attributes. */
-  @SuppressWarnings("ReferenceEquality") // Equal ones may have come and gone in between.
-  boolean isCurrent(Attributes attributes) {
-    return attributes(attributes.getInode()) == attributes;
-  }
-
   /** Whether the name is known to belong to this inode. */
   boolean hasEntry(long parent, ByteString name, long inode) {
     return isValid() && cache.hasEntry(parent, name, inode);

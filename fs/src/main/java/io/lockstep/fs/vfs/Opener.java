@@ -45,7 +45,6 @@ final class Opener {
   private final MasterCalls master;
   private final Contents contents;
   private final Lookups lookups;
-  private final Names names;
   private final NameChanges changes;
   private final WriteBehind behind;
   private final OpenInodes openInodes;
@@ -62,7 +61,6 @@ final class Opener {
     this.master = master;
     this.contents = contents;
     this.lookups = lookups;
-    this.names = names;
     this.changes = changes;
     this.behind = behind;
     this.openInodes = openInodes;
@@ -153,6 +151,7 @@ final class Opener {
       CreateInode create, OpenMode mode, Predicate<Attributes> needsKernel) throws Outcome {
     LeaseProposal proposal = contents.propose(0, LeaseMode.EXCLUSIVE);
     long reports = openInodes.reports();
+    InodeAttributes.Moment asked = lookups.inodes().now();
     Reply reply = createInode(create, mode, proposal);
     if (reply == null) {
       return null;
@@ -172,7 +171,7 @@ final class Opener {
         throw new Outcome(ErrorCode.STALE_HANDLE, "the name was taken meanwhile");
       }
       OpenFile file = enterExisting(create.getCaller(), attributes, mode);
-      return new Opened(contents.overlay(attributes), file);
+      return new Opened(asked.showChanged(attributes, reply.getNames().getHeldElsewhere()), file);
     } catch (Outcome e) {
       openInodes.disown(attributes.getInode());
       throw e;
@@ -226,7 +225,6 @@ final class Opener {
         file.content().truncate(0, caller);
         cut = true;
       } finally {
-        names.touched(file.inode());
         if (!cut) {
           leave(file);
         }

@@ -34,7 +34,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.LongAdder;
-import java.util.function.LongPredicate;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -52,7 +51,7 @@ public final class Vfs implements AutoCloseable {
 
   private final VfsOptions options;
   private final MasterCalls master;
-  private final Contents contents;
+  private final InodeAttributes inodes;
   private final OpenInodeCloser closer;
   private final Files files;
   private final Directories directories;
@@ -88,22 +87,22 @@ public final class Vfs implements AutoCloseable {
       Names names) {
     this.options = options;
     this.master = new MasterCalls(master, threads, options.operationNs(), names.queue());
-    this.contents = contents;
     OpenInodes openInodes = new OpenInodes(threads);
     this.closer = new OpenInodeCloser(openInodes, this.master);
     this.names = names;
     this.lookups = new Lookups(this.master, contents, names, options.root());
+    this.inodes = lookups.inodes();
     this.changes = new NameChanges(this.master, names);
-    this.behind = new WriteBehind(this.master, contents, names, changes);
+    this.behind = new WriteBehind(this.master, contents, names, inodes, changes);
     Opener opener = new Opener(this.master, contents, lookups, names, changes, behind, openInodes);
     this.files = new Files(this.master, contents, names, behind, opener, openInodes, options);
-    this.directories = new Directories(lookups, contents, options);
+    this.directories = new Directories(lookups, options);
     this.xattrs =
         new XattrCalls(
             this.master, lookups, changes, contents, this::setAttributes, options.acls());
     this.privileges = new PrivilegeRemoval(lookups, names, changes);
     this.locks = new Locks(fileLocks, files, this.master);
-    this.loans = new KernelLoans(names, lookups, contents, threads, !options.hasHandover());
+    this.loans = new KernelLoans(names, lookups, threads, !options.hasHandover());
     this.accessTimes = new AccessTimes(this.master, lookups, changes, options);
 
     closer.start();
@@ -178,9 +177,13 @@ public final class Vfs implements AutoCloseable {
       Lookups.checkName(name);
     }
     Walk.Builder walk = Walk.newBuilder().setInode(from).addAllNames(names);
+    InodeAttributes.Moment asked = inodes.now();
     Reply reply = master.ask(Request.newBuilder().setWalk(walk).build());
     List<Attributes> found = new ArrayList<>(names.size());
-    reply.getWalk().getFoundList().forEach(one -> found.add(contents.overlay(one)));
+    for (Attributes answer : reply.getWalk().getFoundList()) {
+      Attributes shown = asked.tryShow(answer);
+      found.add(shown == null ? inodes.get(answer.getInode()) : shown);
+    }
     return found;
   }
 
@@ -383,22 +386,11 @@ public final class Vfs implements AutoCloseable {
     return sendAndShow(Request.newBuilder().setLinkInode(link));
   }
 
-  /**
-   * The attributes in the answer to a change. The kernel cuts its pages to their size, so this asks
-   * again if the master did not know that.
-   */
   private Attributes sendAndShow(Request.Builder change) throws Outcome {
-    LongPredicate released = contents.releasesFromNow();
+    InodeAttributes.Moment asked = inodes.now();
     Reply reply = changes.send(change);
-    Attributes after = contents.overlay(reply.getAttributes().getAttributes());
-    if (reply.getNames().getHeldElsewhere() || released.test(after.getInode())) {
-      try {
-        return attributes(after.getInode());
-      } catch (Outcome e) {
-        // The change is made, and must not fail now.
-      }
-    }
-    return after;
+    return asked.showChanged(
+        reply.getAttributes().getAttributes(), reply.getNames().getHeldElsewhere());
   }
 
   /**
@@ -420,9 +412,13 @@ public final class Vfs implements AutoCloseable {
   public Attributes setAttributes(Caller caller, long inode, long handle, AttributeChange change)
       throws Outcome {
     checkWritable(inode);
+    InodeAttributes.Moment asked = inodes.now();
     Attributes known = names.attributes(inode);
-    if (known != null && change.changesOnlyCtime(known, caller) && files.tryMarkChanged(known)) {
-      return attributes(inode);
+    if (known != null
+        && change.changesOnlyCtime(known, caller)
+        && inodes.holdsNewerThan(known)
+        && files.trySetTimes(known, SetAttributes.getDefaultInstance())) {
+      return asked.showChanged(known, false);
     }
     SetAttributes.Builder set = change.message(inode).setCaller(caller);
     if (set.hasAtime()) {
@@ -431,20 +427,24 @@ public final class Vfs implements AutoCloseable {
     if (change.belongsToHolder() || change.setsPrivileges(known)) {
       Attributes now = attributes(inode);
       if (now.getType() == FileType.REGULAR) {
-        return changeContent(now, set.build(), handle);
+        return changeContent(asked, now, set.build(), handle);
       }
     }
     Attributes answered = set.hasSize() ? null : behind.trySetAttributes(set.build());
     return answered == null
         ? sendAndShow(Request.newBuilder().setSetAttributes(set))
-        : contents.overlay(answered);
+        : asked.showChanged(answered, false);
   }
 
-  private Attributes changeContent(Attributes now, SetAttributes set, long handle) throws Outcome {
+  private Attributes changeContent(
+      InodeAttributes.Moment asked, Attributes now, SetAttributes set, long handle) throws Outcome {
     // The master does not see the times that the holder keeps.
     ErrorCode rights = new AttributeUpdate(now.toBuilder(), set).checkRights();
     if (!rights.isOk()) {
       throw new Outcome(rights, "the file belongs to user " + now.getUid());
+    }
+    if (files.trySetTimes(now, set)) {
+      return asked.showChanged(now, false);
     }
     NameChanges.Execution byContent =
         pending -> {

@@ -65,15 +65,22 @@ final class WriteBehind {
   private final MasterCalls master;
   private final Contents contents;
   private final Names names;
+  private final InodeAttributes inodes;
   private final NameChanges changes;
 
   /** Null with {@code names=sync}. */
   private final @Nullable ChangeQueue queue;
 
-  WriteBehind(MasterCalls master, Contents contents, Names names, NameChanges changes) {
+  WriteBehind(
+      MasterCalls master,
+      Contents contents,
+      Names names,
+      InodeAttributes inodes,
+      NameChanges changes) {
     this.master = master;
     this.contents = contents;
     this.names = names;
+    this.inodes = inodes;
     this.changes = changes;
     this.queue = names.queue();
   }
@@ -184,7 +191,7 @@ final class WriteBehind {
     if (!begin(seen == null ? 0 : seen.getInode()) || seen == null) {
       return false;
     }
-    if (contents.hasQuota() && Convert.allocated(contents.overlay(seen)) > SMALL_BYTES) {
+    if (contents.hasQuota() && !isSmall(seen.getInode())) {
       // Another mount may need the room at once.
       return false;
     }
@@ -199,6 +206,11 @@ final class WriteBehind {
     NameChanges.Execution removal =
         pending -> queueRemoval(ticket, pending, asked, seen, directories);
     return answer(Request.newBuilder().setRemoveEntry(asked), removal, seen.getInode()) != null;
+  }
+
+  private boolean isSmall(long inode) {
+    Attributes file = inodes.cached(inode);
+    return file != null && Convert.allocated(file) <= SMALL_BYTES;
   }
 
   private NameChanges.@Nullable Result queueRemoval(
@@ -383,7 +395,7 @@ final class WriteBehind {
     OpenFile.Creation creation = file.creation();
     return creation != null
         && master.clock().nowNs() - creation.atNs() < YOUNG_NS
-        && contents.overlay(creation.attributes()).getSize() <= SMALL_BYTES;
+        && file.content().knownSize() <= SMALL_BYTES;
   }
 
   /**

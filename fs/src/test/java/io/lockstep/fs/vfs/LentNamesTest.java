@@ -93,7 +93,7 @@ class LentNamesTest {
     MasterCalls master = new MasterCalls(new Master(), threads, Times.DEFAULT.operationNs(), null);
     Contents contents = new MemoryContents(new MemoryMaster());
     lookups = new Lookups(master, contents, names, PARENT);
-    loans = new KernelLoans(names, lookups, contents, threads, true);
+    loans = new KernelLoans(names, lookups, threads, true);
     loans.onOutdated(keptAttributes::remove);
   }
 

@@ -57,7 +57,7 @@ public final class MemoryContents implements Contents {
   @Override
   public Attributes overlay(Attributes fromMaster) {
     MemoryFile file = files.get(fromMaster.getInode());
-    return file == null ? fromMaster : file.attributes(fromMaster);
+    return file == null ? fromMaster : file.withHeldValues(fromMaster);
   }
 
   @Override
@@ -226,7 +226,7 @@ public final class MemoryContents implements Contents {
     public void fsync(Descriptor descriptor, boolean times) {}
 
     @Override
-    public synchronized Attributes attributes(Attributes fromMaster) {
+    public synchronized Attributes withHeldValues(Attributes fromMaster) {
       return fromMaster.toBuilder().setSize(size).build();
     }
 

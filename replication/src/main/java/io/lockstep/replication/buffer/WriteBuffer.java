@@ -9,7 +9,6 @@ import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.SetAttributes;
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
@@ -26,7 +25,7 @@ import java.util.function.LongUnaryOperator;
  */
 public final class WriteBuffer {
   private final long inode;
-  private final ReentrantLock lock = new ReentrantLock();
+  private final AnnouncingLock lock = new AnnouncingLock();
 
   @GuardedBy("lock")
   private final Extents extents = new Extents();
@@ -87,6 +86,14 @@ public final class WriteBuffer {
   public WriteBuffer(long inode, LongPredicate isCtimeReplaced) {
     this.times = new HeldTimes(isCtimeReplaced);
     this.inode = inode;
+  }
+
+  /**
+   * Internal. The listener runs after each change of size, blocks or times, on the thread that has
+   * made it (P29).
+   */
+  public void listen(Runnable listener) {
+    lock.listen(listener);
   }
 
   /** The file that it belongs to. */
@@ -174,7 +181,7 @@ public final class WriteBuffer {
       if (!open || sizeLeftToMembers) {
         return false;
       }
-      version++;
+      nextVersion();
       times.set(set, wallTimeNs, version);
       return true;
     } finally {
@@ -186,8 +193,18 @@ public final class WriteBuffer {
   public void onSegmentWritten(long wallTimeNs) {
     lock.lock();
     try {
-      version++;
+      nextVersion();
       times.segmentWritten(wallTimeNs, version);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Internal. A large file has a new size, which its layout keeps. */
+  public void onLayoutChanged() {
+    lock.lock();
+    try {
+      lock.onChange();
     } finally {
       lock.unlock();
     }
@@ -215,7 +232,11 @@ public final class WriteBuffer {
   /**
    * Returns {@code master} with what only this mount knows. This also works just after the release
    * of the lease, for an answer that the master gave before it had the last change.
+   *
+   * @deprecated After the release, it misses an answer that has the token of the lease. Use {@code
+   *     ReplicationClient.withHeldValues} with {@code releasesFromNow}.
    */
+  @Deprecated
   public Attributes overlay(Attributes master) {
     lock.lock();
     try {
@@ -224,9 +245,16 @@ public final class WriteBuffer {
       // A segment changes the size without moving the token (P26), also after a lease that was not
       // used.
       boolean unused = master.hasLayout() && version == grantedVersion;
-      if (!owned && (!masterIsBehind || unused)) {
-        return master;
-      }
+      return owned || (masterIsBehind && !unused) ? withHeldValues(master) : master;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Internal. Returns {@code master} with the size, blocks and times of the latest lease. */
+  public Attributes withHeldValues(Attributes master) {
+    lock.lock();
+    try {
       Attributes.Builder attributes = master.toBuilder().setSize(size).setAllocated(blocks.bytes());
       times.overlay(master, attributes);
       return attributes.build();
@@ -295,7 +323,7 @@ public final class WriteBuffer {
   public void markUntold() {
     lock.lock();
     try {
-      version++;
+      nextVersion();
     } finally {
       lock.unlock();
     }
@@ -311,7 +339,7 @@ public final class WriteBuffer {
     }
   }
 
-  /** Whether {@link #overlay} may ever have changed anything. Not for a file that was only read. */
+  /** Whether this mount has had the exclusive lease. Not for a file that was only read. */
   public boolean wasOwned() {
     lock.lock();
     try {
@@ -517,7 +545,7 @@ public final class WriteBuffer {
       size = newSize;
       receivedSize = newSize;
       blocks.reshape();
-      version++;
+      nextVersion();
       bytesVersion = version;
       times.written(wallTimeNs, version);
     } finally {
@@ -593,7 +621,7 @@ public final class WriteBuffer {
     lock.lock();
     try {
       if (blocks.onFilled(count, size)) {
-        version++;
+        nextVersion();
       }
     } finally {
       lock.unlock();
@@ -640,7 +668,7 @@ public final class WriteBuffer {
     lock.lock();
     try {
       if (owned && !sizeLeftToMembers && blocks.learn(state, bytes, size)) {
-        version++;
+        nextVersion();
       }
     } finally {
       lock.unlock();
@@ -730,6 +758,12 @@ public final class WriteBuffer {
   }
 
   @GuardedBy("lock")
+  private void nextVersion() {
+    version++;
+    lock.onChange();
+  }
+
+  @GuardedBy("lock")
   private Written put(long offset, ByteBuffer source, long wallTimeNs) {
     long start = offset < 0 ? size : offset;
     long end = start + source.remaining();
@@ -744,7 +778,7 @@ public final class WriteBuffer {
   private void onWritten(long from, long to, long wallTimeNs) {
     size = Math.max(size, to);
     blocks.write(new Range(from, to));
-    version++;
+    nextVersion();
     bytesVersion = version;
     times.written(wallTimeNs, version);
   }

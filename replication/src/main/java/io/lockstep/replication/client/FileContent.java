@@ -183,7 +183,20 @@ public interface FileContent {
    * Returns {@code fromMaster} with the size and times that result from writes of this mount. Never
    * blocks.
    */
-  Attributes attributes(Attributes fromMaster);
+  default Attributes withHeldValues(Attributes fromMaster) {
+    return attributes(fromMaster);
+  }
+
+  /**
+   * The same, and corrects some older answers also after the release of the lease.
+   *
+   * @deprecated It cannot recognize all of them. Use {@link #withHeldValues}, and ask the master
+   *     again if {@code ReplicationClient.releasesFromNow} says so.
+   */
+  @Deprecated
+  default Attributes attributes(Attributes fromMaster) {
+    return fromMaster;
+  }
 
   /**
    * Whether writes were accepted that are neither on all members nor counted in {@link #losses}.

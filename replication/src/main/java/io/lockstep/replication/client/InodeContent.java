@@ -299,7 +299,7 @@ final class InodeContent implements FileContent {
         Request.newBuilder().setSetAttributes(request).build(),
         session.operationLeftNs(),
         reply::complete);
-    return attributes(Replies.orThrow(session.await(reply)).getAttributes().getAttributes());
+    return withHeldValues(Replies.orThrow(session.await(reply)).getAttributes().getAttributes());
   }
 
   @Override
@@ -412,6 +412,12 @@ final class InodeContent implements FileContent {
     }
   }
 
+  @Override
+  public Attributes withHeldValues(Attributes fromMaster) {
+    return pieces.withHeldValues(fromMaster);
+  }
+
+  @Deprecated
   @Override
   public Attributes attributes(Attributes fromMaster) {
     return pieces.overlay(fromMaster);

@@ -81,6 +81,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   private final ConcurrentHashMap<Long, Entry> entries = new ConcurrentHashMap<>();
   private volatile CacheDropper dropper = CacheDropper.NONE;
   private volatile LongConsumer attributesListener = inode -> {};
+  private volatile LongConsumer changeListener = inode -> {};
 
   private final PiggybackedLeases rides = new PiggybackedLeases();
   private final Segments segments = new Segments();
@@ -156,11 +157,19 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
    * Sets the listener for a mount that caches attributes. It is called for each file whose size and
    * times this mount no longer knows better than the master.
    *
-   * @param listener called on the agent, before {@link #overlay} stops adding them; set before the
-   *     first open
+   * @param listener called on the agent, before {@link #withHeldValues} stops adding them; set
+   *     before the first open
    */
   public void attributesListener(LongConsumer listener) {
     attributesListener = listener;
+  }
+
+  /**
+   * Internal. Sets the listener for changes of what {@link #withHeldValues} adds. It runs on any
+   * thread, before the call that has made the change returns.
+   */
+  public void changeListener(LongConsumer listener) {
+    changeListener = listener;
   }
 
   /** Sets what drops the kernel's pages before a lease is released. Set before the first open. */
@@ -317,6 +326,8 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
             file, segment ? CacheDropper.NONE : this::dropPages, quota, rides.base(file.inode()));
     if (segment) {
       object.file().lease().becomeSegment();
+    } else {
+      object.file().buffer().listen(() -> changeListener.accept(file.inode()));
     }
     return new InodeContent(object, segments, engine.hooks, () -> release(file.inode()));
   }
@@ -361,14 +372,41 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
    * Returns {@code fromMaster} with the size and times that result from writes of this mount. Never
    * blocks.
    */
+  public Attributes withHeldValues(Attributes fromMaster) {
+    Entry entry = entries.get(fromMaster.getInode());
+    return entry == null ? fromMaster : entry.content.withHeldValues(fromMaster);
+  }
+
+  /**
+   * @deprecated See {@link FileContent#attributes}.
+   */
+  @Deprecated
   public Attributes overlay(Attributes fromMaster) {
     Entry entry = entries.get(fromMaster.getInode());
     return entry == null ? fromMaster : entry.content.attributes(fromMaster);
   }
 
-  /** See {@link OwnershipEnds#fromNow}. */
+  /** See {@link OwnershipEnds#fromNow}. The test also holds while a file has no owner. */
   public LongPredicate releasesFromNow() {
-    return engine.writes.ownershipEnds().fromNow();
+    LongPredicate changedHands = engine.writes.ownershipEnds().fromNow();
+    return inode -> {
+      FileWrites file = find(inode);
+      return (file != null && file.owner().isVacant()) || changedHands.test(inode);
+    };
+  }
+
+  /** Internal. Blocks while neither this mount nor the master knows the size of the file. */
+  public void awaitOwner(long inode) throws Outcome {
+    FileWrites file = find(inode);
+    if (file != null) {
+      file.owner().awaitOwner();
+    }
+  }
+
+  /** Internal. Whether the file was opened to write since it last had no descriptor. */
+  public boolean isOpenToWrite(long inode) {
+    FileWrites file = find(inode);
+    return file != null && file.pages().kept().isWritable();
   }
 
   /**
@@ -598,7 +636,6 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
             return entry;
           }
           rides.onForgotten(id, lease.lastLease());
-          entry.content.file().outdateAttributes();
           return null;
         });
   }

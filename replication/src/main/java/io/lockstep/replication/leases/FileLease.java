@@ -369,7 +369,9 @@ public final class FileLease implements LeaseChannel.Holder {
   @Override
   public void onReleased(long lease) {
     askedToRead = false;
-    user.onReleased();
+    if (endsOwnership(lease)) {
+      user.onReleased();
+    }
     event(() -> lock.onReleased(lease));
     afterRelease.forEach(Runnable::run);
     afterRelease.clear();
@@ -623,11 +625,15 @@ public final class FileLease implements LeaseChannel.Holder {
     }
   }
 
+  /** False for a lease that was upgraded meanwhile, or whose grant never came. */
+  private boolean endsOwnership(long released) {
+    return hooks.coherence().endsOwnership(released, lock.held() == null ? 0 : lock.heldLease());
+  }
+
   private void release(LockEffect.SendRelease release) {
     user.tellMaster(
         told -> {
-          long held = lock.held() == null ? 0 : lock.heldLease();
-          if (hooks.coherence().endsOwnership(release.lease(), held)) {
+          if (endsOwnership(release.lease())) {
             user.onOwnershipEnds();
           }
           unreleased = 0;

@@ -33,6 +33,9 @@ final class HeldLayout implements Scope {
   void take(Attributes attributes) {
     end.set(attributes.getSize());
     logged = attributes.hasLayout() ? attributes.getLayout() : null;
+    if (head.buffer().isOwned()) {
+      head.buffer().onLayoutChanged();
+    }
   }
 
   boolean isLogged() {
@@ -77,6 +80,7 @@ final class HeldLayout implements Scope {
   /** A piece has accepted bytes up to this offset of the file, and they are not hidden. */
   void onWritten(long offset) {
     end.accumulateAndGet(offset, Math::max);
+    head.buffer().onLayoutChanged();
   }
 
   /** Up to where the file can be written without a change of its layout. */

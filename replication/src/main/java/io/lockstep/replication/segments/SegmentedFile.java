@@ -105,10 +105,24 @@ public final class SegmentedFile {
   }
 
   /** Returns {@code fromMaster} with what only this mount knows. Never blocks. */
+  public Attributes withHeldValues(Attributes fromMaster) {
+    return head.file().owner().outranks(fromMaster)
+        ? withSegments(head.file().buffer().withHeldValues(fromMaster))
+        : fromMaster;
+  }
+
+  /**
+   * @deprecated Serves the released {@code FileContent.attributes}.
+   */
+  @Deprecated
   @SuppressWarnings("ReferenceEquality") // The buffer returns its argument if the master is right.
   public Attributes overlay(Attributes fromMaster) {
     Attributes own = head.file().buffer().overlay(fromMaster);
-    return own == fromMaster || !layout.isLogged()
+    return own == fromMaster ? own : withSegments(own);
+  }
+
+  private Attributes withSegments(Attributes own) {
+    return !layout.isLogged()
         ? own
         : own.toBuilder()
             .setSize(layout.size())

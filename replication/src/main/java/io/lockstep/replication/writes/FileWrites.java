@@ -46,6 +46,7 @@ public final class FileWrites implements LeaseUser {
   private final KernelPages pages;
   private final Set<FileWrites> busy;
   private final WriteBuffer buffer;
+  private final SizeOwner owner;
   private final Losses losses;
   private final WriteCycles cycles;
   private final WriteBack writeBack;
@@ -70,6 +71,7 @@ public final class FileWrites implements LeaseUser {
     this.busy = busy;
     this.buffer = new WriteBuffer(lease.file().inode(), shared.session()::isCtimeReplaced);
 
+    this.owner = new SizeOwner(shared, buffer);
     this.cycles = new WriteCycles(shared.session(), shared.transactions(), lease, buffer);
     this.losses =
         new Losses(
@@ -102,6 +104,11 @@ public final class FileWrites implements LeaseUser {
   /** By any thread. */
   public Losses losses() {
     return losses;
+  }
+
+  /** Internal. By any thread. */
+  public SizeOwner owner() {
+    return owner;
   }
 
   WriteCycles cycles() {
@@ -152,6 +159,7 @@ public final class FileWrites implements LeaseUser {
     setuid = Inodes.hasSetId(created.attributes().getMode());
     unleased = created;
     buffer.granted(created.attributes(), Token.NONE, true);
+    owner.begin(Token.NONE);
     buffer.open();
   }
 
@@ -203,7 +211,8 @@ public final class FileWrites implements LeaseUser {
     if (!held) {
       losses.add(ErrorCode.IO_ERROR);
       writeBack.drop();
-      buffer.onLeaseGone();
+      owner.end();
+      owner.onReleased();
       pages.drop(() -> {});
     }
     NewFile created = unleased;
@@ -246,6 +255,9 @@ public final class FileWrites implements LeaseUser {
     } else {
       buffer.grantedFirst(attributes, token);
     }
+    if (exclusive) {
+      owner.begin(token);
+    }
   }
 
   /**
@@ -266,7 +278,9 @@ public final class FileWrites implements LeaseUser {
             reply -> {
               ErrorCode code = Replies.code(reply);
               if (code.isOk()) {
-                op.result.complete(reply.getAttributes().getAttributes());
+                Attributes after = reply.getAttributes().getAttributes();
+                owner.onSetByMaster(change, Layouts.ofObject(after));
+                op.result.complete(after);
               } else {
                 op.fail(code, reply.getMessage());
               }
@@ -359,20 +373,20 @@ public final class FileWrites implements LeaseUser {
 
   @Override
   public void onOwnershipEnds() {
-    if (buffer.wasOwned()) {
-      shared.ownershipEnds().add(buffer.inode());
-    }
-    // The cached attributes may be older than the last write.
-    outdateAttributes();
-    buffer.onLeaseGone();
+    owner.end();
   }
 
   @Override
   public void onReleased() {
-    outdateAttributes();
+    owner.onReleased();
   }
 
-  /** Tells the listener that size and times have to come from the master again. */
+  /**
+   * Tells the listener that size and times have to come from the master again.
+   *
+   * @deprecated The end of the lease does that.
+   */
+  @Deprecated
   public void outdateAttributes() {
     if (buffer.wasOwned()) {
       shared.attributesListener().accept(buffer.inode());

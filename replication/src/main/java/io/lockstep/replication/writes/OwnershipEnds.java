@@ -1,34 +1,48 @@
 package io.lockstep.replication.writes;
 
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.function.LongPredicate;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Tells a caller whether this mount gave up the size of a file while the master's answer about it
- * was under way. Then neither that answer nor the mount has the last writes. Files share slots, so
- * a yes may be needless.
+ * Tells a caller whether the size and times of a file changed hands, between this mount and the
+ * master, while an answer about that file was under way (P29).
  *
- * <p>Written by the replication agent, read by any thread.
+ * <p>The changes form a list whose links point forwards. So it stays in memory only from the oldest
+ * call on that still runs.
+ *
+ * <p>Guarded by its own lock, which readers do not need.
  */
 public final class OwnershipEnds {
-  private static final int SLOTS = 4096;
+  private static final class End {
+    final long inode;
+    volatile @Nullable End next;
 
-  private final AtomicLong count = new AtomicLong();
-  private final AtomicLongArray lastEnds = new AtomicLongArray(SLOTS);
+    End(long inode) {
+      this.inode = inode;
+    }
 
-  /** Called after the master has the size, and before the buffer forgets it. */
+    boolean isFollowedBy(long other) {
+      End later = next;
+      while (later != null && later.inode != other) {
+        later = later.next;
+      }
+      return later != null;
+    }
+  }
+
+  private final Object lock = new Object();
+  private volatile End last = new End(0);
+
   void add(long inode) {
-    lastEnds.set(slot(inode), count.incrementAndGet());
+    End end = new End(inode);
+    synchronized (lock) {
+      last.next = end;
+      last = end;
+    }
   }
 
-  /** Returns a test for the inodes that are given up from now on. */
+  /** Returns a test for the inodes that change hands from now on. Keep it for one call only. */
   public LongPredicate fromNow() {
-    long before = count.get();
-    return inode -> lastEnds.get(slot(inode)) > before;
-  }
-
-  private static int slot(long inode) {
-    return Math.floorMod(Long.hashCode(inode), SLOTS);
+    return last::isFollowedBy;
   }
 }

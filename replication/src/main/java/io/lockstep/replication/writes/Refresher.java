@@ -10,7 +10,6 @@ import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
-import io.lockstep.wire.posix.Layouts;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.Iterator;
@@ -87,16 +86,7 @@ final class Refresher {
     } else if (file.buffer().isSizeLeftToMembers()) {
       then.accept(Replies.failure(ErrorCode.IO_ERROR, "the lease has ended"));
     } else {
-      send(
-          List.of(file),
-          Request.newBuilder().setSetAttributes(change),
-          reply -> {
-            if (Replies.isOk(reply)) {
-              file.buffer()
-                  .setByMaster(change, Layouts.ofObject(reply.getAttributes().getAttributes()));
-            }
-            then.accept(reply);
-          });
+      send(List.of(file), Request.newBuilder().setSetAttributes(change), then);
     }
   }
 

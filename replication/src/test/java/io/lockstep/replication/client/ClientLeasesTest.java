@@ -347,6 +347,7 @@ class ClientLeasesTest extends ClientCase {
   }
 
   @Test
+  @SuppressWarnings("deprecation")
   void answerThatTheMasterGaveBeforeTheReleaseDoesNotHideOwnWrites() throws Outcome {
     FileContent file = cluster.mount().open(INODE);
     Attributes early = cluster.attributes(INODE);

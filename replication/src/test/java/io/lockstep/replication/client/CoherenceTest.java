@@ -307,7 +307,7 @@ class CoherenceTest extends ClientCase {
     // Long enough for the master to hear of the size, not for the lease to become idle.
     cluster.time.pass(3 * SECOND_NS);
     write(file, descriptor, 4, " more");
-    return mount.client.overlay(cluster.attributes(inode)).getSize();
+    return mount.client.withHeldValues(cluster.attributes(inode)).getSize();
   }
 
   @Test

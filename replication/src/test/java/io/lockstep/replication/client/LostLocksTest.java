@@ -29,7 +29,7 @@ class LostLocksTest extends ClientCase {
     assertFails(ErrorCode.IO_ERROR, call);
     cluster.time.pass(SECOND_NS);
     assertThat(onMember(1)).isEqualTo("theirs");
-    assertThat(file.attributes(cluster.attributes(INODE)).getSize()).isEqualTo(6);
+    assertThat(file.withHeldValues(cluster.attributes(INODE)).getSize()).isEqualTo(6);
     cluster.time.pass(10 * SECOND_NS);
     cluster.checkAtRest(INODE);
     assertThat(cluster.lockd.heldCount()).isZero();

@@ -177,7 +177,7 @@ class ReplicationClientFuzzTest {
     /** Grows by truncate; never cuts, so that cells stay what they are. */
     private void extend(FileContent file) throws Outcome {
       long size = CELL * (long) CELLS;
-      if (file.attributes(cluster.attributes(file.inode())).getSize() < size) {
+      if (file.withHeldValues(cluster.attributes(file.inode())).getSize() < size) {
         ByteBuffer end = ByteBuffer.allocate(1);
         if (file.read(size - 1, end) == 0) {
           file.allocate(0, size, false, false, false, file.newDescriptor(false));

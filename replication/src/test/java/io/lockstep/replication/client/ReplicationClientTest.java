@@ -30,7 +30,7 @@ class ReplicationClientTest extends ClientCase {
     assertThat(onMember(1)).isEmpty();
     assertThat(read(file, 6, 100)).isEqualTo("world");
     assertThat(read(file, 11, 100)).isEmpty();
-    assertThat(file.attributes(cluster.attributes(INODE)).getSize()).isEqualTo(11);
+    assertThat(file.withHeldValues(cluster.attributes(INODE)).getSize()).isEqualTo(11);
   }
 
   @Test
@@ -48,7 +48,7 @@ class ReplicationClientTest extends ClientCase {
   }
 
   private long blocks(FileContent file) {
-    return file.attributes(cluster.attributes(INODE)).getAllocated() / 4096;
+    return file.withHeldValues(cluster.attributes(INODE)).getAllocated() / 4096;
   }
 
   @Test
@@ -254,9 +254,11 @@ class ReplicationClientTest extends ClientCase {
     write(file, descriptor, 0, "text");
     assertThat(file.trySetTimes(set.toBuilder().setMode(0600).build())).isFalse();
     assertThat(file.trySetTimes(set)).isTrue();
-    assertThat(file.attributes(cluster.attributes(INODE)).getMtime().getSeconds()).isEqualTo(123);
+    assertThat(file.withHeldValues(cluster.attributes(INODE)).getMtime().getSeconds())
+        .isEqualTo(123);
     file.flush(descriptor);
-    assertThat(file.attributes(cluster.attributes(INODE)).getMtime().getSeconds()).isEqualTo(123);
+    assertThat(file.withHeldValues(cluster.attributes(INODE)).getMtime().getSeconds())
+        .isEqualTo(123);
     // Another client wants the file.
     FileContent theirs = cluster.mount().open(INODE);
     assertThat(read(theirs, 0, 10)).isEqualTo("text");
@@ -264,7 +266,7 @@ class ReplicationClientTest extends ClientCase {
     assertThat(cluster.attributes(INODE).getSize()).isEqualTo(4);
     assertThat(cluster.requests).doesNotContainKey(Request.BodyCase.SET_ATTRIBUTES);
     write(file, descriptor, 4, "more");
-    assertThat(file.attributes(cluster.attributes(INODE)).getMtime().getSeconds())
+    assertThat(file.withHeldValues(cluster.attributes(INODE)).getMtime().getSeconds())
         .as("written again")
         .isNotEqualTo(123);
   }
@@ -398,9 +400,9 @@ class ReplicationClientTest extends ClientCase {
     Descriptor descriptor = file.newDescriptor(false);
     write(file, descriptor, 0, "ab");
     file.allocate(0, 10, false, false, false, descriptor);
-    assertThat(file.attributes(cluster.attributes(INODE)).getSize()).isEqualTo(10);
+    assertThat(file.withHeldValues(cluster.attributes(INODE)).getSize()).isEqualTo(10);
     file.allocate(0, 20, true, false, false, descriptor);
-    assertThat(file.attributes(cluster.attributes(INODE)).getSize()).isEqualTo(10);
+    assertThat(file.withHeldValues(cluster.attributes(INODE)).getSize()).isEqualTo(10);
     assertComesToRest();
   }
 
@@ -409,17 +411,18 @@ class ReplicationClientTest extends ClientCase {
     FileContent file = cluster.mount().open(INODE);
     Descriptor descriptor = file.newDescriptor(false);
     write(file, descriptor, 0, "x");
-    long writtenNs = Convert.nanos(file.attributes(cluster.attributes(INODE)).getMtime());
+    long writtenNs = Convert.nanos(file.withHeldValues(cluster.attributes(INODE)).getMtime());
     assertThat(writtenNs).isPositive();
     SetAttributes times =
         SetAttributes.newBuilder().setInode(INODE).setMtime(Convert.timestamp(42)).build();
     file.setAttributes(times, descriptor);
-    assertThat(Convert.nanos(file.attributes(cluster.attributes(INODE)).getMtime())).isEqualTo(42);
+    assertThat(Convert.nanos(file.withHeldValues(cluster.attributes(INODE)).getMtime()))
+        .isEqualTo(42);
     file.flush(descriptor);
     cluster.time.pass(10 * SECOND_NS);
     assertThat(Convert.nanos(cluster.attributes(INODE).getMtime())).isEqualTo(42);
     write(file, descriptor, 0, "y");
-    assertThat(Convert.nanos(file.attributes(cluster.attributes(INODE)).getMtime()))
+    assertThat(Convert.nanos(file.withHeldValues(cluster.attributes(INODE)).getMtime()))
         .isGreaterThan(writtenNs);
   }
 

@@ -88,8 +88,8 @@ final class WatchedFile implements FileContent {
   }
 
   @Override
-  public Attributes attributes(Attributes fromMaster) {
-    return file.attributes(fromMaster);
+  public Attributes withHeldValues(Attributes fromMaster) {
+    return file.withHeldValues(fromMaster);
   }
 
   @Override

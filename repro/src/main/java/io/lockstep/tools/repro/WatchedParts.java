@@ -46,6 +46,11 @@ record WatchedParts(EagerLockWatch watch) implements MountParts {
       }
 
       @Override
+      public void awaitOwner(long inode) throws Outcome {
+        contents.awaitOwner(inode);
+      }
+
+      @Override
       public int readObject(FileId object, long offset, ByteBuffer target) throws Outcome {
         return contents.readObject(object, offset, target);
       }

@@ -1,0 +1,134 @@
+package io.lockstep.simulation.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.patch.Patch;
+import io.lockstep.fs.vfs.AttributeChange;
+import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.ClearLeases;
+import io.lockstep.wire.message.Request;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.Test;
+
+/** What a writer's own mount shows while size and times change hands (P29). */
+class OwnAttributesTest {
+  private static final String OWNER = "io.lockstep.replication.writes.SizeOwner";
+
+  private static Attributes lookUp(SizeCase.Program file) throws Outcome {
+    Vfs vfs = file.mount.vfs();
+    return vfs.lookup(vfs.options().root(), Applications.NAME);
+  }
+
+  @Test
+  void answerFromBeforeTheLastLeaseIsNotShownUnderTheNext() {
+    Delays delays = new Delays();
+    Variants variants = Variants.production().withPeers((role, peers) -> delays.delaying(peers));
+    try (SizeCase it = new SizeCase(1, 3, variants)) {
+      it.first.run(
+          file -> file.append("one").set(new AttributeChange().atime(Convert.timestamp(42))));
+      AtomicBoolean asked = new AtomicBoolean();
+      Delays.Delay answer =
+          delays.delayAnswers(
+              (to, request) -> request.hasGetAttributes() && !asked.getAndSet(true));
+      AtomicReference<Attributes> shown = new AtomicReference<>();
+      it.first.start(file -> shown.set(file.mount.vfs().attributes(file.inode())));
+      it.pass(0.01);
+      it.second.content();
+      it.first.run(file -> file.append("two"));
+      delays.end(answer, it);
+
+      assertThat(shown.get().getAtime()).isEqualTo(Convert.timestamp(42));
+    }
+  }
+
+  @Test
+  void keepingAnswersThatAreUnderWayIsCaught() {
+    Patch.of("io.lockstep.fs.vfs.InodeAttributes", "changedHands.test(answer.getInode())", "false")
+        .assertCaughtBy(
+            () -> new OwnAttributesTest().answerFromBeforeTheLastLeaseIsNotShownUnderTheNext());
+  }
+
+  @Test
+  void syncedBytesStayInTheSizeWhileALeaseEndsUnclean() {
+    try (SizeCase it = new SizeCase(1, 3, Variants.production())) {
+      it.first.run(file -> file.append("synced").fsync());
+      it.holdPastTimeout(Request::hasRefreshInodes);
+      it.hold(request -> request.hasRefreshInodes() || request.hasReleaseLeases());
+      it.pass(32);
+      AtomicReference<Attributes> shown = new AtomicReference<>();
+      it.first.start(file -> shown.set(lookUp(file)));
+      it.pass(0.1);
+      it.holdNoMore();
+      it.deliver();
+
+      assertThat(it.first.await()).isEqualTo(ErrorCode.OK);
+      assertThat(shown.get().getSize()).isEqualTo(6);
+    }
+  }
+
+  @Test
+  void believingTheMasterBeforeLockdKnowsOfTheEndIsCaught() {
+    Patch.of(OWNER, "handBack(Owner.NOBODY);", "handBack(Owner.MASTER);")
+        .assertCaughtBy(
+            () -> new OwnAttributesTest().syncedBytesStayInTheSizeWhileALeaseEndsUnclean());
+  }
+
+  @Test
+  void newerTokenOutranksALostLeaseThatIsStillInUse() {
+    try (SizeCase it = new SizeCase(1, 3, Variants.production())) {
+      it.first.run(file -> file.append("one").fsync());
+      it.hold(Request::hasTruncateObject);
+      it.first.start(file -> file.truncate(1));
+      it.pass(0.1);
+      it.order(Request.newBuilder().setClearLeases(ClearLeases.newBuilder().setOlderThanMs(1)));
+      it.pass(0.3);
+      it.second.run(file -> file.append("two").fsync());
+
+      assertThat(it.first.stat().getSize()).isEqualTo(6);
+    }
+  }
+
+  @Test
+  void trustingALostLeaseIsCaught() {
+    Patch.of(OWNER, "&& !token.isOlderThan(Convert.token(answer.getSizeToken()))", "")
+        .assertCaughtBy(
+            () -> new OwnAttributesTest().newerTokenOutranksALostLeaseThatIsStillInUse());
+  }
+
+  @Test
+  void kernelDropsLentAttributesAtAnyChange() {
+    List<SizeCase.Steps> changes =
+        List.of(
+            file -> file.append("more"),
+            file -> file.truncate(1),
+            file -> file.files().allocate(file.handle(), 0, 8192, false, false, false),
+            file -> file.set(new AttributeChange().mtimeNow()));
+    try (SizeCase it = new SizeCase(1, 3, Variants.production())) {
+      List<Long> dropped = new ArrayList<>();
+      it.first.mount.vfs().loans().onOutdated(dropped::add);
+      it.first.stat();
+      for (SizeCase.Steps change : changes) {
+        it.pass(7);
+        it.first.run(OwnAttributesTest::lookUp);
+        assertThat(it.first.mount.vfs().loans().lend(it.first.stat())).isPositive();
+        dropped.clear();
+        it.first.run(change);
+
+        assertThat(dropped).contains(it.first.inode());
+      }
+    }
+  }
+
+  @Test
+  void changeThatIsNotAnnouncedIsCaught() {
+    Patch.of("io.lockstep.replication.buffer.AnnouncingLock", "listener.run();", "")
+        .assertCaughtBy(() -> new OwnAttributesTest().kernelDropsLentAttributesAtAnyChange());
+  }
+}
