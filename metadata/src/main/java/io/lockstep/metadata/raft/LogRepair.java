@@ -109,6 +109,24 @@ public final class LogRepair {
     return copy;
   }
 
+  /**
+   * Gives each file but the last the name of a finished one. Ratis renames a full file and syncs
+   * only the next, so a power cut on Btrfs can undo that rename. A file that does not end where the
+   * next begins is left alone.
+   */
+  static void finishRenames(MasterDirectory directory) throws IOException {
+    NavigableMap<Long, Path> segments = segments(directory);
+    for (long first : segments.keySet()) {
+      Path file = segments.get(first);
+      Long next = segments.higherKey(first);
+      if (next != null
+          && file.endsWith("log_inprogress_" + first)
+          && wholeEntries(Files.readAllBytes(file), HEADER_BYTES) == next - first) {
+        DurableFiles.move(file, file.resolveSibling("log_" + first + "-" + (next - 1)));
+      }
+    }
+  }
+
   /** The files of the log by their first entry. */
   private static NavigableMap<Long, Path> segments(MasterDirectory directory) throws IOException {
     NavigableMap<Long, Path> segments = new TreeMap<>();
@@ -158,8 +176,12 @@ public final class LogRepair {
 
   /** Returns how many entries can be read behind the damaged one that begins here. */
   private static int following(byte[] bytes, int damaged) {
+    return wholeEntries(bytes, end(bytes, damaged));
+  }
+
+  private static int wholeEntries(byte[] bytes, int from) {
     int count = 0;
-    int at = end(bytes, damaged);
+    int at = from;
     while (at != 0 && isWhole(bytes, at)) {
       at = end(bytes, at);
       count++;

@@ -104,6 +104,7 @@ public final class MasterRaft implements ReplicatedLog {
             directory.master(), peers, clock, ElectionBackoff.ELECTION_NS, options.seeds(), vote);
     boolean known = Files.isDirectory(stored);
     if (known) {
+      LogRepair.finishRenames(directory);
       transport.onRestart();
     }
     boolean alone = !options.joins() && directory.others().isEmpty();

@@ -130,6 +130,20 @@ class DamagedLogTest {
   }
 
   @Test
+  void masterStartsThoughAPowerCutHasUndoneTheRenameOfAFullFile() throws Exception {
+    forgetTheLastEntries();
+    try (Stream<Path> files = Files.walk(data.resolve("raft"))) {
+      Path full =
+          files.filter(file -> file.toString().contains("log_0-")).findFirst().orElseThrow();
+      Files.move(full, full.resolveSibling("log_inprogress_0"));
+    }
+    try (MasterFixture master = new MasterFixture(data, 1)) {
+      GetXattr large = GetXattr.newBuilder().setInode(session.getRoot()).setName(NAME).build();
+      master.ok(Request.newBuilder().setGetXattr(large).build());
+    }
+  }
+
+  @Test
   void entryThatWasExecutedIsNotCutOff() throws Exception {
     damage(10_000, 10_000, 0);
     assertThat(find().isUnfinished()).isFalse();
