@@ -77,6 +77,7 @@ public final class Restoring {
       Catalogue.put(
           state, catalogue.volume(volume.getVolume()).toBuilder().clearUnpublished().build());
     }
+    rescueTemporaryFiles(state, namespace);
     for (SetRecord set : catalogue.sets()) {
       VolumeRecord volume = catalogue.volume(set.getVolume());
       if (volume != null && volume.getState() == VolumeRecord.State.LIVE) {
@@ -97,6 +98,22 @@ public final class Restoring {
     if (volume.getState() == VolumeRecord.State.LIVE && Reverting.isUnderWay(all.getRevert())) {
       RevertRecord ended = namespace.reverting(state, id, all, takenNs).endForRestore();
       RevertOperations.put(state, id, all, ended);
+    }
+  }
+
+  /** They may have been linked since the backup. Without a name, the reaper would delete them. */
+  private void rescueTemporaryFiles(KvTransaction state, Namespace namespace) {
+    Catalogue catalogue = new Catalogue(state);
+    for (long file : namespace.temporaryFiles(state)) {
+      long id = namespace.attributes(state, file).getVolume();
+      VolumeRecord volume = catalogue.volume(id);
+      if (volume != null && volume.getState() == VolumeRecord.State.LIVE) {
+        namespace.rescue(
+            namespace.keeping(state, catalogue.snapshots(id).getSnapshotsList()),
+            volume.getRoot(),
+            file,
+            nowNs);
+      }
     }
   }
 

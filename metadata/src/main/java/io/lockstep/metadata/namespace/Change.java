@@ -152,6 +152,13 @@ final class Change {
     transaction.put(KeyLayout.orphan(inode.id()), Keys.numbers(loggedNs, inode.usageBytes()));
   }
 
+  /** A temporary file is no orphan any more. */
+  void onFirstName(Inode file) {
+    file.setTemporary(false);
+    file.endExemption();
+    transaction.delete(KeyLayout.orphan(file.id()));
+  }
+
   /**
    * Frees the quota of an inode without a name, so that deleting makes room whatever snapshots
    * keep.

@@ -91,9 +91,7 @@ final class Creation {
     }
     change.addEntry(parent, asked.getNewName(), inode, position);
     if (inode.isTemporary()) {
-      inode.setTemporary(false);
-      inode.endExemption();
-      change.transaction().delete(KeyLayout.orphan(inode.id()));
+      change.onFirstName(inode);
     }
     inode.setNlink(inode.nlink() + 1);
     inode.changedAt(change.now());

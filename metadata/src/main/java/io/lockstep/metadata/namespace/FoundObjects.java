@@ -54,6 +54,13 @@ final class FoundObjects {
     }
   }
 
+  /** Names a file that was made by O_TMPFILE, and may have been linked after the backup. */
+  void rescue(Inode temporary) {
+    name(temporary);
+    change.onFirstName(temporary);
+    temporary.setNlink(1);
+  }
+
   /** Of two objects for one place, the newer one is the segment. The other becomes a found file. */
   private Inode join(Item item) {
     PieceLabel label = item.getLabel();

@@ -379,6 +379,20 @@ public final class Namespace {
     change.save();
   }
 
+  /** Internal. The files that have had no name yet, and may still get one. */
+  public List<Long> temporaryFiles(KvTransaction state) {
+    return Orphans.list(
+        state, 0, Integer.MAX_VALUE, orphan -> new Rows(state).inode(orphan.inode()).isTemporary());
+  }
+
+  /** Internal. Gives one of the {@link #temporaryFiles} a name in {@code lost+found}. */
+  public void rescue(KvTransaction transaction, long root, long file, long nowNs) {
+    Change change = new Change(transaction, Timestamps.ofWall(nowNs));
+    Inode temporary = change.inode(file);
+    new FoundObjects(change, root, temporary.set()).rescue(temporary);
+    change.save();
+  }
+
   /** From now on, the ids of new inodes are higher by {@code count}. */
   public void skipInodes(KvTransaction transaction, long count) {
     transaction.put(KeyLayout.counter(), Keys.numbers(nextInode(transaction) + count));
