@@ -46,6 +46,8 @@ public enum ErrorCode {
   NOT_SUPPORTED(95, 95, Advice.GIVE_UP),
   STALE_HANDLE(116, 116, Advice.GIVE_UP),
   QUOTA_EXCEEDED(122, 122, Advice.FIX),
+  /** An inode is immutable or append-only, so no caller may make the change (P28). */
+  PROTECTED(190, 1, Advice.FIX),
 
   // Failures of the transport. The request may or may not have been executed.
   /** No answer within the deadline. */

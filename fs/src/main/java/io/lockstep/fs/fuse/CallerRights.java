@@ -23,6 +23,7 @@ record CallerRights(int thread, Caller caller, long capabilities) {
   static final Caller ROOT = Caller.getDefaultInstance();
 
   static final long CAP_FSETID = 1 << 4;
+  static final long CAP_LINUX_IMMUTABLE = 1 << 9;
   static final long CAP_SYS_ADMIN = 1 << 21;
   private static final long CAP_CHOWN = 1;
   private static final long CAP_DAC_OVERRIDE = 1 << 1;

@@ -150,7 +150,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
       throw new MountFailed("libfuse refused its session options: " + sessionOptions);
     }
     fuse.fuse_session_add_chan(session, channel);
-    rawRequests = new RawRequests(fuse, channel, operations.frame, caches, vfs.directories());
+    rawRequests = new RawRequests(fuse, channel, operations.frame, caches, vfs);
   }
 
   private void startServing(int count) {

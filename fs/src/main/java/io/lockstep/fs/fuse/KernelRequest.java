@@ -30,6 +30,7 @@ import java.nio.ByteOrder;
  *   fuse_flush_in     handle 8 | pad 8 | lock owner 8
  *   fuse_fsync_in     handle 8 | flags 4
  *   fuse_fallocate_in handle 8 | offset 8 | length 8 | mode 4
+ *   fuse_ioctl_in     handle 8 | flags 4 | command 4 | address 8 | size 4 | size of answer 4 | data
  * </pre>
  *
  * <p>Confined to the owner of its bytes.
@@ -52,6 +53,7 @@ public class KernelRequest {
   static final int GETXATTR = 22;
   static final int CREATE = 35;
   static final int INTERRUPT = 36;
+  static final int IOCTL = 39;
   static final int BATCH_FORGET = 42;
   static final int READDIRPLUS = 44;
   static final int RENAME2 = 45;
@@ -218,6 +220,19 @@ public class KernelRequest {
 
   int allocateMode() {
     return bytes.getInt(BODY + 24);
+  }
+
+  int ioctlCommand() {
+    return bytes.getInt(BODY + 12);
+  }
+
+  int ioctlAnswerBytes() {
+    return bytes.getInt(BODY + 28);
+  }
+
+  /** The data of an ioctl, in words of four bytes. */
+  int ioctlWord(int index) {
+    return bytes.getInt(BODY + 32 + index * Integer.BYTES);
   }
 
   int xattrBytes() {

@@ -7,6 +7,7 @@ import io.lockstep.fs.kernel.KernelCaches.Answer;
 import io.lockstep.fs.kernel.KernelCaches.Name;
 import io.lockstep.fs.vfs.Directories;
 import io.lockstep.fs.vfs.OperationLog.Kind;
+import io.lockstep.fs.vfs.Vfs;
 import java.nio.ByteBuffer;
 import jnr.ffi.Pointer;
 
@@ -28,18 +29,15 @@ final class RawRequests {
   private final RequestFrame frame;
   private final KernelCaches caches;
   private final Directories directories;
+  private final FlagOperations flags;
 
-  RawRequests(
-      FuseLibrary fuse,
-      Pointer channel,
-      RequestFrame frame,
-      KernelCaches caches,
-      Directories directories) {
+  RawRequests(FuseLibrary fuse, Pointer channel, RequestFrame frame, KernelCaches caches, Vfs vfs) {
     this.fuse = fuse;
     this.channel = channel;
     this.frame = frame;
     this.caches = caches;
-    this.directories = directories;
+    this.directories = vfs.directories();
+    this.flags = new FlagOperations(vfs, caches);
   }
 
   /** Serves the request on the thread that received it; false if libfuse has to. */
@@ -49,9 +47,23 @@ final class RawRequests {
       case KernelRequest.RENAME2 -> serve(Kind.RENAME, request, this::rename2);
       case KernelRequest.LSEEK -> serve(Kind.LSEEK, request, this::lseek);
       case KernelRequest.STATX -> serve(Kind.GETATTR, request, this::statx);
+      case KernelRequest.IOCTL -> {
+        return tryIoctl(request);
+      }
       default -> {
         return false;
       }
+    }
+    return true;
+  }
+
+  private boolean tryIoctl(FuseRequest request) {
+    if (FlagOperations.isGet(request.ioctlCommand())) {
+      serve(Kind.GETXATTR, request, (t, in) -> reply(t, flags.get(in)));
+    } else if (FlagOperations.isSet(request.ioctlCommand())) {
+      serve(Kind.SETXATTR, request, (t, in) -> reply(t, flags.set(in)));
+    } else {
+      return false;
     }
     return true;
   }

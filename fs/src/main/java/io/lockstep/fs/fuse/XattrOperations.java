@@ -10,6 +10,7 @@ import io.lockstep.fs.vfs.InlineXattr;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.Owner;
+import io.lockstep.wire.posix.InodeFlags;
 import java.util.function.Predicate;
 
 /** Serves the kernel's requests for extended attributes. Immutable. */
@@ -88,7 +89,11 @@ final class XattrOperations {
     ByteString key = in.name();
     Action removal = caller -> vfs.removeXattr(caller, frame.inode(in.node()), key);
     if (InlineXattr.named(key) == InlineXattr.CAPABILITY) {
-      // The kernel also sends this before a write by any user.
+      // The kernel also sends this before a write by any user. An append-only file allows only
+      // that.
+      long inode = frame.inode(in.node());
+      InodeFlags.require(
+          vfs.files().isOpenToWrite(inode) || InodeFlags.of(vfs.attributes(inode)).allowChange());
       removal.run(CallerRights.ROOT);
     } else {
       change(in, key, owner -> true, removal);

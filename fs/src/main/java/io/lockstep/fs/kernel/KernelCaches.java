@@ -469,7 +469,12 @@ public final class KernelCaches {
       sizes.write(
           write, () -> overtaken.store(write, content, () -> bypassed.store(write, store)), answer);
     } catch (Throwable e) {
-      failed.onFailed(write, e instanceof Outcome outcome ? outcome.code() : ErrorCode.IO_ERROR);
+      ErrorCode code = e instanceof Outcome outcome ? outcome.code() : ErrorCode.IO_ERROR;
+      failed.onFailed(write, code);
+      if (code == ErrorCode.PROTECTED && write.route() != Write.Route.DIRECT) {
+        // The pages still have the refused bytes.
+        kernel.drop(write.node());
+      }
       throw e;
     } finally {
       bypassed.onEnded(write);
@@ -486,22 +491,28 @@ public final class KernelCaches {
     }
   }
 
-  /**
-   * lseek(2) for data, or for a hole. The kernel first writes back what programs of this machine
-   * have stored through mappings of the file, so that it counts as data. Such a mapping needs a
-   * descriptor that is open to read and write.
-   */
+  /** lseek(2) for data, or for a hole. Stores through mappings count as data. */
   public long seek(long node, long handle, long offset, boolean hole) throws Outcome {
-    WriteBack stores = WriteBack.DONE;
-    if (vfs.files().isOpenToReadAndWrite(inode(node))) {
-      stores =
-          kernel.dropNow(node, MAPPED_NS) ? kernel.awaitWriteBack(node, MAPPED_NS) : WriteBack.LATE;
+    return fetchStores(node)
+        ? vfs.files().seek(handle, offset, hole)
+        : seekWithoutHoles(node, offset, hole);
+  }
+
+  /**
+   * Has the kernel write back what programs of this machine have stored through mappings of a file.
+   * Such a mapping needs a descriptor that is open to read and write. Returns false if the kernel
+   * may still hold some stores back.
+   */
+  public boolean fetchStores(long node) throws Outcome {
+    if (!vfs.files().isOpenToReadAndWrite(inode(node))) {
+      return true;
     }
-    return switch (stores) {
-      case DONE -> vfs.files().seek(handle, offset, hole);
-      case UNSURE -> seekWithoutHoles(node, offset, hole);
-      case LATE -> throw BypassedPages.lateWriteBack();
-    };
+    WriteBack stores =
+        kernel.dropNow(node, MAPPED_NS) ? kernel.awaitWriteBack(node, MAPPED_NS) : WriteBack.LATE;
+    if (stores == WriteBack.LATE) {
+      throw BypassedPages.lateWriteBack();
+    }
+    return stores == WriteBack.DONE;
   }
 
   /** lseek(2) may always call a hole data. */

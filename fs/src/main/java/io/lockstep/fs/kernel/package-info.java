@@ -48,6 +48,9 @@
  *       fuse_lookup}).
  *   <li>{@code MovedDirectories}: After ESTALE, it looks a path up once more ({@code
  *       filename_lookup}).
+ *   <li>{@code FlagOperations}: It reads the flags of chattr before it sets them, and asks for a
+ *       capability only if they differ. It does not keep them ({@code vfs_fileattr_set}, {@code
+ *       fuse_fileattr_set}).
  *   <li>{@code AppendOrder}: Requests have rising even numbers ({@code fuse_get_unique}).
  *   <li>{@code StalledDrops}: A read-ahead locks its pages before it waits for a place among the
  *       asynchronous requests ({@code fuse_get_req}).

@@ -6,6 +6,7 @@ import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
 import io.lockstep.wire.posix.AttributeUpdate;
+import io.lockstep.wire.posix.InodeFlags;
 import io.lockstep.wire.posix.Inodes;
 import io.lockstep.wire.posix.Rights;
 import org.jspecify.annotations.Nullable;
@@ -23,6 +24,7 @@ public final class AttributeChange {
   private @Nullable Timestamp mtime;
   private boolean atimeNow;
   private boolean mtimeNow;
+  private @Nullable InodeFlags flags;
   private @Nullable InlineXattr xattr;
   private ByteString xattrValue = ByteString.EMPTY;
 
@@ -66,6 +68,12 @@ public final class AttributeChange {
     return this;
   }
 
+  /** From feature level 4 on. */
+  public AttributeChange flags(InodeFlags value) {
+    flags = value;
+    return this;
+  }
+
   /** An empty value removes it. */
   AttributeChange xattr(InlineXattr which, ByteString value) {
     xattr = which;
@@ -78,9 +86,9 @@ public final class AttributeChange {
     return size;
   }
 
-  /** Whether it changes size or times, which the holder of a file's lease keeps. */
+  /** Whether it changes size, times or flags, which the holder of a file's lease keeps. */
   boolean belongsToHolder() {
-    return size != null || atime != null || mtime != null || atimeNow || mtimeNow;
+    return size != null || atime != null || mtime != null || atimeNow || mtimeNow || flags != null;
   }
 
   /**
@@ -132,6 +140,9 @@ public final class AttributeChange {
     }
     if (mtime != null) {
       set.setMtime(mtime);
+    }
+    if (flags != null) {
+      set.setFlags(flags.bits());
     }
     if (xattr != null) {
       xattr.set(set, xattrValue);

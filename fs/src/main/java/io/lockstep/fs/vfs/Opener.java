@@ -17,6 +17,7 @@ import io.lockstep.wire.message.LeaseMode;
 import io.lockstep.wire.message.OpenInode;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.posix.InodeFlags;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -285,6 +286,11 @@ final class Opener {
       if (attributes.getType() != FileType.REGULAR) {
         withdraw(opening.proposal);
         throw new Outcome(ErrorCode.INVALID_ARGUMENT, attributes.getType() + " has no content");
+      }
+      if ((mode.write() || mode.truncate())
+          && !InodeFlags.of(attributes).allowWrite(mode.append() && !mode.truncate())) {
+        withdraw(opening.proposal);
+        throw new Outcome(ErrorCode.PROTECTED, "the file is immutable or append-only");
       }
       FileContent content =
           opening.proposal == null

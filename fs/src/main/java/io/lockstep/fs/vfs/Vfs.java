@@ -430,7 +430,8 @@ public final class Vfs implements AutoCloseable {
         return changeContent(asked, now, set.build(), handle);
       }
     }
-    Attributes answered = set.hasSize() ? null : behind.trySetAttributes(set.build());
+    Attributes answered =
+        set.hasSize() || set.hasFlags() ? null : behind.trySetAttributes(set.build());
     return answered == null
         ? sendAndShow(Request.newBuilder().setSetAttributes(set))
         : asked.showChanged(answered, false);

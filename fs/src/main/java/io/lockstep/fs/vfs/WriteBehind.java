@@ -33,6 +33,7 @@ import io.lockstep.wire.message.Timestamp;
 import io.lockstep.wire.posix.AttributeUpdate;
 import io.lockstep.wire.posix.ChangeTimes;
 import io.lockstep.wire.posix.EntryNames;
+import io.lockstep.wire.posix.InodeFlags;
 import io.lockstep.wire.posix.Inodes;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -127,7 +128,9 @@ final class WriteBehind {
             && EntryNames.check(name).isOk()
             && !EntryNames.isSpecial(name);
     Attributes parent = free ? names.attributes(asked.getParent()) : null;
-    return parent != null && parent.getNlink() > 0 ? parent : null;
+    return parent != null && parent.getNlink() > 0 && InodeFlags.of(parent).allowGrowth()
+        ? parent
+        : null;
   }
 
   private @Nullable Attributes make(CreateInode asked, @Nullable LeaseProposal proposal)
@@ -221,7 +224,11 @@ final class WriteBehind {
       List<Long> directories) {
     Attributes removed = removable(asked);
     Attributes parent = names.attributes(asked.getParent());
-    boolean known = parent != null && removed != null && removed.getInode() == seen.getInode();
+    boolean known =
+        parent != null
+            && removed != null
+            && removed.getInode() == seen.getInode()
+            && InodeFlags.of(parent).allowRemoval(InodeFlags.of(removed));
     ApplyChanges.Change.Builder change = change().setRemoveEntry(asked);
     ChangeQueue.Queued queued = tryAdd(ticket, pending, known, directories, change);
     if (queued == null) {

@@ -39,7 +39,7 @@ final class Creation {
       return existing(change.dentry(parent, name));
     }
     if (code.isOk()) {
-      code = checkMayMake(asked, stamp.set());
+      code = checkMayMake(asked, parent, stamp.set());
     }
     long position = code.isOk() ? parent.nextPosition() : 0;
     if (code.isOk() && position == 0) {
@@ -60,7 +60,7 @@ final class Creation {
             ? CommonReplies.directory(parent)
             : ErrorCode.BAD_REQUEST;
     if (code.isOk()) {
-      code = parent.isDead() ? ErrorCode.NOT_FOUND : checkMayMake(asked, stamp.set());
+      code = parent.isDead() ? ErrorCode.NOT_FOUND : checkMayMake(asked, parent, stamp.set());
     }
     if (!code.isOk()) {
       return CommonReplies.refused(code);
@@ -125,7 +125,10 @@ final class Creation {
   }
 
   /** As on Linux, only root may create devices, but anybody may create an overlayfs whiteout. */
-  private static ErrorCode checkMayMake(CreateInode asked, long set) {
+  private static ErrorCode checkMayMake(CreateInode asked, Inode parent, long set) {
+    if (!parent.flags().allowGrowth()) {
+      return ErrorCode.PROTECTED;
+    }
     boolean whiteout = asked.getType() == FileType.CHARACTER_DEVICE && asked.getRdev() == 0;
     if (isDevice(asked.getType()) && !whiteout && !Rights.isRoot(asked.getCaller())) {
       return ErrorCode.NOT_PERMITTED;
@@ -141,6 +144,9 @@ final class Creation {
   private static ErrorCode checkMayLink(Inode inode, Inode parent) {
     if (inode.volume() != parent.volume()) {
       return ErrorCode.CROSS_DEVICE;
+    }
+    if (!parent.flags().allowGrowth() || !inode.flags().allowChange()) {
+      return ErrorCode.PROTECTED;
     }
     if (inode.isDirectory() || inode.isSegment()) {
       return ErrorCode.NOT_PERMITTED;

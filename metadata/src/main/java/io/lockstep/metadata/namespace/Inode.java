@@ -13,6 +13,7 @@ import io.lockstep.wire.message.InodeRecord;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
 import io.lockstep.wire.posix.AttributeUpdate;
+import io.lockstep.wire.posix.InodeFlags;
 import io.lockstep.wire.posix.Inodes;
 import io.lockstep.wire.posix.Layouts;
 import io.lockstep.wire.posix.Positions;
@@ -106,6 +107,10 @@ final class Inode {
 
   int mode() {
     return attributes.getMode();
+  }
+
+  InodeFlags flags() {
+    return InodeFlags.of(attributes);
   }
 
   int uid() {

@@ -19,7 +19,7 @@ final class Removal {
     }
     Dentry dentry = change.dentry(parent, asked.getName());
     Inode inode = dentry == null ? null : change.inode(dentry.inode());
-    code = checkInode(inode, asked.getDirectory());
+    code = checkInode(parent, inode, asked.getDirectory());
     if (!code.isOk()) {
       return CommonReplies.refused(code);
     }
@@ -48,9 +48,12 @@ final class Removal {
     return name.equals(EntryNames.SELF) ? ErrorCode.INVALID_ARGUMENT : ErrorCode.NOT_EMPTY;
   }
 
-  private static ErrorCode checkInode(Inode inode, boolean directory) {
+  private static ErrorCode checkInode(Inode parent, Inode inode, boolean directory) {
     if (inode == null) {
       return ErrorCode.NOT_FOUND;
+    }
+    if (!parent.flags().allowRemoval(inode.flags())) {
+      return ErrorCode.PROTECTED;
     }
     if (inode.isDirectory() != directory) {
       return directory ? ErrorCode.NOT_DIRECTORY : ErrorCode.IS_DIRECTORY;

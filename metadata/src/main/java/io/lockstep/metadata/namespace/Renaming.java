@@ -50,6 +50,9 @@ final class Renaming {
       // Two names of one inode: POSIX says that nothing happens, and that this is success.
       return answer();
     }
+    if (!flagsAllow()) {
+      return CommonReplies.refused(ErrorCode.PROTECTED);
+    }
     code = asked.getExchange() ? ErrorCode.OK : checkReplace();
     // A name that is replaced keeps its position, and so does one that stays in its directory.
     long position = code.isOk() ? positionOfNewName() : 0;
@@ -128,6 +131,13 @@ final class Renaming {
       return asked.getExchange() ? ErrorCode.INVALID_ARGUMENT : ErrorCode.NOT_EMPTY;
     }
     return ErrorCode.OK;
+  }
+
+  private boolean flagsAllow() {
+    return oldParent.flags().allowRemoval(source.flags())
+        && (target == null
+            ? newParent.flags().allowGrowth()
+            : newParent.flags().allowRemoval(target.flags()));
   }
 
   private ErrorCode checkReplace() {

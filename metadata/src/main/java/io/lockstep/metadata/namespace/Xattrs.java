@@ -136,6 +136,9 @@ final class Xattrs {
   }
 
   private static ErrorCode checkMayChange(Inode inode, ByteString name, Caller caller) {
+    if (!inode.flags().allowChange()) {
+      return ErrorCode.PROTECTED;
+    }
     if (!name.startsWith(USER)) {
       return Rights.isRoot(caller) ? ErrorCode.OK : ErrorCode.NOT_PERMITTED;
     }

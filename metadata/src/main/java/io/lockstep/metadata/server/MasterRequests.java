@@ -1,5 +1,6 @@
 package io.lockstep.metadata.server;
 
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.catalogue.Ownership;
 import io.lockstep.metadata.raft.MasterGroup;
 import io.lockstep.wire.master.MasterClient;
@@ -71,11 +72,19 @@ final class MasterRequests {
 
   private MasterRequests() {}
 
+  /** The feature level below which the request must not reach the log (P19). */
+  static int neededLevel(Request request) {
+    if (request.getSetAttributes().hasFlags()) {
+      return FeatureLevel.FOURTH;
+    }
+    return needsThirdLevel(request) ? FeatureLevel.THIRD : FeatureLevel.FIRST;
+  }
+
   /**
    * Whether it would bring a provisioner, an owner, segments or an exclusive mount into the log
    * (P19).
    */
-  static boolean needsThirdLevel(Request request) {
+  private static boolean needsThirdLevel(Request request) {
     return request.getOpenSession().getExclusive()
         || request.hasAddSegment()
         || request.getSetAttributes().hasLayout()

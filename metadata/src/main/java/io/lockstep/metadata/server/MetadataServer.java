@@ -327,6 +327,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       return;
     }
     payload.release();
+    int neededLevel = MasterRequests.neededLevel(request);
     if (StaleReads.serves(request)) {
       staleReads.onRequest(request, responder);
     } else if (!leading
@@ -338,9 +339,10 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       lasting.queries().onQuery(request, mutations.inOrder(request, responder));
     } else if (request.getSnapshot() != 0) {
       responder.fail(ErrorCode.READ_ONLY, "a snapshot cannot be changed");
-    } else if (MasterRequests.needsThirdLevel(request) && raft.level() < FeatureLevel.THIRD) {
+    } else if (neededLevel > FeatureLevel.FIRST && raft.level() < neededLevel) {
       responder.fail(
-          ErrorCode.NOT_SUPPORTED, "this needs feature level 3: run lockstep cluster upgrade");
+          ErrorCode.NOT_SUPPORTED,
+          "this needs feature level %d: run lockstep cluster upgrade".formatted(neededLevel));
     } else if (MasterRequests.MUTATIONS.contains(kind) && kind != BodyCase.ADD_SEGMENT) {
       mutations.onRequest(request, responder);
     } else if (kind == BodyCase.CLOSE_INODES) {

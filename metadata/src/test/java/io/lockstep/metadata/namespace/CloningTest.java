@@ -18,6 +18,7 @@ import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRecord.State;
+import io.lockstep.wire.posix.InodeFlags;
 import java.util.List;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.BeforeEach;
@@ -58,6 +59,23 @@ class CloningTest {
 
   private Reply mount(String name) {
     return volume.log(entry().setOpenSession(OpenSession.newBuilder().setVolume(name)));
+  }
+
+  @Test
+  void cloneKeepsFlagsAndCanBeDeletedAllTheSame() {
+    volume = new LoggedVolume(SnapshotRules.PRODUCTION);
+    volume.setFlags(volume.file("log", 1), InodeFlags.APPEND_ONLY);
+    volume.setFlags(volume.root, InodeFlags.IMMUTABLE);
+    snapshot = volume.snapshot("s");
+    long made = begin("c", 1);
+    advance(made, ALL);
+    assertThat(volume.manifestOf("c"))
+        .isEqualTo(volume.manifest(snapshot))
+        .asString()
+        .contains("flags: 16", "flags: 32");
+    ok(volume.retireVolume(made));
+    volume.removeVolume(made, ALL);
+    volume.audit();
   }
 
   @Test

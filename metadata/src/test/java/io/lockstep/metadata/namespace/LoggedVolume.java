@@ -132,6 +132,12 @@ final class LoggedVolume {
     return file;
   }
 
+  void setFlags(long inode, int flags) {
+    Request.Builder request = Request.newBuilder();
+    request.getSetAttributesBuilder().setInode(inode).setFlags(flags);
+    Tree.ok(mutate(request));
+  }
+
   void remove(long parent, String name, boolean directory) {
     RemoveEntry.Builder remove =
         RemoveEntry.newBuilder().setParent(parent).setName(Tree.bytes(name));

@@ -19,6 +19,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RetireVolume;
 import io.lockstep.wire.message.RevertRecord.Phase;
 import io.lockstep.wire.message.SetAttributes;
+import io.lockstep.wire.posix.InodeFlags;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -69,6 +70,23 @@ class RevertingTest {
     long session = ok(opened).getSession().getSession();
     volume.log(entry().setEndSession(EndSession.newBuilder().setSession(session)));
     return session;
+  }
+
+  @Test
+  void revertBringsFlagsBackAndIsNotStoppedByThem() {
+    volume.setFlags(untouched, InodeFlags.APPEND_ONLY);
+    long flagged = volume.snapshot("flagged");
+    volume.setFlags(untouched, 0);
+    volume.write(untouched, 5);
+    volume.setFlags(volume.file("later", 1), InodeFlags.IMMUTABLE);
+    volume.setFlags(volume.root, InodeFlags.IMMUTABLE);
+    ok(volume.revert("flagged", 1));
+    advance(ALL);
+    assertThat(volume.manifest())
+        .isEqualTo(volume.manifest(flagged))
+        .asString()
+        .contains("flags: 32")
+        .doesNotContain("flags: 16");
   }
 
   @Test

@@ -288,6 +288,9 @@ final class InodeContent implements FileContent {
       }
       return pieces.truncate(request, descriptor.begin());
     }
+    if (request.hasFlags()) {
+      return pieces.setFlags(request);
+    }
     boolean times =
         request.hasMtime() || request.hasAtime() || request.getMtimeNow() || request.getAtimeNow();
     if (times || Inodes.maySetPrivileges(request)) {
@@ -309,11 +312,13 @@ final class InodeContent implements FileContent {
             || request.hasMode()
             || request.hasUid()
             || request.hasGid()
+            || request.hasFlags()
             || Inodes.maySetPrivileges(request);
     boolean valid = request.getAtime().getNanos() < NANOS && request.getMtime().getNanos() < NANOS;
     boolean set =
         !more
             && valid
+            && pieces.flags().allowChange()
             && session.isLeaseValid()
             && file.buffer().trySetTimes(request, session.wallTimeNs());
     if (set && !file.isUnleased()) {

@@ -22,6 +22,7 @@ record FileParts(
     Piece head,
     Piece.Table table,
     HeldLayout layout,
+    HeldFlags flags,
     SegmentMap map,
     Holds holds,
     WrittenSegments written,
@@ -41,10 +42,12 @@ record FileParts(
                                     .setInode(file.buffer().inode())
                                     .setOffset(offset)))
                     .getSegments());
+    HeldLayout layout = new HeldLayout(file);
     return new FileParts(
         head,
         table,
-        new HeldLayout(file),
+        layout,
+        new HeldFlags(layout),
         map,
         new Holds(file),
         new WrittenSegments(file),
@@ -85,6 +88,7 @@ record FileParts(
     map.clear();
     written.count(attributes.getLayout());
     layout.take(attributes);
+    flags.take(attributes);
   }
 
   @Override

@@ -29,6 +29,7 @@ record SegmentedAllocation(FileParts file, AllocateObject what, Descriptor.Begun
 
   /** Returns where the next step begins. */
   private long step(HeldCall call, Range rest) throws Outcome {
+    file.flags().forAllocation(what).check();
     Reshape reshape = Reshape.begin(call, begun);
     Range piece = Layouts.piece(file.layout().get(), rest.offset());
     Range step =

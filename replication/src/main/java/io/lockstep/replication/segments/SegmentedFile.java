@@ -9,12 +9,12 @@ import io.lockstep.replication.reads.FileReads;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.Resize;
-import io.lockstep.replication.writes.Scope;
 import io.lockstep.wire.Gather;
 import io.lockstep.wire.message.AllocateObject;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileLayout;
 import io.lockstep.wire.message.SetAttributes;
+import io.lockstep.wire.posix.InodeFlags;
 import java.nio.ByteBuffer;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
@@ -146,12 +146,13 @@ public final class SegmentedFile {
   public long write(
       long offset, ByteBuffer bytes, boolean sync, boolean charged, Descriptor.Begun begun)
       throws Outcome {
+    HeldFlags.Guard guard = parts.flags().forWrite(offset);
     try {
       if (!layout.isLogged() || fitsHead(offset, bytes.remaining())) {
-        return head.write(offset, bytes.slice(), sync, begun.within(layout));
+        return head.write(offset, bytes.slice(), sync, begun.within(guard));
       }
     } catch (Outcome e) {
-      throwUnlessElsewhere(e);
+      guard.throwUnlessElsewhere(e);
     }
     if (!bytes.hasRemaining()) {
       return offset < 0 ? size() : offset;
@@ -161,19 +162,23 @@ public final class SegmentedFile {
 
   /** Executes a request with a size. */
   public Attributes truncate(SetAttributes request, Descriptor.Begun begun) throws Outcome {
+    HeldFlags.Guard guard = parts.flags().forTruncation();
     try {
       if (!layout.isLogged()) {
-        return head.perform(new Resize(head.file(), request, begun.within(layout)));
+        return head.perform(new Resize(head.file(), request, begun.within(guard)));
       }
     } catch (Outcome e) {
-      throwUnlessElsewhere(e);
+      guard.throwUnlessElsewhere(e);
     }
     Attributes cut =
         HeldCall.run(
             parts,
             Holds.Access.ALONE,
             Range.NONE,
-            call -> Reshape.begin(call, begun).truncate(request));
+            call -> {
+              guard.check();
+              return Reshape.begin(call, begun).truncate(request);
+            });
     while (cut.getLayout().getDropping()) {
       parts.session().onProgress();
       cut =
@@ -187,21 +192,26 @@ public final class SegmentedFile {
   }
 
   public void allocate(AllocateObject what, Descriptor.Begun begun) throws Outcome {
+    HeldFlags.Guard guard = parts.flags().forAllocation(what);
     try {
       if (!isLarge()) {
-        head.allocate(what, begun.within(layout));
+        head.allocate(what, begun.within(guard));
         return;
       }
     } catch (Outcome e) {
-      throwUnlessElsewhere(e);
+      guard.throwUnlessElsewhere(e);
     }
     new SegmentedAllocation(parts, what, begun).run();
   }
 
-  private static void throwUnlessElsewhere(Outcome failure) throws Outcome {
-    if (failure.code() != Scope.ELSEWHERE) {
-      throw failure;
-    }
+  /** Under the latest lease. Never blocks. */
+  public InodeFlags flags() {
+    return parts.flags().get();
+  }
+
+  /** Executes a request with flags. */
+  public Attributes setFlags(SetAttributes request) throws Outcome {
+    return parts.flags().set(parts, request);
   }
 
   // ---- the segments' part of flush and fsync

@@ -47,7 +47,9 @@ record SegmentedWrite(
     FileLayout layout = file.layout().get();
     long base = offset < 0 ? layout.getTail() : Layouts.piece(layout, offset).offset();
     long within = offset < 0 ? offset : offset - base;
+    // Only a call that is alone can tell whether its offset is the end of an append-only file.
     if (base == 0
+        || !file.flags().get().allowWrite(offset < 0)
         || HeldLayout.place(layout, base, within, bytes.remaining(), file.layout().size() - base)
             < 0) {
       return NOT_WRITTEN;
@@ -65,6 +67,7 @@ record SegmentedWrite(
   }
 
   private long writeAlone(HeldCall call) throws Outcome {
+    file.flags().forWrite(offset).check();
     Reshape reshape = Reshape.begin(call, begun);
     long at = offset < 0 ? file.layout().size() : offset;
     if (at > Limits.FILE_BYTES_MAX - bytes.remaining()) {

@@ -13,6 +13,7 @@ import io.lockstep.wire.message.PieceLabel;
 import io.lockstep.wire.message.PreOp;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Has the master change the layout of a file (P26). A layout decides the size, so I15 holds for it:
@@ -22,9 +23,12 @@ import io.lockstep.wire.message.SetAttributes;
 public final class SetLayout extends LockOp<Attributes> {
   private final FileWrites head;
   private final SetAttributes request;
-  private final PieceLabel label;
+  private final @Nullable PieceLabel label;
 
-  public SetLayout(FileWrites head, SetAttributes request, PieceLabel label) {
+  /**
+   * @param label null for a request without a layout, which needs the dirty mark, too
+   */
+  public SetLayout(FileWrites head, SetAttributes request, @Nullable PieceLabel label) {
     super(Kind.WRITE, Range.ALL, head.shared().session().operationDeadlineNs());
     this.head = head;
     this.request = request;
@@ -43,7 +47,12 @@ public final class SetLayout extends LockOp<Attributes> {
             BlockCount.of(Range.NONE),
             context ->
                 Request.newBuilder()
-                    .setPreOp(PreOp.newBuilder().setContext(context.toBuilder().setLabel(label)))
+                    .setPreOp(
+                        PreOp.newBuilder()
+                            .setContext(
+                                label == null
+                                    ? context
+                                    : context.toBuilder().setLabel(label).build()))
                     .build(),
             Payload.EMPTY,
             done -> {

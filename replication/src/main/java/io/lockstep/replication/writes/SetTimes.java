@@ -10,10 +10,10 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.SetAttributes;
 
 /**
- * Sets the times of a file (utimens), or its setuid, setgid or capabilities, under the exclusive
- * lease (P14). The master first gets the times of all earlier writes, so that the new times stay
- * until the next write. No member is asked, so this is a hold and belongs to no cycle. Confined to
- * the replication agent.
+ * Sets the times of a file (utimens), or its flags, setuid, setgid or capabilities, under the
+ * exclusive lease (P14). The master first gets the times of all earlier writes, so that the new
+ * times stay until the next write. No member is asked, so this is a hold and belongs to no cycle.
+ * Confined to the replication agent.
  */
 public final class SetTimes extends LockOp<Attributes> {
 

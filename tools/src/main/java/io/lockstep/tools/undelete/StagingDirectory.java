@@ -174,7 +174,11 @@ final class StagingDirectory implements AutoCloseable {
         }
       }
     }
+    // An append-only parent keeps it.
     FailedCall.succeeds(
-        () -> parent.removeDirectory(name), FailedCall.ENOTEMPTY, FailedCall.ENOENT);
+        () -> parent.removeDirectory(name),
+        FailedCall.ENOTEMPTY,
+        FailedCall.ENOENT,
+        FailedCall.EPERM);
   }
 }

@@ -11,9 +11,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests rights, ACLs, capabilities, times of birth, temporary files and mappings on two mounts. In
- * the scripts, {@code a} and {@code b} are one directory on both, and the working directory is
- * local.
+ * Tests rights, ACLs, capabilities, flags, times of birth, temporary files and mappings on two
+ * mounts. In the scripts, {@code a} and {@code b} are one directory on both, and the working
+ * directory is local.
  */
 @SharedCluster
 class LinuxFeaturesIT extends ClusterCase {
@@ -32,7 +32,7 @@ class LinuxFeaturesIT extends ClusterCase {
     Files.createSymbolicLink(
         local.resolve("a"), Files.createDirectory(mounted(TestCluster.MOUNT).resolve("linux")));
     Files.createSymbolicLink(local.resolve("b"), mounted("mount-b").resolve("linux"));
-    for (String program : List.of("random-acls.py", "privileges.py")) {
+    for (String program : List.of("random-acls.py", "privileges.py", "flags.py")) {
       try (InputStream source = LinuxFeaturesIT.class.getResourceAsStream("/programs/" + program)) {
         Files.copy(source, local.resolve(program));
       }
@@ -68,6 +68,43 @@ class LinuxFeaturesIT extends ClusterCase {
   @Test
   void rightsFollowAChownOnAnotherMountAtOnce() throws Exception {
     run("python3 privileges.py owners \"$PWD\"/{a,b}/owners");
+  }
+
+  @Test
+  void immutableAndAppendOnlyFilesBehaveAsOnALocalDisk() throws Exception {
+    run("python3 flags.py table \"$PWD\"/{.,a,b}/flags");
+  }
+
+  @Test
+  void flagsStopOpenFilesAndKeepTheirEarlierWrites() throws Exception {
+    run("python3 flags.py open \"$PWD\"/{a,b}/flags-open 0");
+  }
+
+  @Test
+  @Tag("soak")
+  void flagsStopOpenLargeFilesAndKeepTheirEarlierWrites() throws Exception {
+    run("python3 flags.py open \"$PWD\"/{a,b}/flags-large " + (5L << 30));
+  }
+
+  @Test
+  void flagsNeedTheirCapabilityAndStayInSnapshots() throws Exception {
+    run(
+        """
+        mkdir a/vault; echo kept >a/vault/file; chown 60001 a/vault/file
+        chattr +d a/vault/file 2>&1 | grep 'not supported'
+        chattr -p 7 a/vault/file 2>&1 | grep 'not supported'
+        chattr +i a/vault/file; chattr +a a/vault
+        not as 60001 b chattr -i vault/file
+        not setpriv --bounding-set -linux_immutable chattr -i b/vault/file
+        """);
+    assertThat(cluster.ask("snapshot", "create", VOLUME, "flags").exitCode()).isZero();
+    run("chattr -R -ia b/vault; rm a/vault/file; chattr +a b/vault");
+    assertThat(TestCluster.askAlone(List.of("undelete", local + "/a/vault/file")).exitCode())
+        .isZero();
+    assertThat(run("lsattr -d b/../.snapshots/flags/linux/vault{,/file} | cut -d' ' -f1 | tr -d -"))
+        .isEqualTo("a\ni");
+    run("chattr -a a/vault; grep kept b/vault/file; rm -r b/vault");
+    assertThat(cluster.ask("snapshot", "delete", VOLUME, "flags").exitCode()).isZero();
   }
 
   @Test

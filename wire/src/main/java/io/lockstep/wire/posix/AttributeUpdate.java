@@ -12,7 +12,7 @@ import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
 
 /**
- * Executes chmod, chown, utimens, truncate, setfacl and setcap.
+ * Executes chmod, chown, utimens, truncate, setfacl, setcap and chattr.
  *
  * <p>Tokens fence size and times: if a holder with a newer token has changed them, the request is
  * refused with STALE_TOKEN.
@@ -38,6 +38,9 @@ public final class AttributeUpdate {
   public ErrorCode check() {
     ErrorCode code = checkValues();
     if (code.isOk()) {
+      code = checkFlags();
+    }
+    if (code.isOk()) {
       code = checkAcls();
     }
     if (code.isOk()) {
@@ -59,6 +62,9 @@ public final class AttributeUpdate {
     setOwner();
     setSize(now);
     setTimes(now);
+    if (asked.hasFlags()) {
+      inode.setFlags(asked.getFlags());
+    }
     Inodes.changedAt(inode, now);
     return true;
   }
@@ -86,7 +92,21 @@ public final class AttributeUpdate {
         || asked.hasSize()
         || changesTimes()
         || changesAcls()
-        || asked.hasCapability();
+        || asked.hasCapability()
+        || asked.hasFlags();
+  }
+
+  private ErrorCode checkFlags() {
+    if (asked.hasFlags()) {
+      boolean carries =
+          inode.getType() == FileType.REGULAR || inode.getType() == FileType.DIRECTORY;
+      if (!carries || !new InodeFlags(asked.getFlags()).areSupported()) {
+        return ErrorCode.NOT_SUPPORTED;
+      }
+    }
+    return !changesAnything() || InodeFlags.of(inode).allow(asked)
+        ? ErrorCode.OK
+        : ErrorCode.PROTECTED;
   }
 
   private boolean changesAcls() {
@@ -143,7 +163,7 @@ public final class AttributeUpdate {
       return ErrorCode.OK;
     }
     boolean owner = Rights.isOwner(caller, inode);
-    if (asked.hasCapability() || (changesAcls() && !owner)) {
+    if (asked.hasCapability() || asked.hasFlags() || (changesAcls() && !owner)) {
       return ErrorCode.NOT_PERMITTED;
     }
     boolean uidKept = !asked.hasUid() || (owner && asked.getUid() == inode.getUid());

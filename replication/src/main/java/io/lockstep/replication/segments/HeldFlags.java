@@ -1,0 +1,109 @@
+package io.lockstep.replication.segments;
+
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
+import io.lockstep.replication.writes.FileWrites;
+import io.lockstep.replication.writes.Scope;
+import io.lockstep.replication.writes.SetLayout;
+import io.lockstep.replication.writes.SetTimes;
+import io.lockstep.wire.message.AllocateObject;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.SetAttributes;
+import io.lockstep.wire.posix.InodeFlags;
+import java.util.function.BooleanSupplier;
+
+/**
+ * The flags of a file under its latest lease (P28). They change only while no change of the file
+ * can be accepted, so a change that they allow at that moment is never refused later. Guarded by
+ * its volatile field.
+ */
+final class HeldFlags {
+  private final HeldLayout layout;
+  private volatile InodeFlags flags = InodeFlags.NONE;
+
+  HeldFlags(HeldLayout layout) {
+    this.layout = layout;
+  }
+
+  void take(Attributes attributes) {
+    flags = InodeFlags.of(attributes);
+  }
+
+  InodeFlags get() {
+    return flags;
+  }
+
+  /** Executes a request with flags, after all writes that any mount has accepted. */
+  Attributes set(FileParts file, SetAttributes request) throws Outcome {
+    FileWrites head = file.head().file();
+    boolean protects = request.getFlags() != 0;
+    return HeldCall.run(
+        file,
+        Holds.Access.ALONE,
+        Range.NONE,
+        call -> {
+          file.await(done -> file.written().report(0, done));
+          // After a dirty mark, settling keeps a late request from taking effect (I15).
+          // Removing all flags needs no member, so that a damaged file can be deleted.
+          Attributes after =
+              call.head()
+                  .perform(
+                      protects ? new SetLayout(head, request, null) : new SetTimes(head, request));
+          take(after);
+          return after;
+        });
+  }
+
+  /** An offset of -1 appends. */
+  Guard forWrite(long offset) {
+    return new Guard(() -> offset < 0 || offset >= layout.size());
+  }
+
+  Guard forTruncation() {
+    return new Guard(() -> false);
+  }
+
+  Guard forAllocation(AllocateObject what) {
+    return new Guard(() -> !what.getPunchHole() && !what.getZeroRange());
+  }
+
+  /** Judges one call. As a scope, it admits what both the flags and {@link HeldLayout} do. */
+  final class Guard implements Scope {
+    private final BooleanSupplier keepsBytes;
+    private volatile boolean refused;
+
+    private Guard(BooleanSupplier keepsBytes) {
+      this.keepsBytes = keepsBytes;
+    }
+
+    private boolean admits() {
+      if (!flags.allowChange() && !flags.allowWrite(keepsBytes.getAsBoolean())) {
+        refused = true;
+      }
+      return !refused;
+    }
+
+    /** Under a hold that is alone. */
+    void check() throws Outcome {
+      InodeFlags.require(admits());
+    }
+
+    /** Returns only if the head has refused the call because it concerns other pieces. */
+    void throwUnlessElsewhere(Outcome failure) throws Outcome {
+      if (failure.code() != ELSEWHERE) {
+        throw failure;
+      }
+      InodeFlags.require(!refused);
+    }
+
+    @Override
+    public long place(long offset, long length, long size) {
+      return admits() ? layout.place(offset, length, size) : -1;
+    }
+
+    @Override
+    public boolean mayReshape(long end, long size) {
+      return admits() && layout.mayReshape(end, size);
+    }
+  }
+}
