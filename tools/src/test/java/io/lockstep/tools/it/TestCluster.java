@@ -486,8 +486,8 @@ final class TestCluster implements AutoCloseable {
     return runProgram(environment, command, COMMAND_TIME);
   }
 
-  private static Said runProgram(
-      Map<String, String> environment, List<String> command, Duration timeout) throws Exception {
+  static Said runProgram(Map<String, String> environment, List<String> command, Duration timeout)
+      throws Exception {
     Path out = Files.createTempFile("said", ".out");
     Path err = Files.createTempFile("said", ".err");
     try {
