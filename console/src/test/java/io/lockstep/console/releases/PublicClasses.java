@@ -20,6 +20,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.objectweb.asm.ClassReader;
 import org.objectweb.asm.Type;
@@ -37,6 +39,9 @@ final class PublicClasses {
   private static final Set<String> OF_ALL_OBJECTS =
       Set.of("toString()Ljava/lang/String;", "hashCode()I", "equals(Ljava/lang/Object;)Z");
 
+  /** The name of a class in a fact: a supertype, or part of a descriptor. */
+  private static final Pattern MENTION = Pattern.compile("(?: is |L)([a-z]+/[^;]+)");
+
   private final Map<String, ClassNode> classes = new HashMap<>();
 
   PublicClasses(Collection<Path> files) throws IOException {
@@ -47,12 +52,10 @@ final class PublicClasses {
     }
   }
 
-  /** Prints the facts of a built tree. The further arguments are packages to leave out. */
+  /** Prints the facts of a built tree. The further arguments are the classes that it offers. */
   public static void main(String[] arguments) throws IOException {
-    List<String> internal = List.of(arguments).subList(1, arguments.length);
-    of(Path.of(arguments[0])).facts().stream()
-        .filter(fact -> !internal.contains(packageOf(fact)))
-        .forEach(System.out::println);
+    Set<String> offered = Set.copyOf(List.of(arguments).subList(1, arguments.length));
+    of(Path.of(arguments[0])).factsAbout(offered).forEach(System.out::println);
   }
 
   static PublicClasses of(Path tree) throws IOException {
@@ -107,6 +110,27 @@ final class PublicClasses {
       }
     }
     return all;
+  }
+
+  /** Leaves out all other classes except messages, and the members that mention them. */
+  List<String> factsAbout(Set<String> offered) {
+    Predicate<String> isInternal =
+        name ->
+            classes.containsKey(ROOT + name)
+                && !offered.contains(name)
+                && !name.startsWith("wire/message/");
+    // An abstract method that was left out would later count as a new duty of subclasses.
+    return facts().stream()
+        .filter(fact -> !isInternal.test(classOf(fact)))
+        .filter(
+            fact ->
+                fact.contains(" abstract ")
+                    || MENTION
+                        .matcher(fact)
+                        .results()
+                        .map(used -> used.group(1))
+                        .noneMatch(isInternal))
+        .toList();
   }
 
   private boolean isVisible(ClassNode type) {

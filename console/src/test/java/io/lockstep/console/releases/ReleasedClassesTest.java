@@ -17,9 +17,9 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
 /**
- * The public classes and members of all releases are still there, but for the packages that a
- * release called internal. The script {@code public-classes} makes the listings. This test reads
- * the classes of all modules, so it is in the one that is built last.
+ * The classes and members that each release has offered are still there. The script {@code
+ * public-classes} makes the listings. This test reads the classes of all modules, so it is in the
+ * one that is built last.
  */
 class ReleasedClassesTest {
   private static final Path TREE = Path.of("..");
@@ -28,9 +28,11 @@ class ReleasedClassesTest {
   private static final String INTERNAL = "<p>Internal: other programs must not use this package.";
 
   private static final Map<String, Set<String>> LISTINGS = new TreeMap<>();
+  private static PublicClasses today;
 
   @BeforeAll
   static void readListings() throws IOException {
+    today = PublicClasses.of(TREE);
     for (Path file : PublicClasses.inModules(TREE, "src/test/releases", ".classes.gz")) {
       try (InputStream in = new GZIPInputStream(Files.newInputStream(file))) {
         LISTINGS.put(
@@ -41,11 +43,11 @@ class ReleasedClassesTest {
   }
 
   @Test
-  void releasedClassesAndMembersStay() throws IOException {
-    assertThat(LISTINGS).containsKeys("0864a65", "2944d894", "e24f1d5c");
-    Set<String> today = PublicClasses.of(TREE).facts();
+  void releasedClassesAndMembersStay() {
+    assertThat(LISTINGS).containsKeys("0864a65", "2944d894", "e24f1d5c", "df83ed11");
+    Set<String> now = today.facts();
     Map<String, Set<String>> broken = new TreeMap<>();
-    LISTINGS.forEach((release, facts) -> broken.put(release, PublicClasses.broken(facts, today)));
+    LISTINGS.forEach((release, facts) -> broken.put(release, PublicClasses.broken(facts, now)));
     // The second release replaced the protocol of the first, and many of its classes with it.
     broken
         .get("0864a65")
@@ -123,6 +125,15 @@ class ReleasedClassesTest {
             "X overridable retyped(I)V",
             "X overridable sealed()V",
             "X abstract demanded()V");
+  }
+
+  @Test
+  void onlyListedClassesAreOffered() {
+    assertThat(today.factsAbout(Set.of("core/Outcome")))
+        .contains("core/Outcome class", "wire/message/Request class")
+        .noneMatch(fact -> fact.contains("core/ErrorCode"));
+    assertThat(today.factsAbout(Set.of("core/Outcome", "core/ErrorCode")))
+        .contains("core/Outcome public code()Lcore/ErrorCode;");
   }
 
   private static Set<String> facts(String nested) throws IOException {

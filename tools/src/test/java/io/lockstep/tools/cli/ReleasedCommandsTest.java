@@ -27,10 +27,10 @@ class ReleasedCommandsTest {
       names=behind names=sync lease-idle=5 metrics=9400 noexec exec nosuid suid nodev dev noatime
       atime sync dirsync defaults auto noauto nouser nofail _netdev async relatime nostrictatime
       nolazytime silent loud user users owner group strictatime sloppy symfollow
-      diratime nodiratime iversion noiversion x-systemd.automount comment=any""";
+      diratime nodiratime iversion noiversion x-systemd.automount comment=any exclusive""";
   private static final String SIMULATE_OPTIONS =
       "--seeds 1 --seed 1 --operations 1 --minutes 1 --faults CUT --all --snapshots --trees"
-          + " --scans --images --moves --sets --keep-going --trace --help";
+          + " --scans --images --moves --sets --keep-going --trace --bursts --hunt 1min --replay 1 --help";
 
   static List<String> commands() throws IOException {
     return Files.readAllLines(Path.of("src/test/releases/commands.txt"));
@@ -38,14 +38,17 @@ class ReleasedCommandsTest {
 
   @ParameterizedTest
   @MethodSource("commands")
-  void commandHasItsOptions(String line) {
+  void commandHasItsOptions(String line) throws ClassNotFoundException {
     Map<Boolean, List<String>> byDash =
         Stream.of(line.split(" ")).collect(Collectors.partitioningBy(word -> word.startsWith("-")));
     assertThat(command(byDash.get(false)).getCommandSpec().optionsMap().keySet())
         .containsAll(byDash.get(true));
   }
 
-  private static CommandLine command(List<String> words) {
+  private static CommandLine command(List<String> words) throws ClassNotFoundException {
+    if (words.equals(List.of("explore", "sizes"))) {
+      return new CommandLine(Class.forName("io.lockstep.simulation.explore.ExploreSizes"));
+    }
     if (words.equals(List.of("explore", "eager-lock"))) {
       return new CommandLine(Explore.class);
     }

@@ -23,6 +23,8 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * What a release has stored opens whole, and answers with the JSON keys and metrics of that
@@ -90,9 +92,25 @@ class StoredClustersIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void clusterWithSeveralSetsAQuotaAndAcls() throws Exception {
     unpack("e24f1d5c");
+    hasAllOfLevelTwo(opensWhole());
+  }
+
+  @Test
+  void clusterWithSegmentsZonesAndAHistory() throws Exception {
+    unpack("df83ed11");
     Path demo = opensWhole();
+    script(demo, "stat -c '%n %b %.9W' reserved pieces/* | diff - ../expected/blocks-and-births");
+    assertThat(cluster.ask("volume", "info", "claim", "--output=json").out())
+        .contains("kubernetes");
+    assertThat(cluster.ask("storage", "list", "--output=json").out()).contains("zone-1", "zone-3");
+    assertThat(cluster.ask("events").out()).contains("kubernetes");
+    hasAllOfLevelTwo(demo);
+  }
+
+  private void hasAllOfLevelTwo(Path demo) throws Exception {
     assertThat(Files.getFileStore(demo).getTotalSpace()).as("the quota").isEqualTo(1L << 30);
     assertThat(cluster.ask("volume", "check", VOLUME, "--output=json").json().findValues("files"))
         .as("sets with files")
@@ -113,10 +131,11 @@ class StoredClustersIT extends ClusterCase {
     sizes.surviveAWriter();
   }
 
-  @Test
+  @ParameterizedTest
+  @ValueSource(strings = {"e24f1d5c", "df83ed11"})
   @Tag("soak")
-  void backupsOfLevelTwo() throws Exception {
-    restoresTheMasters("e24f1d5c");
+  void backupsOfMastersAndOfAVolume(String release) throws Exception {
+    restoresTheMasters(release);
     Path top = cluster.top();
     TestCluster.Said said =
         cluster.lockstep(
