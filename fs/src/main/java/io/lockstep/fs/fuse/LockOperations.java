@@ -3,16 +3,23 @@ package io.lockstep.fs.fuse;
 import com.kenai.jffi.MemoryIO;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.kernel.LockOwnerKind;
 import io.lockstep.fs.locks.LockOperation;
 import io.lockstep.fs.locks.LockSpec;
 import io.lockstep.fs.vfs.Locks;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.wire.message.FileLockRow;
 import io.lockstep.wire.message.LockAction;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import jnr.ffi.Pointer;
 import jnr.ffi.Runtime;
 
@@ -51,13 +58,33 @@ final class LockOperations {
   /** A request that the kernel waits for. */
   private static final class Pending {
     final Runnable onAnswered;
-    LockOperation operation;
+
+    /** The first try, and the one after a circle. Their threads add them in any order. */
+    final List<LockOperation> operations = new ArrayList<>(2);
+
     boolean interrupted;
 
     Pending(Runnable onAnswered) {
       this.onAnswered = onAnswered;
     }
   }
+
+  /** What a thread of a program has asked for. */
+  private record Call(
+      long request, long number, int thread, long handle, LockSpec spec, LockAction action) {}
+
+  /**
+   * Reads /proc, which the agent must not. It has at most one task for each pending request, and
+   * its thread ends when idle.
+   */
+  private final Executor circles =
+      new ThreadPoolExecutor(
+          0,
+          1,
+          1,
+          TimeUnit.SECONDS,
+          new LinkedBlockingQueue<>(),
+          task -> new Thread(task, "lock-circles"));
 
   private final FuseLibrary fuse;
   private final RequestFrame frame;
@@ -122,9 +149,10 @@ final class LockOperations {
     t.replied(0);
     fuse.fuse_req_interrupt_func(request, interruptFunction, number);
     boolean blocking = sleep != 0 && action != LockAction.UNLOCK;
+    Call call = new Call(request, number, t.memory().pid(), handle, spec, action);
     LockOperation operation = null;
     try {
-      operation = locks.set(handle, spec, action, blocking, code -> answer(request, number, code));
+      operation = locks.set(handle, spec, action, blocking, code -> onResult(call, code));
     } finally {
       if (operation == null) {
         // The handle's locks were lost, or this is a bug. In both cases the kernel waits for an
@@ -132,11 +160,40 @@ final class LockOperations {
         answer(request, number, ErrorCode.IO_ERROR);
       }
     }
+    onBegun(entry, operation);
+  }
+
+  private void onBegun(Pending entry, LockOperation operation) {
     synchronized (entry) {
-      entry.operation = operation;
+      entry.operations.add(operation);
       if (entry.interrupted) {
         locks.interrupt(operation);
       }
+    }
+  }
+
+  private void onResult(Call call, ErrorCode code) {
+    if (code == ErrorCode.DEADLOCK) {
+      circles.execute(() -> onCircle(call));
+    } else {
+      answer(call.request, call.number, code);
+    }
+  }
+
+  /** The wait would close a circle. Unless its owner is a process, it asks to wait all the same. */
+  private void onCircle(Call call) {
+    Pending entry = pending.get(call.number);
+    Consumer<ErrorCode> done = code -> answer(call.request, call.number, code);
+    LockOwnerKind owner = LockOwnerKind.of(call.thread);
+    if (owner == LockOwnerKind.PROCESS) {
+      done.accept(ErrorCode.DEADLOCK);
+      return;
+    }
+    try {
+      LockSpec patient = call.spec.withCircleNs(owner.circleNs());
+      onBegun(entry, locks.set(call.handle, patient, call.action, true, done));
+    } catch (Outcome e) {
+      done.accept(ErrorCode.IO_ERROR);
     }
   }
 
@@ -158,9 +215,7 @@ final class LockOperations {
     }
     synchronized (entry) {
       entry.interrupted = true;
-      if (entry.operation != null) {
-        locks.interrupt(entry.operation);
-      }
+      entry.operations.forEach(locks::interrupt);
     }
   }
 

@@ -20,7 +20,7 @@ enum Sender {
 
   private static final int TRIES = 20;
   private static final long PAUSE_NS = TimeUnit.MICROSECONDS.toNanos(50);
-  private static final boolean ARM = "aarch64".equals(System.getProperty("os.arch"));
+  static final boolean ARM = "aarch64".equals(System.getProperty("os.arch"));
   private static final String FTRUNCATE = ARM ? "46" : "77";
 
   /** The five forms of write(2), and io_submit(2). Not io_uring, which truncates, too. */
@@ -62,7 +62,11 @@ enum Sender {
   }
 
   private static String systemCall(int thread) {
-    return read(thread, "syscall", text -> !text.startsWith("running")).split(" ", -1)[0];
+    return systemCallWithArguments(thread)[0];
+  }
+
+  static String[] systemCallWithArguments(int thread) {
+    return read(thread, "syscall", text -> !text.startsWith("running")).split(" ", -1);
   }
 
   /** Empty if the file cannot be read, or the thread does not fall asleep. */

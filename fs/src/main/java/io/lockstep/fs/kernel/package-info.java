@@ -54,9 +54,13 @@
  *   <li>{@code AppendOrder}: Requests have rising even numbers ({@code fuse_get_unique}).
  *   <li>{@code StalledDrops}: A read-ahead locks its pages before it waits for a place among the
  *       asynchronous requests ({@code fuse_get_req}).
+ *   <li>{@code LockOwnerKind}: A lock request does not tell whether its owner is a process ({@code
+ *       fuse_lk_fill}). On a local filesystem, no other owner gets EDEADLK ({@code
+ *       posix_locks_deadlock}).
  * </ul>
  *
- * <p>Threads: everything runs on the {@code fuse-N} thread of the request.
+ * <p>Threads: everything but {@code LockOwnerKind} runs on the {@code fuse-N} thread of the
+ * request.
  *
  * <p>Internal: other programs must not use this package.
  */

@@ -135,6 +135,7 @@ final class LockRequests {
             .setAction(operation.action)
             .setBlocking(operation.blocking)
             .setPid(spec.pid())
+            .setCircleNs(spec.circleNs())
             .setDelegate(operation.asksDelegation)
             .build();
     ask(operation, Request.newBuilder().setSetLock(message).build());

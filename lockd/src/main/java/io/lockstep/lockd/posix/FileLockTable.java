@@ -26,9 +26,10 @@ import java.util.Set;
  *
  * <p>A table lives for one term. It guarantees that two owners never hold conflicting locks on a
  * byte. Each operation is executed once, even if its message arrives twice or late. A wait that was
- * answered as interrupted is never granted afterwards. A wait that would close a deadlock is
- * refused. No new lock is granted until the sessions of an earlier lockd have reported their locks,
- * or the grace period is over (P5). Nothing is decided about a file that is delegated (P21).
+ * answered as interrupted is never granted afterwards. A wait that would close a circle is refused,
+ * at once or after the time that it names. No new lock is granted until the sessions of an earlier
+ * lockd have reported their locks, or the grace period is over (P5). Nothing is decided about a
+ * file that is delegated (P21).
  *
  * <p>Confined to the agent that owns it.
  */
@@ -137,10 +138,7 @@ public final class FileLockTable {
   private void lock(LockRequest request, long nowNs) {
     Wait waiting = waitOf(request.holder(), request.operation());
     if (waiting != null) {
-      if (request.blocking()) {
-        waiting.deadlineNs = nowNs + limits.waitLifeNs();
-      }
-      effects.add(new Answer(request.session(), request.operation(), ErrorCode.OK, true));
+      onRepeated(waiting, nowNs);
       return;
     }
     InodeLocks there = there(request.place());
@@ -162,6 +160,7 @@ public final class FileLockTable {
       settle(request, request.blocking() ? ErrorCode.NO_LOCKS : ErrorCode.WOULD_BLOCK);
     } else if (request.blocking()
         && !request.flock()
+        && request.circleNs() == 0
         && rules.refusesCircles()
         && closesCircle(there, request)) {
       settle(request, ErrorCode.DEADLOCK);
@@ -171,6 +170,21 @@ public final class FileLockTable {
       effects.add(new Answer(request.session(), request.operation(), ErrorCode.OK, true));
     }
     forgetIfEmpty(request.place());
+  }
+
+  private void onRepeated(Wait wait, long nowNs) {
+    LockRequest request = wait.request;
+    if (request.circleNs() == 0 || !closesCircle(there(request.place()), request)) {
+      wait.outsideCircleNs = nowNs;
+    } else if (nowNs - wait.outsideCircleNs >= request.circleNs()) {
+      leave(wait);
+      settle(request, ErrorCode.DEADLOCK);
+      return;
+    }
+    if (request.blocking()) {
+      wait.deadlineNs = nowNs + limits.waitLifeNs();
+    }
+    effects.add(new Answer(request.session(), request.operation(), ErrorCode.OK, true));
   }
 
   private void await(InodeLocks there, Wait wait) {

@@ -25,9 +25,13 @@ final class InodeLocks {
     final long sinceNs;
     long deadlineNs;
 
+    /** When it began, or was last seen to be in no circle. */
+    long outsideCircleNs;
+
     Wait(LockRequest request, long sinceNs, long deadlineNs) {
       this.request = request;
       this.sinceNs = sinceNs;
+      this.outsideCircleNs = sinceNs;
       this.deadlineNs = deadlineNs;
     }
   }

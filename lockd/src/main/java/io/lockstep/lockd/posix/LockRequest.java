@@ -13,6 +13,7 @@ import io.lockstep.core.LockedRanges;
  * @param kind what to do
  * @param blocking whether to wait until the range can be locked
  * @param pid for F_GETLK
+ * @param circleNs how long it may wait in a circle of owners before that counts as a deadlock
  */
 public record LockRequest(
     long session,
@@ -25,7 +26,25 @@ public record LockRequest(
     long end,
     Kind kind,
     boolean blocking,
-    int pid) {
+    int pid,
+    long circleNs) {
+  /** A request that fails at once if it closes a circle. */
+  public LockRequest(
+      long session,
+      long operation,
+      long answeredBelow,
+      long inode,
+      boolean flock,
+      long owner,
+      long start,
+      long end,
+      Kind kind,
+      boolean blocking,
+      int pid) {
+    this(
+        session, operation, answeredBelow, inode, flock, owner, start, end, kind, blocking, pid, 0);
+  }
+
   /** What to do with the range. */
   public enum Kind {
     /** Lock it for reading, shared with other readers. */

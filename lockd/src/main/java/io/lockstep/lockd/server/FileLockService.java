@@ -155,7 +155,8 @@ final class FileLockService {
             asked.getEnd(),
             kind,
             asked.getBlocking(),
-            asked.getPid());
+            asked.getPid(),
+            Math.max(0, asked.getCircleNs()));
   }
 
   private static LockRequest.Kind kind(LockAction action) {

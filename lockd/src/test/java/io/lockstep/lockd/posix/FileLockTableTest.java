@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.LockedRanges;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.lockd.posix.FileLockEffect.Answer;
 import io.lockstep.lockd.posix.FileLockEffect.Tell;
 import io.lockstep.lockd.posix.LockRequest.Kind;
@@ -85,6 +86,44 @@ class FileLockTableTest {
     assertThat(answer(table.onRequest(request(A, 2, Kind.READ, true, 0, 9), nowNs)).waiting())
         .isTrue();
     assertThat(code(request(B, 1, Kind.READ, true, 0, 9))).isEqualTo(ErrorCode.DEADLOCK);
+  }
+
+  /**
+   * A waits for B on file 2. Returns the wait of B for A on file 1, which allows a circle of 5 s.
+   */
+  private LockRequest waitInACircle() {
+    circleOverTwoFilesIsADeadlock();
+    lastOperation++;
+    LockRequest patient =
+        new LockRequest(B, lastOperation, 0, 1, false, 5, 0, 9, Kind.READ, true, 42, 5 * S);
+    assertThat(answer(table.onRequest(patient, nowNs)).waiting()).isTrue();
+    return patient;
+  }
+
+  @Test
+  void patientWaitFailsOnceItsCircleHasLasted() {
+    LockRequest patient = waitInACircle();
+    assertThat(answer(table.onRequest(patient, nowNs + 4 * S)).waiting()).isTrue();
+    nowNs += 5 * S;
+    assertThat(code(patient)).isEqualTo(ErrorCode.DEADLOCK);
+    assertThat(table.waiters()).isEqualTo(1);
+  }
+
+  @Test
+  void patientWaitOutlastsACircleThatAnotherThreadEnds() {
+    LockRequest patient = waitInACircle();
+    table.onRequest(request(B, 2, Kind.UNLOCK, false, 0, 1), nowNs);
+    nowNs += 6 * S;
+    assertThat(answer(table.onRequest(patient, nowNs)).waiting()).isTrue();
+    assertThat(table.onRequest(request(A, 1, Kind.UNLOCK, false, 0, 1), nowNs))
+        .contains(new Tell(B, patient.operation(), ErrorCode.OK));
+  }
+
+  @Test
+  void refusingEveryCircleIsCaught() {
+    Patch.of(FileLockTable.class, "&& request.circleNs() == 0", "")
+        .assertCaughtBy(
+            () -> new FileLockTableTest().patientWaitOutlastsACircleThatAnotherThreadEnds());
   }
 
   @Test

@@ -144,6 +144,46 @@ class FileLocksIT extends ClusterCase {
     }
   }
 
+  /** Each open file holds a byte, and has a thread that waits for the other one's. */
+  @Test
+  void circleOfOpenFilesWaitsForAnotherThreadToUnlock() throws Exception {
+    Path go = cluster.top().resolve("unlock-records");
+    String program =
+        """
+        import concurrent.futures, fcntl, os, struct, sys, time
+        def lock(fd, kind, byte):
+            fcntl.fcntl(fd, fcntl.F_OFD_SETLKW, struct.pack("hhqqi4x", kind, 0, byte, 1, 0))
+        files = [os.open(path, os.O_RDWR | os.O_CREAT) for path in sys.argv[1:3]]
+        for n in 0, 1:
+            lock(files[n], fcntl.F_WRLCK, n)
+        pool = concurrent.futures.ThreadPoolExecutor(2)
+        waits = [pool.submit(lock, files[n], fcntl.F_WRLCK, 1 - n) for n in (0, 1)]
+        while not os.path.exists(sys.argv[3]):
+            time.sleep(0.02)
+        for n in 0, 1:
+            lock(files[n], fcntl.F_UNLCK, n)
+        for wait in waits:
+            wait.result()
+        for fd in files:
+            lock(fd, fcntl.F_UNLCK, 1 - files.index(fd))
+        """;
+    Future<String> ended =
+        threads.submit(
+            () ->
+                TestCluster.shell(
+                    "python3 -c \"$@\"",
+                    program,
+                    here.resolve("records"),
+                    there.resolve("records"),
+                    go));
+    try {
+      cluster.eventually("both wait", 20, () -> waits() == 2);
+    } finally {
+      Files.createFile(go);
+    }
+    ended.get(20, TimeUnit.SECONDS);
+  }
+
   @Test
   void circleOverTwoMountsIsADeadlockAndAnInterruptedWaitLeavesNothing() throws Exception {
     try (FileChannel one = open(here, "circle");
