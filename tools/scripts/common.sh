@@ -35,6 +35,7 @@ has_filefrag() { has filefrag || [[ -x /usr/sbin/filefrag ]]; }
 has_iptables() { has iptables || [[ -x /usr/sbin/iptables ]]; }
 has_tc() { has tc || [[ -x /usr/sbin/tc || -x /sbin/tc ]]; }
 has_mkfs_xfs() { has mkfs.xfs || [[ -x /usr/sbin/mkfs.xfs || -x /sbin/mkfs.xfs ]]; }
+has_libfaketime() { compgen -G '/usr/lib/*/faketime/libfaketimeMT.so.1' >/dev/null; }
 has_gcc() { has gcc; }
 has_libc_headers() { [[ -e /usr/include/dlfcn.h ]]; }
 
@@ -48,7 +49,7 @@ need_test_tools() {
   need_backup_tools; need_browser
   need has_fio fio; need has_rsync rsync; need has_sqlite3 sqlite3; need has_setfattr attr; need has_git git
   need has_filefrag e2fsprogs; need has_make make; need "has xz" xz-utils; need "has python3" python3
-  need "has setfacl" acl; need "has socat" socat; need has_setcap libcap2-bin
+  need "has setfacl" acl; need "has socat" socat; need has_setcap libcap2-bin; need has_libfaketime libfaketime
   # Faults of real processes: networks that are cut, disks that lose power, errors of disks by a preloaded shim.
   need has_iptables iptables; need has_tc iproute2; need has_mkfs_xfs xfsprogs; need has_gcc gcc; need has_libc_headers libc6-dev
 }

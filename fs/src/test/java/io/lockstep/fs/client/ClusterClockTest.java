@@ -3,6 +3,7 @@ package io.lockstep.fs.client;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.Clock;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.wire.message.RenewSessionReply;
 import io.lockstep.wire.message.Reply;
 import java.util.Random;
@@ -66,6 +67,13 @@ class ClusterClockTest implements Clock {
       assertThat(shownNs).isBetween(toldNs, leaderNs).isGreaterThan(beforeNs);
     }
     assertThat(leaderNs - shownNs).isLessThan(3 * MS);
+  }
+
+  @Test
+  void believingAnOwnClockThatIsBehindIsCaught() {
+    Patch.of(ClusterClock.class, "ownNs >= lowerNs &&", "")
+        .assertCaughtBy(
+            () -> new ClusterClockTest().driftingClockRisesBetweenTheLastAnswerAndTheLeader());
   }
 
   @Test

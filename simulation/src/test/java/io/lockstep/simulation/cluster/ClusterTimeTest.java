@@ -7,6 +7,7 @@ import static io.lockstep.wire.Convert.nanos;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.simulation.cluster.SizeCase.Program;
 import io.lockstep.simulation.cluster.SizeCase.Steps;
@@ -17,8 +18,10 @@ import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Timestamp;
+import io.lockstep.wire.posix.ChangeTimes;
 import java.util.List;
 import java.util.Random;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -75,7 +78,31 @@ class ClusterTimeTest {
 
   @AfterEach
   void close() {
-    it.close();
+    if (it != null) {
+      it.close();
+    }
+  }
+
+  private static void play(Consumer<ClusterTimeTest> scene) {
+    ClusterTimeTest test = new ClusterTimeTest();
+    try {
+      scene.accept(test);
+    } finally {
+      test.close();
+    }
+  }
+
+  @Test
+  void writeDatedBeforeTheCtimeOfItsLeaseIsCaught() {
+    Patch.of(ChangeTimes.class, "Math.max(nowNs, beforeNs + 1)", "nowNs")
+        .assertCaughtBy(
+            () -> play(ClusterTimeTest::writeMovesTheTimesThoughTheFormerWriterWasAhead));
+  }
+
+  @Test
+  void ctimeThatStaysInTheFutureIsCaught() {
+    Patch.of(ChangeTimes.class, "level >= FeatureLevel.FOURTH", "false")
+        .assertCaughtBy(() -> play(ClusterTimeTest::chmodBringsTheCtimeBackFromTheFuture));
   }
 
   private long leaderNs() {
@@ -127,7 +154,8 @@ class ClusterTimeTest {
     start(1, Variants.production());
     it.first.run(file -> file.append("a"));
     Attributes before = it.first.stat();
-    it.master().host().jumpWall(-SECOND_NS / 2);
+    it.second.content();
+    jumpLeader(nanos(before.getCtime()) - leaderNs() - SECOND_NS);
     it.second.run(file -> file.append("b"));
     assertThat(times(it.second.stat())).allMatch(time -> nanos(time) > nanos(before.getCtime()));
   }

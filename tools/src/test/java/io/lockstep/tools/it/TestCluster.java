@@ -58,13 +58,11 @@ final class TestCluster implements AutoCloseable {
   private final List<Path> mountPoints = new ArrayList<>();
   private final List<Path> disks = new ArrayList<>();
   private final List<Closeable> parts = new ArrayList<>();
-  private final Map<String, Planted> planted = new HashMap<>();
+  private final Map<String, Patch> planted = new HashMap<>();
+  private final Map<String, LocalCluster> starters = new HashMap<>();
   private final Path launcher;
   private final Map<String, String> variables = new HashMap<>(environment());
   private boolean failed;
-
-  /** A mutant, and what starts processes with it. */
-  private record Planted(Patch patch, LocalCluster starter) {}
 
   private TestCluster(Path top, Path launcher, Map<String, String> environment) throws IOException {
     this.top = top;
@@ -271,7 +269,15 @@ final class TestCluster implements AutoCloseable {
     Map<String, String> all = new HashMap<>(System.getenv());
     all.putAll(variables);
     all.merge("LOCKSTEP_JVM_OPTS", " " + patch.jvmOption(top), String::concat);
-    planted.put(role, new Planted(patch, new LocalCluster(directory, launcher, true, all)));
+    planted.put(role, patch);
+    setEnvironment(role, all);
+  }
+
+  /** From now on, the process of this role starts with these variables, too. */
+  void setEnvironment(String role, Map<String, String> more) {
+    Map<String, String> all = new HashMap<>(variables);
+    all.putAll(more);
+    starters.put(role, new LocalCluster(directory, launcher, true, all));
   }
 
   /**
@@ -280,14 +286,13 @@ final class TestCluster implements AutoCloseable {
   void checkPlanted(String role) throws IOException {
     planted
         .get(role)
-        .patch()
         .checkOutput(
             Files.readString(directory.errorFile(role), StandardCharsets.ISO_8859_1)
                 + Files.readString(directory.logFile(role), StandardCharsets.ISO_8859_1));
   }
 
   private LocalCluster starter(String role) {
-    return planted.containsKey(role) ? planted.get(role).starter() : cluster;
+    return starters.getOrDefault(role, cluster);
   }
 
   void startMaster() throws Exception {
