@@ -11,6 +11,7 @@ import io.lockstep.replication.session.MountSession;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.TruncateObject;
@@ -94,8 +95,19 @@ public final class Resize extends LockOp<Attributes> {
       result.complete(Attributes.getDefaultInstance());
       file.lease().finish(this, Result.OK);
     } else {
-      file.finishAtMaster(
-          this, start.token(), request.toBuilder().setAllocated(file.buffer().allocated()).build());
+      file.finishAtMaster(this, start.token(), withHeldValues());
     }
+  }
+
+  /**
+   * The master's answer replaces all that the buffer holds, and no report precedes this request.
+   */
+  private SetAttributes withHeldValues() {
+    SetAttributes.Builder change = request.toBuilder().setAllocated(file.buffer().allocated());
+    RefreshInodes.Update held = file.buffer().untold();
+    if (held != null && held.hasAtime() && !request.hasAtime() && !request.getAtimeNow()) {
+      change.setAtime(held.getAtime());
+    }
+    return change.build();
   }
 }

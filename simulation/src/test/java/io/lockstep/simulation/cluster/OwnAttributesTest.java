@@ -49,6 +49,18 @@ class OwnAttributesTest {
   }
 
   @Test
+  void truncationKeepsAnAccessTimeThatTheMountHolds() {
+    try (SizeCase it = new SizeCase(1, 3, Variants.production())) {
+      it.first.run(
+          file -> {
+            file.append("one").set(new AttributeChange().atime(Convert.timestamp(42)));
+            file.set(new AttributeChange().size(1));
+            assertThat(lookUp(file).getAtime()).isEqualTo(Convert.timestamp(42));
+          });
+    }
+  }
+
+  @Test
   void keepingAnswersThatAreUnderWayIsCaught() {
     Patch.of("io.lockstep.fs.vfs.InodeAttributes", "changedHands.test(answer.getInode())", "false")
         .assertCaughtBy(
