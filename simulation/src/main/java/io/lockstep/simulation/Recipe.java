@@ -30,13 +30,21 @@ record Recipe(
     Set<Fault> faults,
     Simulation.Agenda agenda) {
 
+  /**
+   * Every seventh seed from this one on has watched files. Tests rely on the work of lower ones.
+   */
+  static final long FIRST_WATCHED = 105;
+
+  static final int WATCHED_EVERY = 7;
+
   /** What the applications do. */
   enum Work {
     BURSTS,
     SHARED_FILES,
     TREES,
     SCANS,
-    IMAGES
+    IMAGES,
+    WATCHED_FILES
   }
 
   /** What else goes on. */
@@ -62,6 +70,9 @@ record Recipe(
   static Recipe of(long seed) {
     // Unlike Random, it gives neighbouring seeds unrelated first numbers.
     SplittableRandom random = new SplittableRandom(seed);
+    if (seed >= FIRST_WATCHED && seed % WATCHED_EVERY == 0) {
+      return watched(seed, random);
+    }
     Work work =
         switch (random.nextInt(12)) {
           case 0 -> Work.TREES;
@@ -91,6 +102,25 @@ record Recipe(
         features,
         faults,
         agenda(random, features, faults));
+  }
+
+  /** Half of these seeds have a healthy cluster, in which the model excuses nothing. */
+  private static Recipe watched(long seed, SplittableRandom random) {
+    Set<Fault> faults = seed % 2 == 0 ? faults(random) : EnumSet.noneOf(Fault.class);
+    Set<Feature> features = some(random, EnumSet.of(Feature.NAMES_BEHIND, Feature.TIMEOUTS), 2);
+    features.addAll(some(random, EnumSet.of(Feature.SNAPSHOTS, Feature.SETS), 10));
+    if (seed % 3 == 0) {
+      features.add(Feature.SEGMENTS);
+    }
+    return new Recipe(
+        seed,
+        shape(random, features, faults),
+        FeatureLevel.HIGHEST,
+        Work.WATCHED_FILES,
+        random.nextInt(50, 150),
+        features,
+        faults,
+        new Simulation.Agenda(faults.contains(Fault.STORM) ? 2 : 1, 1, false, Set.of(), Set.of()));
   }
 
   private static EnumSet<Feature> features(SplittableRandom random, Work work, Set<Fault> faults) {
@@ -241,6 +271,7 @@ record Recipe(
       case TREES -> simulation.withTrees();
       case SCANS -> simulation.withScans();
       case IMAGES -> simulation.withImages();
+      case WATCHED_FILES -> simulation.withWatchedFiles();
     };
   }
 

@@ -8,6 +8,7 @@ import io.lockstep.simulation.check.Violation;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.simulation.cluster.Variants;
+import io.lockstep.simulation.watched.WatchedFiles;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.LinkedHashSet;
@@ -94,6 +95,8 @@ public final class Simulation {
   private boolean images;
   private boolean scans;
   private boolean bursts;
+  private boolean watchedFiles;
+  private boolean watchesCaches = true;
   private List<AimedFaults.Plot> plots = List.of(AimedFaults.Plot.values());
   private int replicas;
   private Workload workload;
@@ -219,6 +222,18 @@ public final class Simulation {
     return this;
   }
 
+  /** The applications change a few files in every way, and all caches are watched. */
+  Simulation withWatchedFiles() {
+    watchedFiles = true;
+    return this;
+  }
+
+  /** Only the calls of the applications are judged. */
+  Simulation withoutCacheWatch() {
+    watchesCaches = false;
+    return this;
+  }
+
   Simulation with(Agenda planned) {
     agenda = planned;
     isHunted = true;
@@ -315,6 +330,13 @@ public final class Simulation {
               "world",
               replicas + " replicas, names " + (variants.hasNamesBehind() ? "behind" : "sync"));
       workload.writeBursts(cluster, variants.hasNamesBehind());
+    }
+    if (watchedFiles) {
+      WatchedFiles files = new WatchedFiles(cluster, variants, history, kinds.isEmpty());
+      workload.editFiles(files);
+      if (watchesCaches) {
+        files.watchCaches();
+      }
     }
     if (images) {
       workload.writeImages();

@@ -4,6 +4,7 @@ import io.lockstep.simulation.check.History;
 import io.lockstep.simulation.check.Violation;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MountNode;
+import io.lockstep.simulation.watched.WatchedFiles;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -28,6 +29,7 @@ final class Workload {
 
   private ScanWork.@Nullable Board scans;
   private BurstWork.@Nullable Board bursts;
+  private @Nullable WatchedFiles watched;
   private boolean images;
 
   /** Null = no application keeps making new files. */
@@ -75,6 +77,10 @@ final class Workload {
   /** Each mount runs so many times the usual applications. */
   void crowd(int factor) {
     crowd = factor;
+  }
+
+  void editFiles(WatchedFiles files) {
+    watched = files;
   }
 
   void writeImages() {
@@ -174,6 +180,9 @@ final class Workload {
   }
 
   private Application.Work[] works(Application app) {
+    if (watched != null) {
+      return new Application.Work[] {new WatchedWork(app, watched)};
+    }
     if (bursts != null) {
       return new Application.Work[] {new BurstWork(app, bursts)};
     }

@@ -42,6 +42,7 @@ public final class History {
   private final List<Violation> torn = new ArrayList<>();
   private final AppendHistory appends = new AppendHistory(this::open);
   private final List<FileModel> models = new ArrayList<>();
+  private int blackouts;
   private final NameHistory names = new NameHistory();
   private final LockHistory locks = new LockHistory();
   private final CloseToOpenHistory loose = new CloseToOpenHistory();
@@ -187,11 +188,17 @@ public final class History {
 
   /** No replica in step was left running: every change that is not durable may be lost. */
   public void blackout(long nowNs) {
+    blackouts++;
     models.forEach(FileModel::onBlackout);
     open.values()
         .forEach(
             files ->
                 files.values().forEach(all -> all.forEach(change -> change.onBlackout(nowNs))));
+  }
+
+  /** How often {@link #blackout} was called. */
+  public int blackouts() {
+    return blackouts;
   }
 
   // ---- checking

@@ -18,6 +18,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A model of the names and attributes that Linux keeps of one mount, above the production {@link
@@ -115,6 +116,34 @@ public final class ModelKernel {
 
   /** fstat(2). */
   public Attributes stat(long inode) throws Outcome {
+    return stat(inode, node -> caches.attributes(NO_THREAD, node, false), delay);
+  }
+
+  /**
+   * The same for a file that may be open to write. It leaves out the notices about sizes and pages,
+   * which need real threads.
+   */
+  public Attributes statWithoutPages(long inode, Runnable answerDelay) throws Outcome {
+    return stat(
+        inode,
+        node -> {
+          Attributes shown = vfs.attributes(inode);
+          return new Answer(node, shown, 0, vfs.loans().lend(shown) / 1e9);
+        },
+        answerDelay);
+  }
+
+  /** What fstat(2) would show without a request, or null. */
+  @Nullable Attributes keptAttributes(long inode) {
+    Inode kept = inodes.get(caches.node(inode));
+    return kept != null && kept.untilNs > nowNs() ? kept.attributes : null;
+  }
+
+  private interface Getattr {
+    Answer of(long node) throws Outcome;
+  }
+
+  private Attributes stat(long inode, Getattr getattr, Runnable answerDelay) throws Outcome {
     long node = caches.node(inode);
     // A descriptor keeps its inode in the kernel.
     inodes.putIfAbsent(node, new Inode(Attributes.getDefaultInstance(), nowNs(), ++version));
@@ -123,8 +152,8 @@ public final class ModelKernel {
       return kept.attributes;
     }
     long asked = ask();
-    Answer answer = caches.attributes(NO_THREAD, node, false);
-    delay.run();
+    Answer answer = getattr.of(node);
+    answerDelay.run();
     takeAttributes(answer, asked);
     return answer.attributes();
   }

@@ -22,11 +22,13 @@ import io.lockstep.wire.Peer;
 import io.lockstep.wire.Peer.ReplyHandler;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.identity.Role;
+import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionReply;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -54,6 +56,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   private MountClient client;
   private Vfs vfs;
   private ModelKernel kernel;
+  private ModelPages pages;
   private int run;
 
   MountNode(
@@ -107,6 +110,21 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
       kernel = new ModelKernel(vfs, variants.loans(), delay);
     }
     return kernel;
+  }
+
+  /** The attributes that the kernel would show without a request, or null. */
+  public @Nullable Attributes keptAttributes(long inode) {
+    return kernel == null ? null : kernel.keptAttributes(inode);
+  }
+
+  /** The kernel's pages in the present run. */
+  public ModelPages pages() {
+    return pages;
+  }
+
+  /** Reads within one page if that needs no message, and changes nothing. Otherwise returns -1. */
+  public int peek(long inode, long offset, ByteBuffer target) {
+    return client.files().peek(inode, offset, target);
   }
 
   /** How often this run has lost accepted writes. */
@@ -190,6 +208,12 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
         SessionReply opened = master.open(open, 0, List.of());
         client =
             new MountClient(master, opened, variants.timing.mounts(), variants.behind, new Rules());
+        pages = new ModelPages();
+        cacheDropper(
+            (inode, waiting, dropped) -> {
+              pages.drop(inode);
+              dropped.run();
+            });
         vfs = client.serve(client.options(root.applyAsLong(opened.getRoot()), true));
       } catch (Outcome e) {
         fibers.sleep(PAUSE_NS);

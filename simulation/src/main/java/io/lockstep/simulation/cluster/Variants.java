@@ -192,6 +192,10 @@ public final class Variants {
     return behind != null;
   }
 
+  public Timing timing() {
+    return timing;
+  }
+
   public boolean hasMoves() {
     return moves;
   }

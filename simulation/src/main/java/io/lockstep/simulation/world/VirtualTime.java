@@ -70,6 +70,7 @@ public final class VirtualTime {
   private int still;
   private long hash = 0xcbf29ce484222325L;
   private SimAgent running;
+  private SimHost lastHost;
 
   public long nowNs() {
     return nowNs;
@@ -139,6 +140,11 @@ public final class VirtualTime {
     return running;
   }
 
+  /** Whether the latest event may have changed this host: it was its own, or that of no host. */
+  public boolean mayHaveChanged(SimHost host) {
+    return lastHost == null || lastHost == host;
+  }
+
   /** Runs the next event; false if there is none. */
   public boolean step() {
     Event event = queue.poll();
@@ -172,6 +178,7 @@ public final class VirtualTime {
     mix(nowNs);
     mix(event.what.hashCode());
     running = event.agent;
+    lastHost = event.host;
     try {
       event.task.run();
     } catch (PowerCut cut) {

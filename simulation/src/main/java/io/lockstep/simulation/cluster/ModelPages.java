@@ -1,0 +1,60 @@
+package io.lockstep.simulation.cluster;
+
+import java.util.HashMap;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * A model of the pages that Linux keeps of one mount's files. They stay until the mount drops them
+ * (P12), or an open does not keep them (P20). Confined to the thread of the simulation and the
+ * fibers of its mount.
+ */
+public final class ModelPages {
+  public static final int PAGE_BYTES = 4096;
+
+  /** A read under way. */
+  public interface Read {
+    void end(int offset, byte[] bytes);
+  }
+
+  /** By inode, and by the offset of the read that has filled them. */
+  private final Map<Long, Map<Integer, byte[]>> pages = new HashMap<>();
+
+  private final Map<Long, Integer> descriptors = new HashMap<>();
+
+  ModelPages() {}
+
+  public void onOpened(long inode, boolean keepsPages) {
+    descriptors.merge(inode, 1, Integer::sum);
+    if (!keepsPages) {
+      drop(inode);
+    }
+  }
+
+  public void onClosed(long inode) {
+    descriptors.merge(inode, -1, Integer::sum);
+  }
+
+  public boolean isOpen(long inode) {
+    return descriptors.getOrDefault(inode, 0) > 0;
+  }
+
+  /** Also drops what the reads under way will bring: a real kernel waits for them. */
+  public void drop(long inode) {
+    pages.remove(inode);
+  }
+
+  public Read beginRead(long inode) {
+    Map<Integer, byte[]> filled = pages.computeIfAbsent(inode, absent -> new TreeMap<>());
+    return (offset, bytes) -> {
+      if (bytes.length > 0) {
+        filled.putIfAbsent(offset, bytes);
+      }
+    };
+  }
+
+  /** What a program could read without a request, by offset. */
+  public Map<Integer, byte[]> readable(long inode) {
+    return isOpen(inode) ? pages.getOrDefault(inode, Map.of()) : Map.of();
+  }
+}

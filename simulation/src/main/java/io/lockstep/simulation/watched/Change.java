@@ -1,0 +1,124 @@
+package io.lockstep.simulation.watched;
+
+import io.lockstep.core.Outcome;
+import io.lockstep.simulation.cluster.MountNode;
+import io.lockstep.wire.message.Timestamp;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One call that changes something, and what it does to the model. Calls overlap unless they change
+ * the same {@link Timeline}, or a kernel would lock the same inode for them. Confined to the fiber
+ * of its program.
+ */
+final class Change {
+  interface Call {
+    void run() throws Outcome;
+  }
+
+  private record InodeLock(MountNode mount, Node node) {}
+
+  private final Program program;
+  private final String what;
+  private final Set<Object> claims = new HashSet<>();
+  private final Map<Fact, Runnable> effects = new LinkedHashMap<>();
+  private final Map<Fact, BooleanSupplier> risks = new LinkedHashMap<>();
+
+  Change(Program program, String what) {
+    this.program = program;
+    this.what = what;
+  }
+
+  <T> Change sets(Timeline<T> fact, T value) {
+    claims.add(fact);
+    effects.put(fact, () -> fact.begin(value));
+    return this;
+  }
+
+  /**
+   * @param chosen null = the present time
+   */
+  Change setsTime(FileTime time, @Nullable Timestamp chosen) {
+    effects.put(time, () -> time.begin(chosen));
+    return this;
+  }
+
+  Change touches(Node node) {
+    claims.add(new InodeLock(program.mount, node));
+    return setsTime(node.ctime, null);
+  }
+
+  /** Moves the times that the holder of a file's lease keeps. */
+  Change modifies(Node file, @Nullable Timestamp mtime) {
+    claims.add(file.content);
+    BooleanSupplier risk = program.files.risks.ofTimes(program.mount);
+    List.of(file.atime, file.mtime, file.ctime).forEach(time -> risks.put(time, risk));
+    return touches(file).setsTime(file.mtime, mtime);
+  }
+
+  Change writes(Node file, Content after) {
+    risks.put(file.content, program.files.risks.ofBytes(program.mount));
+    return modifies(file, null).sets(file.content, after);
+  }
+
+  Change names(Place place, @Nullable Node node) {
+    return touches(place.directory())
+        .setsTime(place.directory().mtime, null)
+        .sets(place.target(), Optional.ofNullable(node));
+  }
+
+  Change addsLinks(Node node, int count) {
+    return touches(node).sets(node.links, node.links.newest() + count);
+  }
+
+  /** No other call may change this meanwhile. */
+  Change keeps(Timeline<?> fact) {
+    claims.add(fact);
+    return this;
+  }
+
+  /** The mount may answer the call itself (P18). Call this last. */
+  Change maybeBehind() {
+    if (program.files.namesBehind) {
+      BooleanSupplier risk = program.files.risks.ofNames(program.mount);
+      program.scene.risks.putIfAbsent(program.mount, risk);
+      effects.keySet().forEach(fact -> risks.put(fact, risk));
+    }
+    return this;
+  }
+
+  /** Returns false, and does nothing, if another call is in the way. */
+  boolean tryRun(Call call) throws Outcome {
+    Scene scene = program.scene;
+    if (scene.isInDoubt() || !Collections.disjoint(scene.claimed, claims)) {
+      return false;
+    }
+    scene.claimed.addAll(claims);
+    effects.values().forEach(Runnable::run);
+    risks.forEach((fact, risk) -> fact.onUnsynced(program.mount, risk));
+    program.note(what);
+    boolean done = false;
+    try {
+      call.run();
+      done = true;
+    } finally {
+      // Also if the mount dies.
+      if (!done) {
+        effects.keySet().forEach(Fact::onFailed);
+        scene.onFailed();
+      }
+    }
+    program.note(what + ": done");
+    effects.keySet().forEach(fact -> fact.end(program.instant()));
+    scene.claimed.removeAll(claims);
+    program.files.onChanged();
+    return true;
+  }
+}

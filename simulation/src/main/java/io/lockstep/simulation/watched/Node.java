@@ -1,0 +1,38 @@
+package io.lockstep.simulation.watched;
+
+import java.util.ArrayList;
+import java.util.List;
+
+/** The model of one file or directory. Confined to the simulation. */
+final class Node {
+  final String label;
+  final boolean isDirectory;
+  final Timeline<Content> content = new Timeline<>(Content.EMPTY);
+  final Timeline<Integer> mode;
+  final Timeline<Integer> links;
+  final FileTime atime = new FileTime();
+  final FileTime mtime = new FileTime();
+  final FileTime ctime = new FileTime();
+
+  /** The names that programs use in this directory. */
+  final List<Place> places = new ArrayList<>();
+
+  /** 0 until the call that creates it has returned. */
+  long inode;
+
+  Node(String label, boolean isDirectory) {
+    this.label = label;
+    this.isDirectory = isDirectory;
+    this.mode = new Timeline<>(0700);
+    this.links = new Timeline<>(isDirectory ? 2 : 1);
+  }
+
+  boolean isRemoved() {
+    return links.newest() == 0;
+  }
+
+  @Override
+  public String toString() {
+    return label + " (inode " + inode + ")";
+  }
+}

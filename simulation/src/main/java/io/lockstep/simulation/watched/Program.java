@@ -1,0 +1,153 @@
+package io.lockstep.simulation.watched;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.simulation.cluster.MountNode;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.DirectoryEntry;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import org.jspecify.annotations.Nullable;
+
+/** One short program on one mount. Confined to its fiber. */
+final class Program {
+  static final Caller ROOT = Caller.getDefaultInstance();
+  private static final long CALL_NS = 1_000;
+  private static final long SHORT_NS = 3_000_000;
+
+  final WatchedFiles files;
+  final Scene scene;
+  final MountNode mount;
+  final Vfs vfs;
+  final Random chance;
+  private final String name;
+
+  Program(WatchedFiles files, Scene scene, MountNode mount, String name, Random chance) {
+    this.files = files;
+    this.scene = scene;
+    this.mount = mount;
+    this.vfs = mount.vfs();
+    this.name = name;
+    this.chance = chance;
+  }
+
+  void run() throws Outcome {
+    NameCalls names = new NameCalls(this);
+    switch (chance.nextInt(16)) {
+      case 0, 1, 2, 3, 4 -> new FileCalls(this).edit(anyPlace());
+      case 5, 6, 7 -> new FileCalls(this).follow(anyPlace());
+      case 8, 9 -> list(anyPlace().directory());
+      case 10 -> names.unpack();
+      case 11 -> new FileCalls(this).changeByName(anyPlace());
+      default -> names.changeAny();
+    }
+  }
+
+  Place anyPlace() {
+    return scene.places.get(chance.nextInt(scene.places.size()));
+  }
+
+  long instant() {
+    return mount.host().time().steps();
+  }
+
+  void note(String what) {
+    mount.host().time().note(name, what);
+  }
+
+  Change change(String what) {
+    return new Change(this, what);
+  }
+
+  /** For the answer to a call that begins now. */
+  Witness witness(String call) {
+    return new Witness(call + " by " + name, instant());
+  }
+
+  /** Lets time pass between two calls. Each call thus has an instant and a time of its own. */
+  void pause() {
+    files.pace.maybeHush(chance);
+    mount.fibers().sleep(CALL_NS + (chance.nextBoolean() ? 0 : chance.nextLong(SHORT_NS)));
+    files.pace.awaitTurn(mount);
+  }
+
+  /** The same in a quick run of calls. */
+  void hurry() {
+    mount.fibers().sleep(CALL_NS);
+  }
+
+  /** Null if the name is absent, or is being changed. */
+  @Nullable Node lookup(Place place) throws Outcome {
+    Witness witness = witness("lookup");
+    Attributes found = null;
+    try {
+      found = vfs.lookup(place.directory().inode, place.name());
+    } catch (Outcome e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+    }
+    witness.lookup(place, found);
+    Node node = place.node();
+    return found != null && node != null && node.inode == found.getInode() ? node : null;
+  }
+
+  void stat(Node node) throws Outcome {
+    Witness witness = witness("stat");
+    long delayNs = chance.nextInt(4) == 0 ? chance.nextLong(SHORT_NS) : 0;
+    witness.attributes(
+        node,
+        mount.kernel(() -> {}).statWithoutPages(node.inode, () -> mount.fibers().sleep(delayNs)));
+  }
+
+  /** As {@code ls -l}. */
+  void list(Node directory) throws Outcome {
+    stat(directory);
+    Witness witness = witness("readdir");
+    List<DirectoryEntry> entries = new ArrayList<>();
+    long handle = vfs.directories().open(directory.inode);
+    try {
+      vfs.directories()
+          .read(
+              handle,
+              0,
+              false,
+              (called, inode, type, next, shown) ->
+                  entries.add(DirectoryEntry.newBuilder().setName(called).setInode(inode).build()));
+    } finally {
+      vfs.directories().release(handle);
+    }
+    witness.listing(directory, entries);
+    for (Place place : directory.places) {
+      Node node = lookup(place);
+      if (node != null) {
+        unlessRemoved(node, () -> stat(node));
+      }
+    }
+  }
+
+  /** Runs calls that may fail because the node has lost its last name since the lookup. */
+  void unlessRemoved(Node node, Change.Call calls) throws Outcome {
+    try {
+      calls.run();
+    } catch (Outcome e) {
+      if (!node.isRemoved()
+          || (e.code() != ErrorCode.NOT_FOUND && e.code() != ErrorCode.STALE_HANDLE)) {
+        throw e;
+      }
+    }
+  }
+
+  /** Makes a change, and judges the attributes in its answer, which the kernel takes. */
+  void tryAndShow(Change change, Node node, Shown call) throws Outcome {
+    Witness witness = witness("the answer to a change");
+    change.tryRun(() -> witness.attributes(node, call.run()));
+  }
+
+  interface Shown {
+    Attributes run() throws Outcome;
+  }
+}

@@ -1,0 +1,80 @@
+package io.lockstep.simulation.watched;
+
+import io.lockstep.core.SetConfig;
+import io.lockstep.simulation.check.History;
+import io.lockstep.simulation.cluster.Cluster;
+import io.lockstep.simulation.cluster.MountNode;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
+
+/**
+ * Tells whether a fault has happened after which changes that were not durable may be gone. In a
+ * healthy cluster, nothing is excused. Confined to the simulation.
+ */
+final class Risks {
+  private final Cluster cluster;
+  private final History history;
+  private final boolean healthy;
+
+  /** By mount: after how many events it was dead, or without its leases. */
+  private final Map<MountNode, Long> lapses = new HashMap<>();
+
+  private long reopenings;
+  private long recoveries;
+  private long appliedIndex;
+
+  Risks(Cluster cluster, History history, boolean healthy) {
+    this.cluster = cluster;
+    this.history = history;
+    this.healthy = healthy;
+  }
+
+  boolean isHealthy() {
+    return healthy;
+  }
+
+  void afterEvent() {
+    for (MountNode mount : cluster.mounts()) {
+      if (!mount.isLeaseValid()) {
+        lapses.merge(mount, 1L, Long::sum);
+      }
+    }
+    if (cluster.masters().isLeading() && cluster.masters().appliedIndex() != appliedIndex) {
+      appliedIndex = cluster.masters().appliedIndex();
+      List<SetConfig> sets = cluster.masters().configs();
+      reopenings = Math.max(reopenings, sets.stream().mapToLong(SetConfig::reopenedEpoch).sum());
+      recoveries =
+          Math.max(
+              recoveries,
+              cluster.masters().reign() + sets.stream().mapToLong(SetConfig::epoch).sum());
+    }
+  }
+
+  /** For the metadata that this mount writes behind from now on. */
+  BooleanSupplier ofNames(MountNode writer) {
+    return fromNow(() -> lapses.getOrDefault(writer, 0L));
+  }
+
+  /** For its unsynced bytes. */
+  BooleanSupplier ofBytes(MountNode writer) {
+    return either(
+        ofNames(writer), fromNow(() -> reopenings + history.blackouts() + writer.losses()));
+  }
+
+  /** For the times of its writes, even synced ones: settling takes them from a member (I15). */
+  BooleanSupplier ofTimes(MountNode writer) {
+    return either(ofBytes(writer), fromNow(() -> recoveries));
+  }
+
+  private BooleanSupplier fromNow(LongSupplier faults) {
+    long before = faults.getAsLong();
+    return () -> !healthy && faults.getAsLong() != before;
+  }
+
+  private static BooleanSupplier either(BooleanSupplier first, BooleanSupplier second) {
+    return () -> first.getAsBoolean() || second.getAsBoolean();
+  }
+}

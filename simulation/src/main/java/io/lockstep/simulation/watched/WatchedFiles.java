@@ -1,0 +1,111 @@
+package io.lockstep.simulation.watched;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.Outcome;
+import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.simulation.check.History;
+import io.lockstep.simulation.cluster.Cluster;
+import io.lockstep.simulation.cluster.MountNode;
+import io.lockstep.simulation.cluster.Variants;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.Random;
+
+/**
+ * What the programs of one seed share. They move on to a new {@link Scene} now and then, and as
+ * soon as a fault has left the model in doubt. The former scene is still watched. Confined to the
+ * simulation.
+ */
+public final class WatchedFiles {
+  private static final int SCENES_MAX = 2;
+
+  final Risks risks;
+  final Pace pace;
+  final boolean namesBehind;
+  private final Cluster cluster;
+  private final ArrayDeque<Scene> scenes = new ArrayDeque<>();
+  private int nodes;
+  private boolean changed;
+
+  /**
+   * @param healthy whether the seed has no faults, so that no call may fail
+   */
+  public WatchedFiles(Cluster cluster, Variants variants, History history, boolean healthy) {
+    this.cluster = cluster;
+    this.risks = new Risks(cluster, history, healthy);
+    this.pace = new Pace(cluster.time(), variants.timing().mounts());
+    this.namesBehind = variants.hasNamesBehind();
+    cluster.time().watch(risks::afterEvent);
+  }
+
+  /** From now on, judges all caches after each event. */
+  public void watchCaches() {
+    List<CacheWatch> watches = cluster.mounts().stream().map(CacheWatch::new).toList();
+    cluster.time().watch(() -> look(watches));
+  }
+
+  /** An answer can become wrong only if its mount has run, or a change has returned. */
+  private void look(List<CacheWatch> watches) {
+    for (CacheWatch watch : watches) {
+      if (changed || cluster.time().mayHaveChanged(watch.host())) {
+        scenes.forEach(scene -> watch.look(scene.nodes, cluster.time().steps()));
+      }
+    }
+    changed = false;
+  }
+
+  void onChanged() {
+    changed = true;
+  }
+
+  /** Runs one short program. Must run on a fiber of the mount. */
+  public void runProgram(MountNode mount, String name, Random chance) throws Outcome {
+    try {
+      pace.awaitTurn(mount);
+      if (needsScene()) {
+        addScene(mount.vfs(), chance);
+      }
+      scenes.getLast().onStep();
+      new Program(this, scenes.getLast(), mount, name, chance).run();
+    } catch (Outcome e) {
+      if (risks.isHealthy()) {
+        throw new AssertionError("a call of " + name + " has failed in a healthy cluster", e);
+      }
+      throw e;
+    }
+  }
+
+  private boolean needsScene() {
+    return scenes.isEmpty() || scenes.getLast().isOver();
+  }
+
+  private void addScene(Vfs vfs, Random chance) throws Outcome {
+    Scene scene = new Scene();
+    for (int names : List.of(2 + chance.nextInt(3), 1)) {
+      Node directory = newNode(true);
+      directory.inode =
+          vfs.makeDirectory(
+                  Program.ROOT,
+                  vfs.options().root(),
+                  ByteString.copyFromUtf8(directory.label),
+                  directory.mode.newest())
+              .getInode();
+      vfs.fsyncDirectory(vfs.options().root());
+      scene.add(directory);
+      for (int i = 0; i < names; i++) {
+        scene.addPlace(directory, "name" + i);
+      }
+    }
+    // Another program may have been faster.
+    if (needsScene()) {
+      scenes.add(scene);
+      if (scenes.size() > SCENES_MAX) {
+        scenes.remove();
+      }
+    }
+  }
+
+  Node newNode(boolean isDirectory) {
+    return new Node((isDirectory ? "directory" : "file") + ++nodes, isDirectory);
+  }
+}

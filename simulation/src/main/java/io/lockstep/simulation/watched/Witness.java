@@ -1,0 +1,105 @@
+package io.lockstep.simulation.watched;
+
+import io.lockstep.simulation.check.FileModel;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.DirectoryEntry;
+import io.lockstep.wire.message.Timestamp;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Judges answers by the model, and throws an {@link AssertionError} at the first wrong one.
+ * Immutable.
+ *
+ * @param who gives the answers
+ * @param since the instant at which it was asked
+ */
+record Witness(String who, long since) {
+  void attributes(Node node, Attributes shown) {
+    List<Content> states = node.content.since(since);
+    if (!node.isDirectory && !Content.allowsSize(states, shown.getSize(), shown.getSize())) {
+      object(node.content, "size", node, shown.getSize() + ", but the file has " + states);
+    }
+    number(node.mode, "mode", node, shown.getMode());
+    number(node.links, "link count", node, shown.getNlink());
+    time(node.mtime, "mtime", node, shown.getMtime());
+    time(node.ctime, "ctime", node, shown.getCtime());
+    time(node.atime, "atime", node, shown.getAtime());
+  }
+
+  private void number(Timeline<Integer> fact, String aspect, Node node, int shown) {
+    if (!fact.since(since).contains(shown)) {
+      object(fact, aspect, node, shown + ", but it is " + fact.since(since));
+    }
+  }
+
+  private void time(FileTime fact, String aspect, Node node, Timestamp shown) {
+    String objection = fact.objection(shown, since);
+    if (objection != null) {
+      object(fact, aspect, node, objection);
+    }
+  }
+
+  /**
+   * @param shown null = there is no such name
+   */
+  void lookup(Place place, @Nullable Attributes shown) {
+    Node node = name(place, shown == null ? 0 : shown.getInode());
+    if (node != null && shown != null) {
+      attributes(node, shown);
+    }
+  }
+
+  void listing(Node directory, List<DirectoryEntry> entries) {
+    for (Place place : directory.places) {
+      long inode = 0;
+      for (DirectoryEntry entry : entries) {
+        inode = entry.getName().equals(place.name()) ? entry.getInode() : inode;
+      }
+      name(place, inode);
+    }
+  }
+
+  /** Returns the node of this inode, if the model knows its number. 0 = the name is absent. */
+  private @Nullable Node name(Place place, long inode) {
+    boolean allowed = false;
+    for (Optional<Node> target : place.target().since(since)) {
+      if (inode != 0 && target.isPresent() && target.get().inode == inode) {
+        return target.get();
+      }
+      allowed |= target.isEmpty() ? inode == 0 : inode != 0 && target.get().inode == 0;
+    }
+    if (!allowed) {
+      object(
+          place.target(),
+          "name",
+          place,
+          (inode == 0 ? "absent" : "inode " + inode)
+              + ", but it is "
+              + place.target().since(since));
+    }
+    return null;
+  }
+
+  /** A read that was to fill {@code found} has returned {@code count}. */
+  void bytes(Node file, int offset, byte[] found, int count) {
+    List<Content> states = file.content.since(since);
+    if (!Content.allowsRead(states, offset, found, count) && file.content.isKnown()) {
+      String read = FileModel.describe(Arrays.copyOf(found, count));
+      object(
+          file.content,
+          "bytes",
+          file,
+          read + " of " + found.length + " at " + offset + ", but the file has " + states);
+    }
+  }
+
+  private void object(Fact fact, String aspect, Object subject, String why) {
+    if (fact.isKnown()) {
+      throw new AssertionError(
+          "wrong " + aspect + " from " + who + ": " + subject + " shows " + why);
+    }
+  }
+}
