@@ -46,8 +46,6 @@ public enum ErrorCode {
   NOT_SUPPORTED(95, 95, Advice.GIVE_UP),
   STALE_HANDLE(116, 116, Advice.GIVE_UP),
   QUOTA_EXCEEDED(122, 122, Advice.FIX),
-  /** An inode is immutable or append-only, so no caller may make the change (P28). */
-  PROTECTED(190, 1, Advice.FIX),
 
   // Failures of the transport. The request may or may not have been executed.
   /** No answer within the deadline. */
@@ -77,6 +75,8 @@ public enum ErrorCode {
   OBJECT_DELETED(217, 116, Advice.GIVE_UP),
   /** The object has another length than the sender of a change assumes (I15). */
   WRONG_SIZE(218, 5, Advice.GIVE_UP),
+  /** An inode is immutable or append-only, so no caller may make the change (P28). */
+  PROTECTED(219, 1, Advice.FIX),
   /** This master is not the leader, or is not ready yet. */
   NOT_LEADER(220, 11, Advice.RETRY),
   /** The master has ended the session and refuses all its requests from now on (P5). */

@@ -1,14 +1,9 @@
 package io.lockstep.replication.segments;
 
 import io.lockstep.core.Outcome;
-import io.lockstep.core.Range;
-import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.Scope;
-import io.lockstep.replication.writes.SetLayout;
-import io.lockstep.replication.writes.SetTimes;
 import io.lockstep.wire.message.AllocateObject;
 import io.lockstep.wire.message.Attributes;
-import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.posix.InodeFlags;
 import java.util.function.BooleanSupplier;
 
@@ -31,27 +26,6 @@ final class HeldFlags {
 
   InodeFlags get() {
     return flags;
-  }
-
-  /** Executes a request with flags, after all writes that any mount has accepted. */
-  Attributes set(FileParts file, SetAttributes request) throws Outcome {
-    FileWrites head = file.head().file();
-    boolean protects = request.getFlags() != 0;
-    return HeldCall.run(
-        file,
-        Holds.Access.ALONE,
-        Range.NONE,
-        call -> {
-          file.await(done -> file.written().report(0, done));
-          // After a dirty mark, settling keeps a late request from taking effect (I15).
-          // Removing all flags needs no member, so that a damaged file can be deleted.
-          Attributes after =
-              call.head()
-                  .perform(
-                      protects ? new SetLayout(head, request, null) : new SetTimes(head, request));
-          take(after);
-          return after;
-        });
   }
 
   /** An offset of -1 appends. */

@@ -9,6 +9,8 @@ import io.lockstep.replication.reads.FileReads;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.Resize;
+import io.lockstep.replication.writes.SetLayout;
+import io.lockstep.replication.writes.SetTimes;
 import io.lockstep.wire.Gather;
 import io.lockstep.wire.message.AllocateObject;
 import io.lockstep.wire.message.Attributes;
@@ -209,9 +211,26 @@ public final class SegmentedFile {
     return parts.flags().get();
   }
 
-  /** Executes a request with flags. */
+  /** Executes a request with flags, after all writes that any mount has accepted. */
   public Attributes setFlags(SetAttributes request) throws Outcome {
-    return parts.flags().set(parts, request);
+    boolean protects = request.getFlags() != 0;
+    return HeldCall.run(
+        parts,
+        Holds.Access.ALONE,
+        Range.NONE,
+        call -> {
+          parts.await(done -> parts.written().report(0, done));
+          // After a dirty mark, settling keeps a late request from taking effect (I15).
+          // Removing all flags needs no member, so that a damaged file can be deleted.
+          Attributes after =
+              call.head()
+                  .perform(
+                      protects
+                          ? new SetLayout(head.file(), request, null)
+                          : new SetTimes(head.file(), request));
+          parts.flags().take(after);
+          return after;
+        });
   }
 
   // ---- the segments' part of flush and fsync
