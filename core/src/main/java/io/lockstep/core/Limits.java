@@ -25,8 +25,11 @@ public final class Limits {
   /** Hard links to one inode, as on ext4. */
   public static final int LINKS_MAX = 65_000;
 
-  /** The largest file: 2^43 - 4096 bytes, far below the end of a signed offset. */
+  /** The largest piece of a file, and below feature level 4 the largest file. */
   public static final long FILE_BYTES_MAX = (1L << 43) - 4096;
+
+  /** The largest file from feature level 4 on. */
+  public static final long LARGE_FILE_BYTES_MAX = 64L << 40;
 
   /** The most that one request reserves for fallocate(2). */
   public static final long RESERVED_AT_ONCE_BYTES_MAX = 256 << 20;

@@ -45,6 +45,7 @@ class HuntTest {
   void fixedSeedsPass() {
     int faults = 0;
     long crossings = RareBranch.WRITE_ACROSS_PIECES.count();
+    long rests = RareBranch.CUT_REST_DROPPED.count();
     for (long seed = 1; seed <= FIXED_SEEDS; seed++) {
       Simulation.Result result = run(seed);
       assertThat(result.problems()).as("simulate --replay %d", seed).isEmpty();
@@ -52,6 +53,7 @@ class HuntTest {
     }
     assertThat(faults).isGreaterThan(5 * FIXED_SEEDS);
     assertThat(RareBranch.WRITE_ACROSS_PIECES.count() - crossings).isGreaterThan(FIXED_SEEDS);
+    assertThat(RareBranch.CUT_REST_DROPPED.count()).isGreaterThan(rests);
     assertThat(LongStream.rangeClosed(1, FIXED_SEEDS))
         .flatMap(seed -> Recipe.of(seed).agenda().drills())
         .contains(Drills.Drill.values());

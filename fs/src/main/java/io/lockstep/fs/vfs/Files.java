@@ -482,8 +482,11 @@ public final class Files {
   }
 
   private static void checkEnd(long offset, long length) throws Outcome {
-    if (length < 0 || length > Limits.FILE_BYTES_MAX || offset > Limits.FILE_BYTES_MAX - length) {
-      throw new Outcome(ErrorCode.FILE_TOO_BIG, "files end at " + Limits.FILE_BYTES_MAX + " bytes");
+    if (length < 0
+        || length > Limits.LARGE_FILE_BYTES_MAX
+        || offset > Limits.LARGE_FILE_BYTES_MAX - length) {
+      throw new Outcome(
+          ErrorCode.FILE_TOO_BIG, "files end at " + Limits.LARGE_FILE_BYTES_MAX + " bytes");
     }
   }
 }

@@ -275,8 +275,7 @@ class VfsTest {
   @Test
   void aFileEndsAtTheLimit() throws Outcome {
     long handle = create("f").handle();
-    assertThat(codeOf(() -> write(handle, (1L << 43) - 4096, "x")))
-        .isEqualTo(ErrorCode.FILE_TOO_BIG);
+    assertThat(codeOf(() -> write(handle, 64L << 40, "x"))).isEqualTo(ErrorCode.FILE_TOO_BIG);
     assertThat(codeOf(() -> vfs.files().allocate(handle, 4096, Long.MAX_VALUE, true, false, false)))
         .isEqualTo(ErrorCode.FILE_TOO_BIG);
   }

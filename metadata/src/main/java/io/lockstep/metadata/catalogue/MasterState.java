@@ -423,6 +423,11 @@ public final class MasterState {
   }
 
   private Reply collect(KvTransaction state, CollectInodes collect, long nowNs) {
+    long cutFile = collect.getCutFile();
+    if (cutFile != 0 && CutFiles.isReady(namespace, state, cutFile)) {
+      namespace.dropCutSegments(
+          state, cutFile, SnapshotOperations.snapshotsOf(namespace, state, cutFile), nowNs);
+    }
     for (CollectInodes.Item item : collect.getItemsList()) {
       if (mayGetSegmentsBack(state, item.getInode())) {
         continue;
@@ -509,12 +514,13 @@ public final class MasterState {
         living.addItems(item);
       }
     }
-    namespace.adopt(
-        snapshots.keeping(state, volume.getVolume()),
-        volume.getRoot(),
-        living.build(),
-        new Stamp(nowNs, found.getSet()));
-    return Replies.OK;
+    boolean done =
+        namespace.tryAdopt(
+            snapshots.keeping(state, volume.getVolume()),
+            volume.getRoot(),
+            living.build(),
+            new Stamp(nowNs, found.getSet()));
+    return done ? Replies.OK : Replies.failure(ErrorCode.BUSY, "more cut segments are left");
   }
 
   private static Reply startLockd(KvTransaction state, long index) {

@@ -7,10 +7,12 @@ import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.AdoptObjects.Item;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.Cut;
 import io.lockstep.wire.message.FileLayout;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.PieceLabel;
 import io.lockstep.wire.posix.Layouts;
+import io.lockstep.wire.posix.SegmentCuts;
 import java.util.List;
 
 /**
@@ -28,6 +30,8 @@ final class FoundObjects {
   private final Inode root;
   private final long set;
   private Inode directory;
+  private int dropsLeft = Segments.DROPS_MAX;
+  private boolean finished = true;
 
   FoundObjects(Change change, long root, long set) {
     this.change = change;
@@ -36,7 +40,10 @@ final class FoundObjects {
     this.set = set;
   }
 
-  void adopt(List<Item> items) {
+  /**
+   * Returns false if the items must come again, because one step could not drop all cut segments.
+   */
+  boolean tryAdopt(List<Item> items) {
     for (Item item : items) {
       Inode inode = change.inode(item.getInode());
       if (inode == null) {
@@ -52,6 +59,7 @@ final class FoundObjects {
         }
       }
     }
+    return finished;
   }
 
   /** Names a file that was made by O_TMPFILE, and may have been linked after the backup. */
@@ -69,19 +77,54 @@ final class FoundObjects {
     if (!tryLayOut(file, label) || !Layouts.isSegmentOffset(file.layout(), label.getOffset())) {
       return make(item.getInode(), set);
     }
+    if (SegmentCuts.covers(file.layout().getCutsList(), label.getOffset(), item.getInode())) {
+      return discard(item);
+    }
+    // The file has grown since the backup, perhaps where its rest was.
+    file.change().getLayoutBuilder().clearRest();
     Inode other = segments.at(file, label.getOffset());
     if (other != null && other.id() > item.getInode()) {
       return make(item.getInode(), set);
     }
     if (other != null) {
       SegmentRows.entry(label.getOffset(), other.id()).delete(change.transaction(), file.id());
-      Segments.addBytes(file, -other.objectBytes());
+      Segments.addBytes(file, label.getOffset(), -other.objectBytes());
       name(other);
     }
     RareBranch.RESTORE_JOINS_SEGMENT.reach();
     Inode segment = change.create(item.getInode(), root.volume(), FileType.REGULAR);
     segments.attach(file, label.getOffset(), segment, set);
     return segment;
+  }
+
+  /** Leaves the object of a cut segment to the reaper. */
+  private Inode discard(Item item) {
+    RareBranch.RESTORE_DISCARDS_CUT_SEGMENT.reach();
+    Inode segment = change.create(item.getInode(), root.volume(), FileType.REGULAR);
+    segment.change().setSegment(true).setSet(set).setSize(item.getSize());
+    change.transaction().put(KeyLayout.setIndex(set, segment.id()), KeyLayout.NOTHING);
+    change.dropAllLinks(segment);
+    return segment;
+  }
+
+  /** The file gets the cuts of its label only when its map has no segment that they cover. */
+  private boolean tryCut(Inode file, PieceLabel label) {
+    List<Cut> cuts =
+        SegmentCuts.union(file.layout().getCutsList(), label.getLayout().getCutsList());
+    int max = Math.min(dropsLeft, Cutting.dropsPerStep(file.layout()));
+    List<Dentry> covered =
+        new SegmentRows(change.transaction()).coveredBy(file.id(), cuts, max + 1);
+    for (Dentry entry : covered.subList(0, Math.min(max, covered.size()))) {
+      RareBranch.RESTORE_FINDS_CUT_SEGMENT.reach();
+      segments.drop(file, entry);
+      dropsLeft--;
+    }
+    if (covered.size() > max) {
+      finished = false;
+      return false;
+    }
+    file.change().getLayoutBuilder().clearRest().clearCuts().addAllCuts(cuts);
+    return true;
   }
 
   /** Gives a file the geometry of a label. Returns false if the label cannot be of this file. */
@@ -122,7 +165,7 @@ final class FoundObjects {
         label.getFile() == file.id()
             && item.getSize() <= label.getLayout().getHeadBytes()
             && tryLayOut(file, label);
-    if (labelled || (file.hasLayout() && !item.hasToken())) {
+    if ((labelled || (file.hasLayout() && !item.hasToken())) && tryCut(file, label)) {
       long floor = label.getLayout().getFloor();
       file.change()
           .getLayoutBuilder()

@@ -173,9 +173,11 @@ final class Inode {
 
   /** The part of {@link #usage} that does not count against the quota. */
   Usage exempt() {
+    long cutBytes = layout().getRest().getAllocated();
     return record.hasExemptBytes()
-        ? new Usage(usage().inodes(), Math.min(record.getExemptBytes(), usageBytes()))
-        : Usage.NONE;
+        ? new Usage(
+            usage().inodes(), Math.min(Math.max(cutBytes, record.getExemptBytes()), usageBytes()))
+        : new Usage(0, cutBytes);
   }
 
   /** Exempts the present bytes. What a program adds to a deleted file counts again. */

@@ -23,6 +23,7 @@ import java.nio.ByteBuffer;
  *   0b | inode                    -> KeptObjectRecord                  only as a kept row
  *   0c | inode                    -> KeptObjectRecord                  the same: see {@link Replacements}
  *   0d | volume | inode           -> KeptObjectRecord                  twins: see {@link Cloning}
+ *   0e | inode                    -> ""                                may have a rest: see {@link Cutting}
  *   80 .. ff                         belong to the catalogue of the master
  * </pre>
  *
@@ -55,6 +56,7 @@ final class KeyLayout {
   static final byte OBJECT = 0x0b;
   static final byte REPLACEMENT = 0x0c;
   static final byte TWIN = 0x0d;
+  static final byte CUT_FILE = 0x0e;
 
   static final byte[] NOTHING = {};
 
@@ -106,6 +108,10 @@ final class KeyLayout {
 
   static byte[] orphan(long inode) {
     return Keys.of(ORPHAN, inode);
+  }
+
+  static byte[] cutFile(long inode) {
+    return Keys.of(CUT_FILE, inode);
   }
 
   static byte[] setIndex(long set, long inode) {

@@ -151,6 +151,9 @@ public final class Namespace {
         asked.hasLayout()
             ? new Segments(change).changeLayout(inode, asked)
             : inode.update(asked, change.now());
+    if (code.isOk() && asked.getLayout().getCut()) {
+      new Cutting(change, inode).cut();
+    }
     return code.isOk() ? CommonReplies.attributes(inode) : CommonReplies.refused(code);
   }
 
@@ -267,6 +270,19 @@ public final class Namespace {
     return Orphans.collect(transaction, inode, snapshots, Timestamps.ofWall(nowNs), rules);
   }
 
+  /** The first file above {@code afterInode} that may have cut segments to drop; 0 = none (P26). */
+  public long nextCutFile(KvReader state, long afterInode) {
+    return Cutting.nextFile(state, afterInode);
+  }
+
+  /** Makes orphans of some of those segments. */
+  public void dropCutSegments(
+      KvTransaction transaction, long inode, List<SnapshotRecord> snapshots, long nowNs) {
+    Change change = new Change(keeping(transaction, snapshots), Timestamps.ofWall(nowNs));
+    Cutting.advance(change, inode);
+    change.save();
+  }
+
   // ---- snapshots: each method gets those of one volume, oldest first
 
   /** The transaction to change the names of the volume with: it keeps what snapshots need. */
@@ -372,11 +388,24 @@ public final class Namespace {
     return KeptRows.forget(transaction, snapshot, rowsMax);
   }
 
-  /** Takes over what the members of a set hold, after a restore of an older state. */
+  /**
+   * Takes over what the members of a set hold, after a restore of an older state.
+   *
+   * @deprecated Its work has no bound: use {@link #tryAdopt}.
+   */
+  @Deprecated
   public void adopt(KvTransaction transaction, long root, AdoptObjects found, Stamp stamp) {
+    while (!tryAdopt(transaction, root, found, stamp)) {
+      // Each try drops further segments.
+    }
+  }
+
+  /** One step of {@link #adopt}. Returns false if the same objects need another one. */
+  public boolean tryAdopt(KvTransaction transaction, long root, AdoptObjects found, Stamp stamp) {
     Change change = new Change(transaction, Timestamps.ofWall(stamp.wallTimeNs()));
-    new FoundObjects(change, root, found.getSet()).adopt(found.getItemsList());
+    boolean done = new FoundObjects(change, root, found.getSet()).tryAdopt(found.getItemsList());
     change.save();
+    return done;
   }
 
   /** Internal. The files that have had no name yet, and may still get one. */

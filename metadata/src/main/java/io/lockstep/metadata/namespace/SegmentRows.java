@@ -5,11 +5,13 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvReader;
+import io.lockstep.wire.message.Cut;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.FindSegments;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Segment;
 import io.lockstep.wire.message.SegmentsReply;
+import io.lockstep.wire.posix.SegmentCuts;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -58,6 +60,35 @@ final class SegmentRows {
         Keys.endOf(KeyLayout.names(file)),
         (key, value) ->
             found.add(Dentry.ofName(KeyLayout.nameIn(key), value)) && found.size() < max);
+    return found;
+  }
+
+  /** Up to {@code max} entries that begin before this offset. */
+  List<Dentry> before(long file, long offset, int max) {
+    List<Dentry> found = new ArrayList<>();
+    state.scan(
+        KeyLayout.names(file),
+        KeyLayout.name(file, name(offset)),
+        (key, value) ->
+            found.add(Dentry.ofName(KeyLayout.nameIn(key), value)) && found.size() < max);
+    return found;
+  }
+
+  /** Up to {@code max} entries that these cuts cover. */
+  List<Dentry> coveredBy(long file, List<Cut> cuts, int max) {
+    List<Dentry> found = new ArrayList<>();
+    if (!cuts.isEmpty()) {
+      state.scan(
+          KeyLayout.name(file, name(cuts.get(0).getOffset())),
+          Keys.endOf(KeyLayout.names(file)),
+          (key, value) -> {
+            Dentry entry = Dentry.ofName(KeyLayout.nameIn(key), value);
+            if (SegmentCuts.covers(cuts, offset(entry.name()), entry.inode())) {
+              found.add(entry);
+            }
+            return found.size() < max;
+          });
+    }
     return found;
   }
 

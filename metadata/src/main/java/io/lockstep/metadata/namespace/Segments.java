@@ -7,13 +7,16 @@ import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.AddSegment;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.CutRest;
 import io.lockstep.wire.message.FileLayout;
 import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.LayoutChange;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SegmentsReply;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
 import io.lockstep.wire.posix.Layouts;
+import io.lockstep.wire.posix.SegmentCuts;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -68,7 +71,7 @@ final class Segments {
     SegmentRows.entry(offset, segment.id()).put(change.transaction(), file.id());
   }
 
-  /** Executes a request with a {@code LayoutChange}. The head keeps its size. */
+  /** Executes a request with a {@code LayoutChange}, but for its cut. The head keeps its size. */
   ErrorCode changeLayout(Inode file, SetAttributes asked) {
     FileLayout next = asked.getLayout().getLayout();
     boolean fits =
@@ -81,7 +84,11 @@ final class Segments {
     List<Long> drops = asked.getLayout().getDropsList();
     boolean mayDrop =
         drops.size() <= DROPS_MAX && drops.stream().allMatch(offset -> offset >= next.getFloor());
-    if (!file.isRegular() || !fits || !mayDrop || !Layouts.isValid(next)) {
+    if (!file.isRegular()
+        || !fits
+        || !mayDrop
+        || !Layouts.isValid(next)
+        || !admits(file.layout(), asked.getLayout())) {
       return ErrorCode.BAD_REQUEST;
     }
     Attributes whole = file.attributes();
@@ -97,10 +104,12 @@ final class Segments {
         .setSize(head.getSize())
         .setSizeToken(asked.getToken())
         .setLayout(
-            Layouts.geometry(next).toBuilder()
+            file.layout().toBuilder()
+                .mergeFrom(Layouts.geometry(next))
+                .clearTail()
+                .clearTailSize()
                 .setFloor(next.getFloor())
-                .setDropping(next.getDropping())
-                .setAllocated(file.layout().getAllocated())
+                .setDropping(next.getDropping() || file.layout().hasRest())
                 .setChanges(file.layout().getChanges() + 1));
     for (long offset : drops) {
       Dentry entry = map.at(file.id(), offset);
@@ -108,10 +117,19 @@ final class Segments {
         drop(file, entry);
       }
     }
+
     if (next.hasTail()) {
       setTail(file, next.getTail());
     }
     return ErrorCode.OK;
+  }
+
+  /** A file must not grow into its rest, nor get too many cuts. */
+  private static boolean admits(FileLayout present, LayoutChange asked) {
+    long offset = SegmentCuts.offset(asked.getLayout(), asked.getLayout().getFloor());
+    return present.hasRest()
+        ? offset <= present.getRest().getOffset()
+        : !asked.getCut() || SegmentCuts.countBefore(present, offset) < SegmentCuts.MAX;
   }
 
   void setTail(Inode file, long offset) {
@@ -131,7 +149,7 @@ final class Segments {
     entry.delete(change.transaction(), file.id());
     if (segment != null && !segment.isDead()) {
       RareBranch.SEGMENT_DROPPED.reach();
-      addBytes(file, -segment.objectBytes());
+      addBytes(file, SegmentRows.offset(entry.name()), -segment.objectBytes());
       change.dropAllLinks(segment);
     }
   }
@@ -147,7 +165,7 @@ final class Segments {
     if (file == null || !file.hasLayout()) {
       return;
     }
-    addBytes(file, segment.objectBytes() - formerBytes);
+    addBytes(file, SegmentRows.offset(link.name()), segment.objectBytes() - formerBytes);
     if (file.layout().getTail() == SegmentRows.offset(link.name())) {
       file.change().getLayoutBuilder().setTailSize(segment.size());
     }
@@ -174,7 +192,15 @@ final class Segments {
     }
   }
 
-  static void addBytes(Inode file, long bytes) {
+  /** Counts blocks of the segment at this offset. */
+  static void addBytes(Inode file, long offset, long bytes) {
+    CutRest rest = file.layout().getRest();
+    if (file.layout().hasRest() && offset >= rest.getOffset()) {
+      file.change()
+          .getLayoutBuilder()
+          .getRestBuilder()
+          .setAllocated(Math.max(0, rest.getAllocated() + bytes));
+    }
     file.change()
         .getLayoutBuilder()
         .setAllocated(Math.max(0, file.layout().getAllocated() + bytes));

@@ -1,11 +1,14 @@
 package io.lockstep.metadata.server;
 
 import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Limits;
 import io.lockstep.metadata.catalogue.Ownership;
 import io.lockstep.metadata.raft.MasterGroup;
 import io.lockstep.wire.master.MasterClient;
+import io.lockstep.wire.message.LayoutChange;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
+import io.lockstep.wire.posix.Layouts;
 import java.util.EnumSet;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -74,7 +77,7 @@ final class MasterRequests {
 
   /** The feature level below which the request must not reach the log (P19). */
   static int neededLevel(Request request) {
-    if (request.getSetAttributes().hasFlags()) {
+    if (request.getSetAttributes().hasFlags() || needsLargerLayouts(request)) {
       return FeatureLevel.FOURTH;
     }
     return needsThirdLevel(request) ? FeatureLevel.THIRD : FeatureLevel.FIRST;
@@ -94,6 +97,15 @@ final class MasterRequests {
                 request.getCreateVolume().getOptions(), request.getConfigureVolume().getOptions())
             .anyMatch(
                 options -> options.hasOwner() || options.hasSource() || options.hasSegmentBytes());
+  }
+
+  /** Whether it would bring a cut, or a file beyond the size of one piece, into the log (P19). */
+  private static boolean needsLargerLayouts(Request request) {
+    LayoutChange change = request.getSetAttributes().getLayout();
+    return change.getCut()
+        || Layouts.needsFourthLevel(change.getLayout())
+        || (change.hasLayout() && request.getSetAttributes().getSize() > Limits.FILE_BYTES_MAX)
+        || request.getAddSegment().getOffset() >= Limits.FILE_BYTES_MAX;
   }
 
   static Set<BodyCase> all() {

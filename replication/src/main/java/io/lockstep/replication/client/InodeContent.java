@@ -152,7 +152,7 @@ final class InodeContent implements FileContent {
     }
     Descriptor.Begun begun = descriptor.begin();
     file.pages().countUse();
-    if (offset > Limits.FILE_BYTES_MAX - source.remaining()) {
+    if (offset > pieces.sizeMax() - source.remaining()) {
       throw new Outcome(ErrorCode.FILE_TOO_BIG, "");
     }
 
@@ -283,7 +283,7 @@ final class InodeContent implements FileContent {
   @Override
   public Attributes setAttributes(SetAttributes request, Descriptor descriptor) throws Outcome {
     if (request.hasSize()) {
-      if (request.getSize() < 0 || request.getSize() > Limits.FILE_BYTES_MAX) {
+      if (request.getSize() < 0 || request.getSize() > pieces.sizeMax()) {
         throw new Outcome(ErrorCode.FILE_TOO_BIG, "");
       }
       return pieces.truncate(request, descriptor.begin());
@@ -341,7 +341,7 @@ final class InodeContent implements FileContent {
     if (offset < 0 || length <= 0) {
       throw new Outcome(ErrorCode.INVALID_ARGUMENT, "offset " + offset + ", length " + length);
     }
-    if (offset > Limits.FILE_BYTES_MAX - length) {
+    if (offset > pieces.sizeMax() - length) {
       throw new Outcome(ErrorCode.FILE_TOO_BIG, "");
     }
     AllocateObject what =

@@ -207,7 +207,7 @@ final class HeldCall implements PieceReader.Source {
 
       @Override
       public long place(long offset, long length, long size) {
-        return offset < 0 ? HeldLayout.place(layout, base, offset, length, size) : offset;
+        return offset < 0 ? file.layout().place(layout, base, offset, length, size) : offset;
       }
     };
   }

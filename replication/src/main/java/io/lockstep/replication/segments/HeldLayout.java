@@ -1,10 +1,12 @@
 package io.lockstep.replication.segments;
 
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.Scope;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileLayout;
+import io.lockstep.wire.message.GrowthTerms;
 import io.lockstep.wire.posix.Layouts;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
@@ -57,10 +59,10 @@ final class HeldLayout implements Scope {
     if (layout != null) {
       return layout;
     }
-    long segmentBytes = segmentBytes();
+    GrowthTerms terms = terms();
     return FileLayout.newBuilder()
-        .setHeadBytes(Layouts.headBytes(head.buffer().size(), segmentBytes))
-        .setSegmentBytes(segmentBytes)
+        .setHeadBytes(headBytes(head.buffer().size(), terms))
+        .setSegmentBytes(withinPiece(terms.getSegmentBytes(), terms))
         .setTail(0)
         .build();
   }
@@ -89,10 +91,9 @@ final class HeldLayout implements Scope {
   }
 
   /** See {@link Scope#place}, for the piece that begins at {@code base}. */
-  static long place(FileLayout layout, long base, long offset, long length, long size) {
+  long place(FileLayout layout, long base, long offset, long length, long size) {
     long at = offset >= 0 ? offset : Math.max(size, layout.getFloor() - base);
-    long limit =
-        Math.min(Math.min(room(layout), Layouts.piece(layout, base).end()), Limits.FILE_BYTES_MAX);
+    long limit = Math.min(Math.min(room(layout), Layouts.piece(layout, base).end()), sizeMax());
     return base + at + length <= limit ? at : -1;
   }
 
@@ -108,10 +109,27 @@ final class HeldLayout implements Scope {
 
   @Override
   public boolean mayReshape(long newEnd, long size) {
-    return logged == null && newEnd <= Layouts.headBytes(size, segmentBytes());
+    return logged == null && newEnd <= headBytes(size, terms());
   }
 
-  private long segmentBytes() {
-    return head.shared().session().growth().getSegmentBytes();
+  long sizeMax() {
+    return hasFourthLevel() ? Limits.LARGE_FILE_BYTES_MAX : Limits.FILE_BYTES_MAX;
+  }
+
+  boolean hasFourthLevel() {
+    return terms().getLevel() >= FeatureLevel.FOURTH;
+  }
+
+  private static long headBytes(long size, GrowthTerms terms) {
+    return withinPiece(Layouts.headBytes(size, terms.getSegmentBytes()), terms);
+  }
+
+  /** Below feature level 4, the file ends before any of its pieces is too long. */
+  private static long withinPiece(long bytes, GrowthTerms terms) {
+    return terms.getLevel() < FeatureLevel.FOURTH ? bytes : Math.min(bytes, Limits.FILE_BYTES_MAX);
+  }
+
+  private GrowthTerms terms() {
+    return head.shared().session().growth();
   }
 }

@@ -15,6 +15,7 @@ import io.lockstep.wire.message.PieceLabel;
 import io.lockstep.wire.message.Segment;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.posix.Layouts;
+import io.lockstep.wire.posix.SegmentCuts;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,9 +25,12 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  * write:   sync the tail -> log: no tail -> write, unseen -> sync -> log: new floor and tail
  * extend:  sync the tail -> log: no tail -> log: new floor and tail
- * shrink:  sync the tail -> log: no tail -> log: new floor -> trim -> sync -> log: tail
+ * shrink:  sync the tail -> log: no tail -> log: new floor, cut -> trim -> sync -> log: tail
  * drop:    empty some segments behind the tail -> sync -> log: they are deleted
  * </pre>
+ *
+ * <p>A cut leaves the segments beyond the floor to the master, with their bytes. The mount empties
+ * them itself only if it cannot cut. Either way, they leave the map before the file grows there.
  *
  * <p>The file is right after each step. A writer that finds no tail ends as a shrink does. The
  * head's label gets each layout before the log, so the members alone describe the file, too.
@@ -39,6 +43,10 @@ final class Reshape {
   }
 
   private static final int DROPS_PER_STEP = 8;
+
+  /** Further places in a file's list of cuts are kept for truncations that one step cannot drop. */
+  private static final int SMALL_CUTS_MAX = 4;
+
   private static final SetAttributes NOTHING = SetAttributes.getDefaultInstance();
 
   private final HeldCall call;
@@ -132,7 +140,8 @@ final class Reshape {
     if (size < layout.size() && file.rules().labelsCutFirst()) {
       log(withoutTail(layout.size()), NOTHING);
     }
-    log(withoutTail(size), request);
+    boolean cuts = mayCut(size);
+    log(withoutTail(size).setCut(cuts), request);
     if (request.hasSize()) {
       call.onVisibleChange();
     }
@@ -142,8 +151,27 @@ final class Reshape {
     }
     persist(size);
     LayoutChange.Builder done = withTail(size);
-    done.getLayoutBuilder().setDropping(firstFrom(size) != null);
+    done.getLayoutBuilder()
+        .setDropping(cuts ? layout.get().getDropping() : firstFrom(size) != null);
     return log(done, timesOf(request));
+  }
+
+  private boolean mayCut(long floor) throws Outcome {
+    if (layout.get().hasRest()) {
+      return true;
+    }
+    long earlier = SegmentCuts.countBefore(layout.get(), SegmentCuts.offset(layout.get(), floor));
+    return layout.hasFourthLevel()
+        && earlier < SegmentCuts.MAX
+        && (earlier < SMALL_CUTS_MAX || exceedsOneStep(floor));
+  }
+
+  private boolean exceedsOneStep(long floor) throws Outcome {
+    Segment next = firstFrom(floor);
+    for (int i = 0; next != null && i < DROPS_PER_STEP; i++) {
+      next = firstFrom(next.getOffset() + 1);
+    }
+    return next != null;
   }
 
   /** The call must have had no effect yet, because it may begin again. */
@@ -154,15 +182,19 @@ final class Reshape {
   }
 
   /**
-   * Deletes the first segments behind the tail. They are emptied before, because their objects
-   * outlive them, for long if a snapshot keeps them. A restored master would show their bytes in
-   * holes.
+   * Deletes the first segments behind the tail. Without a cut, they are emptied before, because
+   * their objects outlive them, for long if a snapshot keeps them. A restored master would show
+   * their bytes in holes.
    *
    * @param truncation the request that has left them
    */
   Attributes dropSome(SetAttributes truncation) throws Outcome {
     long floor = layout.get().getFloor();
     LayoutChange.Builder change = withTail(floor);
+    if (layout.get().getDropping() && mayCut(floor)) {
+      file.await(file.written()::release);
+      return log(change.setCut(true), timesOf(truncation));
+    }
     Segment next = layout.get().getDropping() ? firstFrom(floor) : null;
     while (next != null && change.getDropsCount() < DROPS_PER_STEP) {
       if (file.rules().emptiesBeforeDrop()) {
@@ -174,10 +206,7 @@ final class Reshape {
     persist(floor);
     file.await(file.written()::release);
     change.getLayoutBuilder().setDropping(next != null);
-    Attributes logged = log(change, timesOf(truncation));
-    file.map().clear();
-    file.written().count(logged.getLayout());
-    return logged;
+    return log(change, timesOf(truncation));
   }
 
   private @Nullable Segment firstFrom(long offset) throws Outcome {
@@ -229,9 +258,21 @@ final class Reshape {
     FileLayout former = layout.get();
     // The log may never get this change. If it has a tail, writers then go on without a new label.
     FileLayout told = former.hasTail() ? former : next.getLayout();
-    PieceLabel label = file.label(0, told.toBuilder().setChanges(former.getChanges() + 1).build());
+    // A label gets only cuts that the log has, because a truncation that fails must lose nothing.
+    PieceLabel label =
+        file.label(
+            0,
+            told.toBuilder()
+                .setChanges(former.getChanges() + 1)
+                .clearCuts()
+                .addAllCuts(former.getCutsList())
+                .build());
     SetAttributes change = request.toBuilder().setInode(label.getFile()).setLayout(next).build();
     Attributes logged = call.head().perform(new SetLayout(file.head().file(), change, label));
+    if (next.getCut() || next.getDropsCount() > 0) {
+      file.map().clear();
+      file.written().count(logged.getLayout());
+    }
     layout.take(logged);
     return logged;
   }

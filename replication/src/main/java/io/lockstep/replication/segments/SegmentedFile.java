@@ -101,6 +101,11 @@ public final class SegmentedFile {
     return sought.offset();
   }
 
+  /** The size that no change may exceed. Never blocks. */
+  public long sizeMax() {
+    return layout.sizeMax();
+  }
+
   /** Under the latest lease. Never blocks. */
   public long size() {
     return layout.size();
@@ -181,7 +186,7 @@ public final class SegmentedFile {
               guard.check();
               return Reshape.begin(call, begun).truncate(request);
             });
-    while (cut.getLayout().getDropping()) {
+    while (cut.getLayout().getDropping() && !cut.getLayout().hasRest()) {
       parts.session().onProgress();
       cut =
           HeldCall.run(

@@ -1,7 +1,6 @@
 package io.lockstep.replication.segments;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.core.coverage.RareBranch;
@@ -50,7 +49,7 @@ record SegmentedWrite(
     // Only a call that is alone can tell whether its offset is the end of an append-only file.
     if (base == 0
         || !file.flags().get().allowWrite(offset < 0)
-        || HeldLayout.place(layout, base, within, bytes.remaining(), file.layout().size() - base)
+        || file.layout().place(layout, base, within, bytes.remaining(), file.layout().size() - base)
             < 0) {
       return NOT_WRITTEN;
     }
@@ -70,7 +69,7 @@ record SegmentedWrite(
     file.flags().forWrite(offset).check();
     Reshape reshape = Reshape.begin(call, begun);
     long at = offset < 0 ? file.layout().size() : offset;
-    if (at > Limits.FILE_BYTES_MAX - bytes.remaining()) {
+    if (at > file.layout().sizeMax() - bytes.remaining()) {
       throw new Outcome(ErrorCode.FILE_TOO_BIG, "");
     }
     if (offset < 0) {

@@ -13,6 +13,7 @@ import io.lockstep.wire.Gather;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileLayout;
 import io.lockstep.wire.message.PieceLabel;
+import io.lockstep.wire.posix.Layouts;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -49,7 +50,7 @@ final class WrittenSegments {
 
   /** By any thread, while no segment is leased to write. */
   void count(FileLayout logged) {
-    countedBytes = logged.getAllocated();
+    countedBytes = Layouts.allocated(logged);
   }
 
   /** By any thread. */

@@ -3,6 +3,7 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Range;
 import io.lockstep.core.Times;
 import io.lockstep.metadata.namespace.SnapshotDiff;
@@ -49,9 +50,12 @@ class SegmentRacesTest {
   @EnumSource
   void productionIsRightWhereTheMutantIsNot(SegmentMutant mutant) throws Exception {
     for (int seed = 1; seed <= SEEDS_MAX; seed++) {
-      run(seed, Variants.production(), () -> scene(mutant));
+      // Later levels empty segments only when a file's list of cuts is long.
+      int level =
+          mutant == SegmentMutant.DROPS_WITH_BYTES ? FeatureLevel.THIRD : FeatureLevel.HIGHEST;
+      run(seed, Variants.production().withFirstLevel(level), () -> scene(mutant));
       try {
-        runMutant(seed, mutant);
+        runMutant(seed, mutant, level);
       } catch (AssertionError caught) {
         System.out.println(
             mutant + ", seed " + seed + ": " + caught.getMessage().replaceAll("\\s+", " "));
@@ -61,11 +65,11 @@ class SegmentRacesTest {
     throw new AssertionError(mutant + " survives " + SEEDS_MAX + " seeds");
   }
 
-  private static void runMutant(long seed, SegmentMutant mutant) throws Exception {
+  private static void runMutant(long seed, SegmentMutant mutant, int level) throws Exception {
     mutant.run(
         () -> {
           SegmentRacesTest test = new SegmentRacesTest();
-          test.run(seed, mutant.variants(), () -> test.scene(mutant));
+          test.run(seed, mutant.variants().withFirstLevel(level), () -> test.scene(mutant));
         });
   }
 
@@ -358,7 +362,7 @@ class SegmentRacesTest {
   void otherMountUsesTheFileWhileManySegmentsAreDropped() {
     run(
         1,
-        Variants.production(),
+        Variants.production().withFirstLevel(FeatureLevel.THIRD),
         () -> {
           it.first.run(file -> file.append("x".repeat(40 * SEGMENT)).fsync());
           it.hold(request -> request.getSetAttributes().getLayout().getDropsCount() > 0);

@@ -3,6 +3,7 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.coverage.RareBranch;
@@ -13,6 +14,7 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ConfigureVolume;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.FindSegments;
+import io.lockstep.wire.message.RaiseLevel;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RevertSnapshot;
@@ -43,7 +45,7 @@ class SegmentedFileTest {
   private static final int SIZE_MAX = 7 * SEGMENT;
   private static final long LARGE_SEGMENT = 64 << 20;
 
-  private final SizeCase it = new SizeCase(1, 4, 1, Variants.production().withSegments(SEGMENT));
+  private SizeCase it = new SizeCase(1, 4, 1, Variants.production().withSegments(SEGMENT));
   private final Random random = new Random(Long.getLong("chance", 1));
   private byte[] expected = {};
 
@@ -167,6 +169,78 @@ class SegmentedFileTest {
     assertThat(it.second.content(5 * SEGMENT - 2)).isEqualTo("abc");
   }
 
+  @ParameterizedTest
+  @ValueSource(longs = {SEGMENT, 8L << 40})
+  void largestFileWorksToItsLastByteAndNoFurther(long segmentBytes) {
+    long max = 64L << 40;
+    configure(VolumeOptions.newBuilder().setSegmentBytes(segmentBytes));
+    it.first.stat();
+    long backup = it.cluster.masters().appliedIndex();
+    it.first.run(file -> file.truncate(max - 2).append("y"));
+    for (SizeCase.Steps beyond :
+        List.<SizeCase.Steps>of(
+            file -> file.append("!!"),
+            file -> file.write(max, "!"),
+            file -> file.truncate(max + 1),
+            file -> file.files().allocate(file.handle(), max, 1, true, false, false))) {
+      it.first.start(beyond);
+      assertThat(it.first.await()).isEqualTo(ErrorCode.FILE_TOO_BIG);
+    }
+    it.first.run(file -> file.append("z").fsync());
+    it.restore(backup);
+    assertThat(it.second.content(max - 3)).isEqualTo(".yz");
+    it.second.run(
+        file ->
+            assertThat(file.files().seek(file.handle(), 0, false))
+                .isBetween(max - 8 * BLOCK, max - 2));
+  }
+
+  @Test
+  void fileOfTheThirdLevelOutgrowsItsLimitAfterTheUpgrade() {
+    long end = Limits.FILE_BYTES_MAX;
+    beginAtThirdLevel();
+    it.first.run(file -> file.write(end - 1, "a").fsync());
+    it.first.start(file -> file.append("b"));
+    assertThat(it.first.await()).isEqualTo(ErrorCode.FILE_TOO_BIG);
+    ask(Request.newBuilder().setRaiseLevel(RaiseLevel.newBuilder().setLevel(FeatureLevel.FOURTH)));
+    it.pass(3);
+    it.first.run(file -> file.append("b").truncate(2 * end));
+    assertThat(it.second.content(end - 1)).startsWith("ab.");
+  }
+
+  private void beginAtThirdLevel() {
+    it.close();
+    it =
+        new SizeCase(
+            1,
+            4,
+            1,
+            Variants.production().withSegments(SEGMENT).withFirstLevel(FeatureLevel.THIRD));
+    hearAllDisks();
+  }
+
+  @Test
+  void truncationAtTheThirdLevelThatMeetsAnAbsentSetLeavesAShortFileThatWorks() {
+    beginAtThirdLevel();
+    List<Segment> all = spread();
+    StorageNode head = holder(it.first.stat().getSet());
+    it.first.run(file -> file.truncate(10 * LARGE_SEGMENT));
+    Segment away =
+        all.stream().filter(each -> holder(each.getSet()) != head).findFirst().orElseThrow();
+    StorageNode node = holder(away.getSet());
+    node.kill(false);
+
+    it.first.start(file -> file.truncate(1));
+    assertThat(it.first.await()).isEqualTo(ErrorCode.IO_ERROR);
+    it.second.run(file -> file.append("a").fsync());
+    assertThat(it.second.content()).isEqualTo(".a");
+
+    node.start();
+    it.second.run(file -> file.truncate(away.getOffset() + 1));
+    assertThat(it.second.content(away.getOffset())).isEqualTo(".");
+    assertThat(segments()).isEmpty();
+  }
+
   @Test
   void chosenMtimeOutlastsLateReportsButNoLaterWrite() {
     Timestamp chosen = Timestamp.newBuilder().setSeconds(7).build();
@@ -225,7 +299,7 @@ class SegmentedFileTest {
   }
 
   @Test
-  void truncationThatMeetsAnAbsentSetLeavesAShortFileThatWorks() {
+  void truncationCutsOffASegmentWhoseSetIsAway() {
     List<Segment> all = spread();
     StorageNode head = holder(it.first.stat().getSet());
     it.first.run(file -> file.truncate(10 * LARGE_SEGMENT));
@@ -234,13 +308,12 @@ class SegmentedFileTest {
     StorageNode node = holder(away.getSet());
     node.kill(false);
 
-    it.first.start(file -> file.truncate(1));
-    assertThat(it.first.await()).isEqualTo(ErrorCode.IO_ERROR);
+    it.first.run(file -> file.truncate(1));
     it.second.run(file -> file.append("a").fsync());
     assertThat(it.second.content()).isEqualTo(".a");
 
-    node.start();
     it.second.run(file -> file.truncate(away.getOffset() + 1));
+    node.start();
     assertThat(it.second.content(away.getOffset())).isEqualTo(".");
     assertThat(segments()).isEmpty();
   }

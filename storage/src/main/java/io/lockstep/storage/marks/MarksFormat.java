@@ -26,6 +26,7 @@ import java.util.TreeMap;
  * if version 2, the regions of the intent, and then the missed ones:
  *   u16 count of ranges, each:  u32 first block  u32 block behind the last (2^32 - 1 = no end)
  * if labelled: u64 file  u64 its set  u64 offset  u64 head bytes  u64 segment bytes  u64 floor  u64 changes
+ * if the label has cuts (from level 4 on): u8 count, each:  u64 offset  u64 below inode
  * </pre>
  *
  * <p>The marks of version 1 speak of the whole object.
@@ -44,9 +45,13 @@ public final class MarksFormat {
   private static final int LABELLED = 64;
   private static final int NO_TAIL = 128;
   private static final int LABEL_BYTES = 7 * 8;
+  private static final int CUT_BYTES = 2 * 8;
   private static final int FIXED_BYTES = 2 + 4 * 8 + 1;
   private static final int DIRTY_BYTES = 3 * 8 + 4;
   private static final int PENDING_BYTES = 4 + 2 * 8;
+
+  /** The cuts that a label can hold. */
+  public static final int CUTS_MAX = 255;
 
   /** A set remembers ids of former members, so there may be more marks than members. */
   private static final int PENDING_MAX = Limits.MEMBERS_MAX * 16;
@@ -62,7 +67,7 @@ public final class MarksFormat {
                 + (dirty == null ? 0 : DIRTY_BYTES)
                 + marks.pending().size() * PENDING_BYTES
                 + regions.length
-                + (marks.hasLabel() ? LABEL_BYTES : 0));
+                + (marks.hasLabel() ? labelBytes(marks.label()) : 0));
     int flags =
         (marks.tombstone() ? TOMBSTONE : 0)
             | (marks.present() ? PRESENT : 0)
@@ -91,11 +96,22 @@ public final class MarksFormat {
     return bytes.array();
   }
 
+  private static int labelBytes(PieceLabel label) {
+    int cuts = label.getLayout().getCutsCount();
+    return LABEL_BYTES + (cuts == 0 ? 0 : 1 + cuts * CUT_BYTES);
+  }
+
   private static void putLabel(ByteBuffer bytes, PieceLabel label) {
     FileLayout layout = label.getLayout();
     bytes.putLong(label.getFile()).putLong(label.getFileSet()).putLong(label.getOffset());
     bytes.putLong(layout.getHeadBytes()).putLong(layout.getSegmentBytes());
     bytes.putLong(layout.getFloor()).putLong(layout.getChanges());
+    if (layout.getCutsCount() > 0) {
+      bytes.put((byte) layout.getCutsCount());
+      layout
+          .getCutsList()
+          .forEach(cut -> bytes.putLong(cut.getOffset()).putLong(cut.getBelowInode()));
+    }
   }
 
   private static PieceLabel label(ByteBuffer bytes, boolean hasTail) throws Outcome {
@@ -116,6 +132,19 @@ public final class MarksFormat {
     FileLayout layout = label.getLayout();
     if (hasTail && Layouts.isValid(layout)) {
       label.getLayoutBuilder().setTail(Layouts.lastPiece(layout, layout.getFloor()));
+    }
+    if (bytes.hasRemaining()) {
+      int count = bytes.get() & 0xff;
+      if (count == 0 || bytes.remaining() < count * CUT_BYTES) {
+        throw new Outcome(ErrorCode.CORRUPT, "a record of marks says " + count + " cuts");
+      }
+      for (int i = 0; i < count; i++) {
+        label
+            .getLayoutBuilder()
+            .addCutsBuilder()
+            .setOffset(bytes.getLong())
+            .setBelowInode(bytes.getLong());
+      }
     }
     return label.build();
   }

@@ -106,6 +106,20 @@ class MarksFormatTest {
   }
 
   @Test
+  void cutsFollowTheLabel() throws Outcome {
+    PieceLabel.Builder label = PieceLabel.newBuilder().setFile(1);
+    label.getLayoutBuilder().setChanges(7).addCutsBuilder().setOffset(8).setBelowInode(9);
+    ObjectMarks marks = FULL.withLabel(label.build());
+    byte[] bytes = MarksFormat.encode(marks);
+
+    assertThat(HexFormat.of().formatHex(bytes))
+        .endsWith("07" + "01" + "0000000000000008" + "0000000000000009");
+    assertThat(MarksFormat.decode(bytes)).isEqualTo(marks);
+    assertThatThrownBy(() -> MarksFormat.decode(Arrays.copyOf(bytes, bytes.length - 1)))
+        .isInstanceOf(Outcome.class);
+  }
+
+  @Test
   void labelKeepsItsTail() throws Outcome {
     FileLayout layout =
         FileLayout.newBuilder()

@@ -48,9 +48,10 @@ final class FileComparison {
   List<Difference> step(long offset, long size) throws Outcome {
     differences.clear();
     List<HashObjectReply> answers = ask(offset);
+    long longest = answers.stream().mapToLong(HashObjectReply::getSize).max().orElse(0);
+    end = offset == 0 ? longest : Math.min(end, longest);
     if (offset == 0) {
       compareSizes(size, answers);
-      end = answers.stream().mapToLong(HashObjectReply::getSize).max().orElse(0);
       comparedSize = size;
       sameLengths = answers.stream().allMatch(answer -> answer.getSize() == end);
     }
@@ -64,7 +65,7 @@ final class FileComparison {
     return List.copyOf(differences.subList(sizeDifferences, differences.size()));
   }
 
-  /** The size of the longest copy at the first step. */
+  /** The size of the longest copy at the first step, or less if all have shrunk or gone since. */
   long end() {
     return end;
   }

@@ -3,8 +3,10 @@ package io.lockstep.tools.it;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.lockstep.core.Limits;
 import io.lockstep.fs.fuse.Posix;
 import java.io.ByteArrayOutputStream;
+import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -159,6 +161,64 @@ class SegmentsIT extends ClusterCase {
         there.resolve("counted"));
 
     assertThat(Files.readAllBytes(here.resolve("counted"))).endsWith(40, 40);
+  }
+
+  @Test
+  void largestImageIsUsedToItsEndAndEmptied() throws Exception {
+    TestCluster.shell(
+        """
+    python3 - "$@" <<'END'
+    import errno, os, sys
+    here, there = (os.open(path, os.O_RDWR | os.O_CREAT) for path in sys.argv[1:])
+    end = 64 << 40
+    os.ftruncate(here, end)
+    for at in 10 << 40, end - 1:
+        os.pwrite(here, b'z', at)
+        assert os.pread(there, 2, at - 1) == bytes(1) + b'z'
+    try:
+        sys.exit(f'wrote {os.pwrite(here, bytes(1), end)} beyond the end')
+    except OSError as e:
+        assert e.errno == errno.EFBIG
+    os.ftruncate(here, 0)
+    assert os.fstat(here).st_blocks == os.fstat(there).st_blocks == 0
+    os.ftruncate(there, end)
+    assert os.pread(here, 2, end - 1) == bytes(1)
+    END
+    """,
+        here.resolve("image"),
+        there.resolve("image"));
+  }
+
+  @Test
+  void fileGoesOnBehindTheLongestFirstPiece() throws Exception {
+    long end = Limits.FILE_BYTES_MAX;
+    try (RandomAccessFile huge = new RandomAccessFile(here.resolve("huge").toFile(), "rw");
+        RandomAccessFile small = new RandomAccessFile(here.resolve("small").toFile(), "rw")) {
+      try {
+        setSegmentSize("8TiB", false);
+        small.setLength(end - 1);
+        writeAndCheck(huge, "huge", end - 1);
+        writeAndCheck(huge, "huge", 2 * end - 1);
+      } finally {
+        setSegmentSize("1MiB", true);
+        huge.setLength(0);
+      }
+      writeAndCheck(small, "small", end - 1);
+      small.setLength(0);
+    }
+  }
+
+  private static void writeAndCheck(RandomAccessFile file, String name, long offset)
+      throws Exception {
+    String text = "0123456789".repeat(1000);
+    file.seek(offset);
+    file.writeBytes(text);
+    try (RandomAccessFile other = new RandomAccessFile(there.resolve(name).toFile(), "r")) {
+      byte[] bytes = new byte[text.length()];
+      other.seek(offset);
+      other.readFully(bytes);
+      assertThat(bytes).asString().isEqualTo(text);
+    }
   }
 
   @Test

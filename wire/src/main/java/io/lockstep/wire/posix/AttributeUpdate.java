@@ -151,7 +151,8 @@ public final class AttributeUpdate {
     if (inode.getType() != FileType.REGULAR || asked.getSize() < 0 || asked.getAllocated() < 0) {
       return ErrorCode.INVALID_ARGUMENT;
     }
-    return asked.getSize() > Limits.FILE_BYTES_MAX ? ErrorCode.FILE_TOO_BIG : ErrorCode.OK;
+    long max = asked.hasLayout() ? Limits.LARGE_FILE_BYTES_MAX : Limits.FILE_BYTES_MAX;
+    return asked.getSize() > max ? ErrorCode.FILE_TOO_BIG : ErrorCode.OK;
   }
 
   /** The part of {@link #check} that depends on the caller. */

@@ -34,10 +34,18 @@ public final class Layouts {
   public static boolean isValid(FileLayout layout) {
     return isSegmentSize(layout.getSegmentBytes())
         && layout.getHeadBytes() > 0
-        && layout.getHeadBytes() % layout.getSegmentBytes() == 0
+        && (layout.getHeadBytes() % layout.getSegmentBytes() == 0
+            || layout.getHeadBytes() == Limits.FILE_BYTES_MAX)
         && layout.getFloor() >= 0
-        && layout.getFloor() <= Limits.FILE_BYTES_MAX
+        && layout.getFloor() <= Limits.LARGE_FILE_BYTES_MAX
         && (!layout.hasTail() || layout.getTail() == lastPiece(layout, layout.getFloor()));
+  }
+
+  /** Whether processes that know only feature level 3 would misread this layout (P19). */
+  public static boolean needsFourthLevel(FileLayout layout) {
+    return layout.getFloor() > Limits.FILE_BYTES_MAX
+        || layout.getHeadBytes() == Limits.FILE_BYTES_MAX
+        || layout.getCutsCount() > 0;
   }
 
   /** Only the parts that never change. */
@@ -52,7 +60,9 @@ public final class Layouts {
   public static PieceLabel label(long file, long set, long offset, FileLayout layout) {
     FileLayout.Builder told = geometry(layout).toBuilder();
     if (offset == 0) {
-      told.setFloor(layout.getFloor()).setChanges(layout.getChanges());
+      told.setFloor(layout.getFloor())
+          .setChanges(layout.getChanges())
+          .addAllCuts(layout.getCutsList());
       if (layout.hasTail()) {
         told.setTail(layout.getTail());
       }
@@ -71,11 +81,13 @@ public final class Layouts {
       return new Range(0, layout.getHeadBytes());
     }
     long start = offset - offset % layout.getSegmentBytes();
-    return new Range(start, start + layout.getSegmentBytes());
+    return new Range(Math.max(start, layout.getHeadBytes()), start + layout.getSegmentBytes());
   }
 
   public static boolean isSegmentOffset(FileLayout layout, long offset) {
-    return offset > 0 && offset < Limits.FILE_BYTES_MAX && piece(layout, offset).offset() == offset;
+    return offset > 0
+        && offset < Limits.LARGE_FILE_BYTES_MAX
+        && piece(layout, offset).offset() == offset;
   }
 
   /** The offset of the piece that has the last byte of a file of this size. */
@@ -87,6 +99,11 @@ public final class Layouts {
   public static long size(FileLayout layout, long headSize) {
     long tailEnd = layout.getTail() == 0 ? headSize : layout.getTail() + layout.getTailSize();
     return layout.hasTail() ? Math.max(layout.getFloor(), tailEnd) : layout.getFloor();
+  }
+
+  /** The bytes in the blocks of all segments that are not cut off. */
+  public static long allocated(FileLayout layout) {
+    return Math.max(0, layout.getAllocated() - layout.getRest().getAllocated());
   }
 
   /** Turns the attributes that the master stores into those that programs see. */
@@ -101,7 +118,7 @@ public final class Layouts {
     return stored.toBuilder()
         .setLayout(layout)
         .setSize(size(stored.getLayout(), stored.getSize()))
-        .setAllocated(Convert.allocated(stored) + layout.getAllocated())
+        .setAllocated(Convert.allocated(stored) + allocated(stored.getLayout()))
         .build();
   }
 

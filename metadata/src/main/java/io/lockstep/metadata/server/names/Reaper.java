@@ -6,6 +6,7 @@ import io.lockstep.core.Member;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
 import io.lockstep.lockd.server.Lockd;
+import io.lockstep.metadata.catalogue.CutFiles;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Orphan;
 import io.lockstep.metadata.server.context.MasterContext;
@@ -73,6 +74,8 @@ public final class Reaper {
   private long orphanCursor;
   private long deadFrom;
   private boolean collecting;
+  private long cutCursor;
+  private boolean cutting;
 
   public Reaper(
       MasterContext ports,
@@ -104,11 +107,32 @@ public final class Reaper {
     if (!collecting && settled && openTable.isComplete()) {
       collectOrphans();
     }
+    if (!cutting) {
+      dropCutSegments();
+    }
     for (long set : wakes.stream().limit(SETS_AT_ONCE).toList()) {
       wakes.remove(set);
       wake(set);
     }
     deleteDead();
+  }
+
+  /** Makes orphans of the segments that truncations have left (P26). The files take turns. */
+  private void dropCutSegments() {
+    Long next =
+        ports.read(
+            state -> {
+              long later = CutFiles.next(namespace, state, cutCursor);
+              return later != 0 || cutCursor == 0 ? later : CutFiles.next(namespace, state, 0);
+            });
+    cutCursor = next == null ? 0 : next;
+    cutting = cutCursor != 0;
+    if (cutting) {
+      ports.log(
+          LogOperation.newBuilder()
+              .setCollectInodes(CollectInodes.newBuilder().setCutFile(cutCursor)),
+          reply -> ports.after(PAUSE_NS, this::dropCutSegments));
+    }
   }
 
   // ---- orphans

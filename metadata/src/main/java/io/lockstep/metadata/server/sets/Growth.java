@@ -179,6 +179,7 @@ public final class Growth {
             : ports.catalogue(catalogue -> catalogue.volume(id));
     return GrowthTerms.newBuilder()
         .setSegmentBytes(volume == null ? 0 : Layouts.segmentBytes(volume.getOptions()))
+        .setLevel(ports.level() < FeatureLevel.FOURTH ? 0 : ports.level())
         .build();
   }
 

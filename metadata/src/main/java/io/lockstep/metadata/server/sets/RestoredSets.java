@@ -59,7 +59,7 @@ import org.slf4j.LoggerFactory;
  * <p>Sets may have been added or moved since the backup. Heartbeats show where they are (P22).
  *
  * <p>Each step can be repeated. A set that was not restored takes only the last one. Only segments
- * without an object are deleted.
+ * that were cut off, or have no object, are deleted.
  *
  * <p>Confined to the master agent.
  */
@@ -415,6 +415,8 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
           logged -> {
             if (Replies.isOk(logged)) {
               onCompared(last);
+            } else if (Replies.code(logged) == ErrorCode.BUSY) {
+              next();
             } else {
               then.accept(false);
             }
@@ -508,7 +510,8 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
       return known != null
           && (told.getChanges() > known.getLayout().getChanges()
               || told.getFloor() != known.getLayout().getFloor()
-              || told.hasTail() != known.getLayout().hasTail());
+              || told.hasTail() != known.getLayout().hasTail()
+              || !known.getLayout().getCutsList().containsAll(told.getCutsList()));
     }
 
     private static long size(ObjectState object) {

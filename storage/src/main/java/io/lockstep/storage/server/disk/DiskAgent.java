@@ -11,6 +11,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.marks.MarkRules;
+import io.lockstep.storage.marks.MarksFormat;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.server.DaemonCounters;
 import io.lockstep.storage.store.DbBatch;
@@ -23,6 +24,7 @@ import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.storage.store.StoreFailure;
 import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.message.PieceLabel;
+import io.lockstep.wire.posix.Layouts;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
@@ -237,6 +239,12 @@ public final class DiskAgent {
   public ObjectMarks labelled(ObjectMarks marks, PieceLabel label) throws Outcome {
     if (label.getFile() != 0 && tools.data().level() < FeatureLevel.THIRD) {
       throw new Outcome(ErrorCode.BUSY, "this daemon has not heard of feature level 3 yet");
+    }
+    if (Layouts.needsFourthLevel(label.getLayout()) && tools.data().level() < FeatureLevel.FOURTH) {
+      throw new Outcome(ErrorCode.BUSY, "this daemon has not heard of feature level 4 yet");
+    }
+    if (label.getLayout().getCutsCount() > MarksFormat.CUTS_MAX) {
+      throw new Outcome(ErrorCode.BAD_REQUEST, "a label has too many cuts");
     }
     return marks.withLabel(label);
   }
