@@ -36,6 +36,8 @@ record SegmentedAllocation(FileParts file, AllocateObject what, Descriptor.Begun
         rest.narrowedTo(
             0, Math.min(piece.end(), rest.offset() - rest.offset() % STEP_BYTES + STEP_BYTES));
     if (what.getPunchHole() && !call.has(piece.offset())) {
+      // Punching moves the times even where there is a hole already.
+      file.head().file().buffer().onSegmentWritten(file.session().wallTimeNs());
       Segment next = file.map().first(rest);
       return next == null ? rest.end() : next.getOffset();
     }
