@@ -20,7 +20,7 @@ TIMERS_MS = {
 
 _FILES = ("f", "g", "d/f", "d/g", "e/f", "d/e/f")
 _DIRECTORIES = ("d", "e", "d/e")
-_FILE_LOOKS = ("stat", "fstat", "read", "read", "read", "reread", "reread", "direct", "xattrs", "readlink")
+_FILE_LOOKS = ("stat", "fstat", "read", "read", "mapped", "reread", "reread", "direct", "xattrs", "readlink")
 _DIRECTORY_LOOKS = ("list", "list", "list", "relist", "stat", "stat", "fstat", "xattrs")
 
 

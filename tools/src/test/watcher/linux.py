@@ -76,6 +76,29 @@ def store(fd, offset, content, sync):
         _checked(_libc.munmap(address, size))
 
 
+class Mapping:
+    """A shared mapping for reading, which may reach beyond the end of its file."""
+
+    def __init__(self, fd, size):
+        self._size = size
+        self._address = _checked(_libc.mmap(None, size, mmap.PROT_READ, mmap.MAP_SHARED, fd, 0))
+        self._copy = os.memfd_create("copy")
+
+    def read(self, size, offset):
+        """Has the kernel copy the pages, so that the end of the file gives a short answer instead of SIGBUS."""
+        try:
+            count = os.pwrite(self._copy, (ctypes.c_char * size).from_address(self._address + offset), 0)
+        except OSError as error:
+            if error.errno != errno.EFAULT:
+                raise
+            count = 0
+        return os.pread(self._copy, count, 0)
+
+    def close(self):
+        os.close(self._copy)
+        _checked(_libc.munmap(self._address, self._size))
+
+
 def await_tick():
     """Waits until a local filesystem, whose clock is coarse, gives the next change a new time."""
     now_ns = time.time_ns()

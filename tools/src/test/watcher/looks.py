@@ -22,7 +22,10 @@ class _Descriptor(NamedTuple):
 
 
 class Looks:
-    """Looks at one path of one mount during a `run.Run`. Confined to one thread."""
+    """Looks at one path of one mount during a `run.Run`. Confined to one thread.
+
+    `fstat`, `reread`, `mapped` and `relist` keep their descriptor from one look to the next.
+    """
 
     def __init__(self, run, mount, path):
         self._run = run
@@ -31,6 +34,7 @@ class Looks:
         self._path = path
         self._full_path = f"{run.roots[mount]}/{path}"
         self._kept = None
+        self._mapping = None
         self._window = None  # the states that held during the last call
         self._turns = itertools.count()
 
@@ -42,6 +46,9 @@ class Looks:
             raise rules.Wrong(wrong.subject, f"{where}: {wrong.text}") from None
 
     def close(self):
+        if self._mapping:
+            self._mapping.close()
+            self._mapping = None
         if self._kept:
             os.close(self._kept.fd)
             self._kept = None
@@ -67,6 +74,10 @@ class Looks:
         if self._open(os.O_DIRECT, _READING):
             self._read(_read_aligned, self._next_span(), SPAN)
         self.close()
+
+    def mapped(self):
+        if self._open(os.O_RDONLY, _READING):
+            self._read(self._load, self._next_span(), SPAN, unit=PAGE)
 
     def whole(self):
         if self._open(os.O_RDONLY, _READING):
@@ -135,11 +146,16 @@ class Looks:
         starts = SPAN_STARTS if self._size() > SPAN else SPAN_STARTS[:1]
         return starts[next(self._turns) % len(starts)]
 
-    def _read(self, call, offset, size):
+    def _load(self, fd, size, offset):
+        self._mapping = self._mapping or linux.Mapping(fd, SPAN_STARTS[-1] + SPAN)
+        os.fstat(fd)  # promises.md: a mapping may stop at an old end otherwise.
+        return self._mapping.read(size, offset)
+
+    def _read(self, call, offset, size, unit=1):
         fd, inodes, opened = self._kept
         seen = self._ask(call, fd, size, offset)
         self._judge("read", inodes, seen, lambda inode: rules.Read(
-            self._history, inode, self._window, self._mount, opened).judge(offset, size, seen))
+            self._history, inode, self._window, self._mount, opened).judge(offset, size, seen, unit))
 
     def _judge_status(self, inodes, seen):
         self._judge("stat", inodes, seen, lambda inode: rules.status(self._history, inode, self._window, seen))

@@ -61,14 +61,16 @@ class Read:
         self._mount = mount
         self._opened = opened
 
-    def judge(self, offset, size, seen):
-        contents = [node.content for node in self._history.nodes(self._inode, self._window)]
-        if any(seen == content[offset : offset + size] for content in contents):
+    def judge(self, offset, size, seen, unit=1):
+        """Zeros fill the file up to a multiple of `unit`, as in a mapping."""
+        parts = [node.content[offset : offset + size] for node in self._history.nodes(self._inode, self._window)]
+        parts = [part + bytes(-len(part) % unit) for part in parts]
+        if seen in parts:
             return None
         # A short read ends with a short page, which may be empty.
-        for start in range(offset, offset + min(size, len(seen) + 1), PAGE):
-            page = seen[start - offset : start - offset + PAGE]
-            states = list(dict.fromkeys(content[start : start + PAGE] for content in contents))
+        for at in range(0, min(size, len(seen) + 1), PAGE):
+            start, page = offset + at, seen[at : at + PAGE]
+            states = list(dict.fromkeys(part[at : at + PAGE] for part in parts))
             if page not in states and not self._is_excused(start, page, states):
                 expected = " or ".join(_describe(state, page) for state in states)
                 return Wrong("bytes", f"the page at {start} has {_describe(page, states[0])}, expected {expected}")
