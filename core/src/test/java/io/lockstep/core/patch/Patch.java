@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.Serializable;
 import java.io.StringWriter;
+import java.lang.ref.WeakReference;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.regex.Matcher;
@@ -14,9 +15,9 @@ import java.util.stream.Collectors;
  * A mutant: one class of the product, compiled from a changed source (see docs/mutants.md).
  *
  * <p>A scenario is a lambda that is copied into a class loader with the patched class. So what it
- * captures and returns must be serializable, and it has static fields of its own. If the patch
- * itself is at fault, the methods throw {@link IllegalStateException}, which never counts as a
- * catch. Confined to its test.
+ * captures and returns must be serializable, and it must not share static fields with its test. If
+ * the patch itself is at fault, the methods throw {@link IllegalStateException}, which never counts
+ * as a catch. Confined to its test.
  */
 public final class Patch {
   /** Agents and the simulator catch errors, and often pass on only their text. */
@@ -41,7 +42,9 @@ public final class Patch {
   private final String className;
   private final String source;
   private Map<String, byte[]> classes;
-  private PatchLoader loader;
+
+  /** Weak, because the compiled code of all patches would not fit into the JVM's cache. */
+  private WeakReference<PatchLoader> lastLoader = new WeakReference<>(null);
 
   private Patch(String className, String source) {
     this.className = className;
@@ -98,10 +101,12 @@ public final class Patch {
         });
   }
 
-  /** Returns a copy of the answer with this patch. All calls share one loader. */
+  /** Returns a copy of the answer with this patch. Calls may share a loader. */
   public <T> T call(Question<T> question) {
+    PatchLoader loader = lastLoader.get();
     if (loader == null) {
       loader = new PatchLoader(classes());
+      lastLoader = new WeakReference<>(loader);
     }
     T answer;
     try {

@@ -15,15 +15,34 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
- * Loads Lockstep and its tests once more, with the classes of a patch. Libraries and generated
- * messages cannot call a patched class by name, so they are shared. Guarded by its monitor.
+ * Loads Lockstep and its tests once more, with the classes of a patch. Libraries, generated
+ * messages and the modules that do not use the patched one are shared, so that the JVM need not
+ * compile them again. Guarded by its monitor.
  */
 final class PatchLoader extends ClassLoader {
+  /** For each module, those that do not use it. */
+  private static final Map<String, Set<String>> UNAFFECTED =
+      Map.of(
+          "wire", Set.of("core"),
+          "lockd", Set.of("core", "wire", "storage", "replication", "fs"),
+          "metadata", Set.of("core", "wire", "lockd", "storage", "replication", "fs"),
+          "storage", Set.of("core", "wire", "lockd", "metadata", "replication", "fs"),
+          "replication", Set.of("core", "wire", "lockd", "metadata", "storage"),
+          "fs", Set.of("core", "wire", "lockd", "metadata", "storage", "replication"));
+
   private final Map<String, byte[]> patched;
+  private final String outermost;
+  private final Set<String> sharedModules;
 
   PatchLoader(Map<String, byte[]> patched) {
     super("patched", Patch.class.getClassLoader());
     this.patched = patched;
+    this.outermost = new TreeSet<>(patched.keySet()).first();
+    this.sharedModules = UNAFFECTED.getOrDefault(moduleOf(outermost), Set.of());
+  }
+
+  private static String moduleOf(String className) {
+    return className.split("\\.")[2];
   }
 
   <T> T ask(Patch.Question<T> question) throws Exception {
@@ -43,7 +62,6 @@ final class PatchLoader extends ClassLoader {
 
   /** The other classes are not compiled again, so all that they can link to must stay. */
   void checkMembersStay() {
-    String outermost = new TreeSet<>(patched.keySet()).first();
     try {
       Set<String> missing = members(getParent().loadClass(outermost));
       missing.removeAll(members(loadClass(outermost)));
@@ -73,6 +91,7 @@ final class PatchLoader extends ClassLoader {
   protected synchronized Class<?> loadClass(String name, boolean resolve)
       throws ClassNotFoundException {
     if (!name.startsWith("io.lockstep.")
+        || sharedModules.contains(moduleOf(name))
         || name.startsWith("io.lockstep.wire.message.")
         || name.startsWith("io.lockstep.core.patch.")) {
       return super.loadClass(name, resolve);
