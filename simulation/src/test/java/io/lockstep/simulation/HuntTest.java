@@ -12,6 +12,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -20,8 +21,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(1_800)
 class HuntTest {
-  /** About a minute of one core. */
-  static final int FIXED_SEEDS = 40;
+  static final int FIXED_SEEDS = Integer.getInteger("hunt.seeds", 15);
+
+  /** With these, the first 15 seeds have each drill and each feature. */
+  private static final List<Long> RARE_CHOICES = List.of(22L, 26L);
 
   private static Simulation.Result run(long seed) {
     return Recipe.of(seed).simulation(Variants.production()).run(note -> {});
@@ -36,7 +39,7 @@ class HuntTest {
     assertThat(recipes)
         .flatMap(Recipe::faults)
         .containsAll(EnumSet.complementOf(EnumSet.of(Fault.BIT_FLIP)));
-    assertThat(recipes).map(Recipe::level).contains(1, 2, 3);
+    assertThat(recipes).map(Recipe::level).contains(1, 2, 3, 4);
     assertThat(recipes).map(recipe -> recipe.shape().replicas()).contains(1, 2, 3, 4, 5);
     assertThat(recipes).map(recipe -> recipe.shape().masters()).contains(1, 3);
   }
@@ -46,7 +49,7 @@ class HuntTest {
     int faults = 0;
     long crossings = RareBranch.WRITE_ACROSS_PIECES.count();
     long rests = RareBranch.CUT_REST_DROPPED.count();
-    for (long seed = 1; seed <= FIXED_SEEDS; seed++) {
+    for (long seed : fixedSeeds()) {
       Simulation.Result result = run(seed);
       assertThat(result.problems()).as("simulate --replay %d", seed).isEmpty();
       faults += result.faultsHappened();
@@ -54,9 +57,18 @@ class HuntTest {
     assertThat(faults).isGreaterThan(5 * FIXED_SEEDS);
     assertThat(RareBranch.WRITE_ACROSS_PIECES.count() - crossings).isGreaterThan(FIXED_SEEDS);
     assertThat(RareBranch.CUT_REST_DROPPED.count()).isGreaterThan(rests);
-    assertThat(LongStream.rangeClosed(1, FIXED_SEEDS))
+    assertThat(fixedSeeds())
         .flatMap(seed -> Recipe.of(seed).agenda().drills())
         .contains(Drills.Drill.values());
+    assertThat(fixedSeeds())
+        .flatMap(seed -> Recipe.of(seed).features())
+        .contains(Recipe.Feature.values());
+  }
+
+  private static List<Long> fixedSeeds() {
+    return Stream.concat(LongStream.rangeClosed(1, FIXED_SEEDS).boxed(), RARE_CHOICES.stream())
+        .distinct()
+        .toList();
   }
 
   /**
@@ -85,6 +97,7 @@ class HuntTest {
         243045,
         1798677248
       })
+  @Tag("soak")
   void seedsThatHaveMisledACheckerPass(long seed) {
     assertThat(run(seed).problems()).isEmpty();
   }

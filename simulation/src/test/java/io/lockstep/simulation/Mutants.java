@@ -98,7 +98,7 @@ public final class Mutants {
               "P1",
               "a lease that ended unclean is granted again without seal and settle",
               EnumSet.of(Fault.MOUNT_KILL, Fault.PAUSE, Fault.CUT),
-              4,
+              8,
               () -> lockd(LeaseMutants.grantsWithoutSettling())),
           new Mutant(
               "P1",
