@@ -517,7 +517,10 @@
       <id>built</id>
       <properties>
         <enforcer.skip>true</enforcer.skip>
+        <maven.clean.skip>true</maven.clean.skip>
         <maven.main.skip>true</maven.main.skip>
+        <maven.resources.skip>true</maven.resources.skip>
+        <mdep.skip>true</mdep.skip>
         <protobuf.skip>true</protobuf.skip>
         <spotless.check.skip>true</spotless.check.skip>
       </properties>

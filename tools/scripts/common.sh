@@ -204,10 +204,12 @@ make_archive() {
 
 # classes_to_archive PRODUCT LIST...: prints each class of the lists once. The last line of a process that still runs may be cut.
 # Adds all of our own classes, or the first write and the first recall would wait for hundreds of them.
+# Leaves out Bouncy Castle and its two users: Java archives nothing of a signed jar, but would spend seconds on the signature.
 classes_to_archive() {
   # Java 21 numbers the classes of each list, and refuses a number that comes twice. Java 25 adds constants, which differ between lists.
   { sed -sE '$d; / source: |^@cp /d; s/ id: [0-9]+$//' "${@:2}"
-    LC_ALL=C grep -aohE 'io/lockstep/[[:alnum:]/$_]+\.class' "$1"/lib/lockstep*.jar | sed 's/\.class$//'; } | awk '!/^#/ && !seen[$0]++'
+    LC_ALL=C grep -aohE 'io/lockstep/[[:alnum:]/$_]+\.class' "$1"/lib/lockstep*.jar | sed 's/\.class$//'; } |
+    awk '!/^#|org\/bouncycastle\/|\/wire\/identity\/(Authority|KeyRequest)/ && !seen[$0]++'
 }
 
 # dump_archive PRODUCT CLASS-LIST

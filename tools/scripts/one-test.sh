@@ -39,6 +39,7 @@ run_one_test() {
   # These tests run or read the whole product, with modules that Maven builds after theirs.
   if [[ $modules == *console* || ($test_class == *IT && $modules != fs) ]]; then
     run_maven build.log -q -T 2 -Pfast package -DskipTests || return
+    [[ $test_class != *IT ]] || prepare_product >/dev/null || { cat "$top/target/dist.log"; return 1; }
     words=(-Pbuilt)
   fi
   if [[ $test_class == *IT ]]; then words+=(-Pit -Dtest=none -Dit.test="$pattern"); else words+=(-Dtest="$pattern"); fi

@@ -400,12 +400,12 @@ class BadInputIT extends ClusterCase {
 
   // ---- the network
 
-  /**
-   * The client of Apache Ratis can write to the log of a master that lets it in, and can delete the
-   * log.
-   */
   @Test
-  void userWithoutTheSecretCannotHarmTheMaster() throws Exception {
+  void masterHasNoPortForRatis() throws Exception {
+    onlyPortOfTheMaster();
+  }
+
+  private static List<String> onlyPortOfTheMaster() throws Exception {
     String[] address = cluster.ready(TestCluster.MASTER).address().split(":", -1);
     String process = "pid=" + cluster.process(TestCluster.MASTER).pid() + ",";
     List<String> ports =
@@ -415,6 +415,17 @@ class BadInputIT extends ClusterCase {
             .map(line -> line.trim().split("\\s+", -1)[3].replaceFirst(".*:", ""))
             .toList();
     assertThat(ports).as("ports that the master listens on").containsExactly(address[1]);
+    return ports;
+  }
+
+  /**
+   * The client of Apache Ratis can write to the log of a master that lets it in, and can delete the
+   * log.
+   */
+  @Test
+  @Tag("soak")
+  void userWithoutTheSecretCannotHarmTheMaster() throws Exception {
+    List<String> ports = onlyPortOfTheMaster();
 
     Said said = RatisIntruder.runAsNobody(cluster.directory().data(TestCluster.MASTER), ports);
     assertThat(said.out().lines().filter(line -> line.contains(RatisIntruder.HARMLESS)))

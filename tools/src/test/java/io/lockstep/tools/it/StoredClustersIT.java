@@ -54,7 +54,9 @@ class StoredClustersIT extends ClusterCase {
     stopCluster();
   }
 
+  /** In the gate, {@link #backupInPlaceOfAllMasters} opens the disks of the same feature level. */
   @Test
+  @Tag("soak")
   void clusterWithOneMaster() throws Exception {
     unpack("0864a65");
     growsInSegments(opensWhole());
