@@ -2,6 +2,7 @@ package io.lockstep.simulation.watched;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.simulation.cluster.MountNode;
+import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Timestamp;
 import java.util.Collections;
 import java.util.HashSet;
@@ -23,6 +24,10 @@ final class Change {
     void run() throws Outcome;
   }
 
+  interface Answering {
+    Attributes run() throws Outcome;
+  }
+
   private record InodeLock(MountNode mount, Node node) {}
 
   private final Program program;
@@ -30,6 +35,7 @@ final class Change {
   private final Set<Object> claims = new HashSet<>();
   private final Map<Fact, Runnable> effects = new LinkedHashMap<>();
   private final Map<Fact, BooleanSupplier> risks = new LinkedHashMap<>();
+  private boolean byName;
 
   Change(Program program, String what) {
     this.program = program;
@@ -69,6 +75,7 @@ final class Change {
   }
 
   Change names(Place place, @Nullable Node node) {
+    byName = true;
     return touches(place.directory())
         .setsTime(place.directory().mtime, null)
         .sets(place.target(), Optional.ofNullable(node));
@@ -94,6 +101,21 @@ final class Change {
     return this;
   }
 
+  /**
+   * As {@link #tryRun}. The kernel takes the attributes in the answer, so they must show the
+   * change.
+   */
+  void maybeRunAndJudge(Node node, Answering call) throws Outcome {
+    Witness witness = program.witness("the answer to a change");
+    Attributes[] answer = new Attributes[1];
+    if (tryRun(() -> answer[0] = call.run())) {
+      Set<Fact> own = new HashSet<>(effects.keySet());
+      // Other calls may have moved it meanwhile.
+      own.remove(node.ctime);
+      witness.afterChanging(own).attributes(node, answer[0]);
+    }
+  }
+
   /** Returns false, and does nothing, if another call is in the way. */
   boolean tryRun(Call call) throws Outcome {
     Scene scene = program.scene;
@@ -116,6 +138,10 @@ final class Change {
       }
     }
     program.note(what + ": done");
+    if (byName && scene.mayHaveLostNames()) {
+      // The call may have met another file than the model expects.
+      scene.abandon();
+    }
     effects.keySet().forEach(fact -> fact.end(program.instant()));
     scene.claimed.removeAll(claims);
     program.files.onChanged();

@@ -10,6 +10,7 @@ import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.simulation.cluster.ModelPages;
 import io.lockstep.wire.Convert;
+import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Timestamp;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -205,14 +206,17 @@ final class FileCalls {
 
   private void truncate() throws Outcome {
     int size = anyOffset();
-    Witness witness = program.witness("the answer to a truncation");
-    changeBytes(
-        "truncate to " + size,
-        file.content.newest().truncated(size),
-        () ->
-            witness.attributes(
-                file,
-                vfs.setAttributes(ROOT, file.inode, handle, new AttributeChange().size(size))));
+    program
+        .change("truncate " + file + " to " + size)
+        .writes(file, file.content.newest().truncated(size))
+        .maybeRunAndJudge(
+            file,
+            () -> {
+              Attributes after =
+                  vfs.setAttributes(ROOT, file.inode, handle, new AttributeChange().size(size));
+              pages.drop(file.inode);
+              return after;
+            });
   }
 
   private void allocate() throws Outcome {
@@ -247,7 +251,7 @@ final class FileCalls {
                 "set the times of " + file + " to " + (time == null ? "now" : Convert.nanos(time)))
             .modifies(file, time)
             .setsTime(file.atime, time);
-    program.tryAndShow(change, file, () -> vfs.setAttributes(ROOT, file.inode, times));
+    change.maybeRunAndJudge(file, () -> vfs.setAttributes(ROOT, file.inode, times));
   }
 
   private void fsync() throws Outcome {

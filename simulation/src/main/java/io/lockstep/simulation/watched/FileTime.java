@@ -43,7 +43,7 @@ final class FileTime extends Fact {
     if (shown.equals(value)) {
       return null;
     }
-    if (ends.getOrDefault(shown, Long.MAX_VALUE) <= since) {
+    if (ends.containsKey(shown) && ends.get(shown) <= since) {
       return Convert.nanos(shown) + ", as before a change that has returned";
     }
     if (changes > 0 || since < changedAt) {

@@ -95,8 +95,8 @@ final class NameCalls {
     if (to.node() == null && !file.isRemoved()) {
       Change change =
           program.change("link " + file + " to " + to).names(to, file).addsLinks(file, 1);
-      program.tryAndShow(
-          change, file, () -> vfs.link(ROOT, file.inode, to.directory().inode, to.name()));
+      change.maybeRunAndJudge(
+          file, () -> vfs.link(ROOT, file.inode, to.directory().inode, to.name()));
     }
   }
 
@@ -142,9 +142,7 @@ final class NameCalls {
     program.unlessRemoved(
         node,
         () ->
-            program.tryAndShow(
-                change,
-                node,
-                () -> vfs.setAttributes(ROOT, node.inode, new AttributeChange().mode(mode))));
+            change.maybeRunAndJudge(
+                node, () -> vfs.setAttributes(ROOT, node.inode, new AttributeChange().mode(mode))));
   }
 }

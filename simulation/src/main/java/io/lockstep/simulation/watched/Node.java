@@ -27,6 +27,10 @@ final class Node {
     this.links = new Timeline<>(isDirectory ? 2 : 1);
   }
 
+  List<Fact> facts() {
+    return List.of(content, mode, links, atime, mtime, ctime);
+  }
+
   boolean isRemoved() {
     return links.newest() == 0;
   }

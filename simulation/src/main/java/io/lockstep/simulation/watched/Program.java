@@ -140,14 +140,4 @@ final class Program {
       }
     }
   }
-
-  /** Makes a change, and judges the attributes in its answer, which the kernel takes. */
-  void tryAndShow(Change change, Node node, Shown call) throws Outcome {
-    Witness witness = witness("the answer to a change");
-    change.tryRun(() -> witness.attributes(node, call.run()));
-  }
-
-  interface Shown {
-    Attributes run() throws Outcome;
-  }
 }

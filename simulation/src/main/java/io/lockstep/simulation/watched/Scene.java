@@ -57,7 +57,17 @@ final class Scene {
 
   /** Whether the model may be wrong about which file a call by name would change. */
   boolean isInDoubt() {
-    return failed || risks.values().stream().anyMatch(BooleanSupplier::getAsBoolean);
+    return failed || mayHaveLostNames();
+  }
+
+  boolean mayHaveLostNames() {
+    return risks.values().stream().anyMatch(BooleanSupplier::getAsBoolean);
+  }
+
+  /** Nothing in it is judged any more. */
+  void abandon() {
+    places.forEach(place -> place.target().onFailed());
+    nodes.forEach(node -> node.facts().forEach(Fact::onFailed));
   }
 
   boolean isOver() {

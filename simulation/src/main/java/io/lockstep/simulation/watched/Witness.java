@@ -7,6 +7,7 @@ import io.lockstep.wire.message.Timestamp;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,10 +16,23 @@ import org.jspecify.annotations.Nullable;
  *
  * @param who gives the answers
  * @param since the instant at which it was asked
+ * @param changed what the answering call has changed itself, and so must show as it is now
  */
-record Witness(String who, long since) {
+record Witness(String who, long since, Set<Fact> changed) {
+  Witness(String who, long since) {
+    this(who, since, Set.of());
+  }
+
+  Witness afterChanging(Set<Fact> facts) {
+    return new Witness(who, since, facts);
+  }
+
+  private long since(Fact fact) {
+    return changed.contains(fact) ? Long.MAX_VALUE : since;
+  }
+
   void attributes(Node node, Attributes shown) {
-    List<Content> states = node.content.since(since);
+    List<Content> states = node.content.since(since(node.content));
     if (!node.isDirectory && !Content.allowsSize(states, shown.getSize(), shown.getSize())) {
       object(node.content, "size", node, shown.getSize() + ", but the file has " + states);
     }
@@ -30,13 +44,14 @@ record Witness(String who, long since) {
   }
 
   private void number(Timeline<Integer> fact, String aspect, Node node, int shown) {
-    if (!fact.since(since).contains(shown)) {
-      object(fact, aspect, node, shown + ", but it is " + fact.since(since));
+    List<Integer> allowed = fact.since(since(fact));
+    if (!allowed.contains(shown)) {
+      object(fact, aspect, node, shown + ", but it is " + allowed);
     }
   }
 
   private void time(FileTime fact, String aspect, Node node, Timestamp shown) {
-    String objection = fact.objection(shown, since);
+    String objection = fact.objection(shown, since(fact));
     if (objection != null) {
       object(fact, aspect, node, objection);
     }
