@@ -107,9 +107,10 @@ record Recipe(
   /** Two in five of these seeds have a healthy cluster, in which the model excuses nothing. */
   private static Recipe watched(long seed, SplittableRandom random) {
     Set<Fault> faults = seed % 2 == 0 ? faults(random) : EnumSet.noneOf(Fault.class);
-if (faults.isEmpty() && seed % 5 == 1) {
-// Lets answers and recalls overtake each other, while hardly any change is lost.
-faults.add(Fault.SLOW_LINKS); }
+    if (faults.isEmpty() && seed % 5 == 1) {
+      // Lets answers and recalls overtake each other, while hardly any change is lost.
+      faults.add(Fault.SLOW_LINKS);
+    }
     Set<Feature> features = some(random, EnumSet.of(Feature.NAMES_BEHIND, Feature.TIMEOUTS), 2);
     features.addAll(some(random, EnumSet.of(Feature.SNAPSHOTS, Feature.SETS), 10));
     if (seed % 3 == 0) {

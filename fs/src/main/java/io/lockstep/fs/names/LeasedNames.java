@@ -486,7 +486,7 @@ public final class LeasedNames {
     }
   }
 
-  private void removeFile(long inode) {
+  void removeFile(long inode) {
     files.remove(inode);
     lent.onForgotten(inode);
   }

@@ -396,6 +396,33 @@ public final class NameCache {
     }
   }
 
+  /**
+   * Forgets the attributes of a file. No answer brings them back while a change of the file or of
+   * its directory is open. Internal.
+   */
+  public void uncover(long inode) {
+    lock.lock();
+    try {
+      names.removeFile(inode);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The same for the file with this name, if that is cached. Internal. */
+  public void uncover(long parent, ByteString name) {
+    lock.lock();
+    try {
+      Directory directory = names.directory(parent);
+      Long inode = directory == null ? null : directory.entries.get(name);
+      if (inode != null) {
+        names.removeFile(inode);
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** The change was refused, and has changed nothing. */
   public void onRefused(PendingMutation change) {
     lock.lock();

@@ -14,6 +14,7 @@ import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.LinkInode;
 import io.lockstep.wire.message.NamesGrant;
 import io.lockstep.wire.message.RemoveEntry;
+import io.lockstep.wire.message.RenameEntry;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.Arrays;
@@ -61,6 +62,7 @@ final class NameChanges {
       cache.onRefused(pending);
       throw e;
     }
+    uncover(request);
     request.setFoundNamesLease(pending.ask.foundLease);
     return complete(request, pending, begun -> new Result(master.mutate(request), null)).reply;
   }
@@ -73,6 +75,28 @@ final class NameChanges {
   @Nullable Result run(Request.Builder request, Execution execution, long... further)
       throws Outcome {
     return complete(request, begin(request, further), execution);
+  }
+
+  /**
+   * Forgets the files that the request takes from under the lease of their directory. Once the
+   * master has executed it, other mounts change them without a recall, perhaps before its answer is
+   * here.
+   */
+  private void uncover(Request.Builder request) {
+    switch (request.getBodyCase()) {
+      case REMOVE_ENTRY ->
+          cache.uncover(request.getRemoveEntry().getParent(), request.getRemoveEntry().getName());
+      case RENAME_ENTRY -> {
+        RenameEntry asked = request.getRenameEntry();
+        cache.uncover(asked.getParent(), asked.getName());
+        cache.uncover(asked.getNewParent(), asked.getNewName());
+      }
+      case LINK_INODE -> cache.uncover(request.getLinkInode().getInode());
+      default -> {
+        return;
+      }
+    }
+    names.release();
   }
 
   /** The answer to a change of attributes. */

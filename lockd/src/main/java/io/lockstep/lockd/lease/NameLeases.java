@@ -6,6 +6,7 @@ import io.lockstep.core.RetryPause;
 import io.lockstep.wire.message.ChangedEntries;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -262,6 +263,23 @@ public final class NameLeases {
     changes.put(request, change);
     change.directories.forEach(directory -> changing.merge(directory, 1, Integer::sum));
     return take();
+  }
+
+  /**
+   * Adds the directories of waiting changes that name one of the same files. Such a change may have
+   * unlinked, linked or moved the file, which other sessions still cache under its former
+   * directory. Internal.
+   */
+  public Set<Long> withFormerPlaces(Collection<Long> changed, @Nullable ChangedEntries entries) {
+    Set<Long> all = new TreeSet<>(changed);
+    for (Change earlier : changes.values()) {
+      if (entries != null
+          && earlier.entries != null
+          && !Collections.disjoint(entries.getFilesList(), earlier.entries.getFilesList())) {
+        all.addAll(earlier.directories);
+      }
+    }
+    return all;
   }
 
   private void recallOthers(long directory, long session, long nowNs) {

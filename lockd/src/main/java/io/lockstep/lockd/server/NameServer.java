@@ -16,6 +16,7 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -134,19 +135,19 @@ final class NameServer {
       @Nullable ChangedEntries entries,
       long timeoutNs,
       Consumer<ErrorCode> then) {
-    if (directories.isEmpty()) {
-      then.accept(ErrorCode.OK);
-      return;
-    }
     List<Runnable> actions = new ArrayList<>();
     lock.lock();
     try {
-      lastRequest++;
-      waiting.put(lastRequest, then);
-      long nowNs = clock.nowNs();
-      long deadlineNs = nowNs + timeoutNs;
-      collect(
-          leases.onChange(lastRequest, session, directories, entries, deadlineNs, nowNs), actions);
+      Set<Long> all = leases.withFormerPlaces(directories, entries);
+      if (all.isEmpty()) {
+        actions.add(() -> then.accept(ErrorCode.OK));
+      } else {
+        lastRequest++;
+        waiting.put(lastRequest, then);
+        long nowNs = clock.nowNs();
+        long deadlineNs = nowNs + timeoutNs;
+        collect(leases.onChange(lastRequest, session, all, entries, deadlineNs, nowNs), actions);
+      }
     } finally {
       lock.unlock();
     }

@@ -49,7 +49,9 @@ abstract class ReadersCase {
 
   @AfterEach
   void close() {
-    cluster.close();
+    if (cluster != null) {
+      cluster.close();
+    }
   }
 
   void start() {

@@ -59,7 +59,8 @@ record LeasedAttributes(HeldSizes sizes, QueryThreads threads) {
           .recallEntries(
               asked.session,
               covering,
-              EntryChanges.ofAttributes(file),
+              // A reader changes nothing, and so waits for no earlier change of the file.
+              asked.exclusive ? EntryChanges.ofAttributes(file) : null,
               WAIT_NS,
               code -> asked.then.accept(new Master.Inode(code, file)));
     }
