@@ -42,6 +42,7 @@ public final class Cluster implements AutoCloseable {
   private final PeerDirectory admin;
   private final PeerDirectory master;
   private final Variants variants;
+  private boolean clearedLeases;
 
   /** With one master. */
   public Cluster(long seed, int storageCount, int mountCount, Variants variants) {
@@ -124,6 +125,11 @@ public final class Cluster implements AutoCloseable {
     return variants.segmentBytes();
   }
 
+  /** Whether an operator has ever ended leases by force. */
+  public boolean hasClearedLeases() {
+    return clearedLeases;
+  }
+
   /** A host without faults, for requests from outside. */
   public SimHost people() {
     return people;
@@ -180,6 +186,7 @@ public final class Cluster implements AutoCloseable {
   }
 
   private void ask(String address, Request request, long timeoutNs, Peer.ReplyHandler then) {
+    clearedLeases |= request.hasClearLeases();
     boolean command = Permissions.senders(request.getBodyCase()).contains(Role.ADMIN);
     (command ? admin : master).peer(address).call(request, timeoutNs, then);
   }

@@ -4,6 +4,7 @@ import io.lockstep.fs.names.NameCache;
 import io.lockstep.fs.vfs.CachedAnswers;
 import io.lockstep.simulation.cluster.ModelPages;
 import io.lockstep.simulation.cluster.MountNode;
+import io.lockstep.simulation.watched.Node.Place;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ReadDirectoryReply;

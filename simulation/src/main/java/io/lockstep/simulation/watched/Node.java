@@ -1,10 +1,26 @@
 package io.lockstep.simulation.watched;
 
+import com.google.protobuf.ByteString;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** The model of one file or directory. Confined to the simulation. */
 final class Node {
+  /** A name in a directory, and what it leads to. Confined to the simulation. */
+  record Place(Node directory, ByteString name, Timeline<Optional<Node>> target) {
+    /** After all calls that have begun. Null if the name is free. */
+    @Nullable Node node() {
+      return target.newest().orElse(null);
+    }
+
+    @Override
+    public String toString() {
+      return directory.label + "/" + name.toStringUtf8();
+    }
+  }
+
   final String label;
   final boolean isDirectory;
   final Timeline<Content> content = new Timeline<>(Content.EMPTY);

@@ -4,6 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.simulation.cluster.MountNode;
+import io.lockstep.simulation.watched.Node.Place;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.DirectoryEntry;
@@ -18,32 +19,24 @@ final class Program {
   private static final long CALL_NS = 1_000;
   private static final long SHORT_NS = 3_000_000;
 
-  final WatchedFiles files;
+  interface Call {
+    void run() throws Outcome;
+  }
+
+  final Stage stage;
   final Scene scene;
   final MountNode mount;
   final Vfs vfs;
   final Random chance;
   private final String name;
 
-  Program(WatchedFiles files, Scene scene, MountNode mount, String name, Random chance) {
-    this.files = files;
+  Program(Stage stage, Scene scene, MountNode mount, String name, Random chance) {
+    this.stage = stage;
     this.scene = scene;
     this.mount = mount;
     this.vfs = mount.vfs();
     this.name = name;
     this.chance = chance;
-  }
-
-  void run() throws Outcome {
-    NameCalls names = new NameCalls(this);
-    switch (chance.nextInt(16)) {
-      case 0, 1, 2, 3, 4 -> new FileCalls(this).edit(anyPlace());
-      case 5, 6, 7 -> new FileCalls(this).follow(anyPlace());
-      case 8, 9 -> list(anyPlace().directory());
-      case 10 -> names.unpack();
-      case 11 -> new FileCalls(this).changeByName(anyPlace());
-      default -> names.changeAny();
-    }
   }
 
   Place anyPlace() {
@@ -58,10 +51,6 @@ final class Program {
     mount.host().time().note(name, what);
   }
 
-  Change change(String what) {
-    return new Change(this, what);
-  }
-
   /** For the answer to a call that begins now. */
   Witness witness(String call) {
     return new Witness(call + " by " + name, instant());
@@ -69,9 +58,9 @@ final class Program {
 
   /** Lets time pass between two calls. Each call thus has an instant and a time of its own. */
   void pause() {
-    files.pace.maybeHush(chance);
+    stage.pace.maybeHush(chance);
     mount.fibers().sleep(CALL_NS + (chance.nextBoolean() ? 0 : chance.nextLong(SHORT_NS)));
-    files.pace.awaitTurn(mount);
+    stage.pace.awaitTurn(mount);
   }
 
   /** The same in a quick run of calls. */
@@ -130,7 +119,7 @@ final class Program {
   }
 
   /** Runs calls that may fail because the node has lost its last name since the lookup. */
-  void unlessRemoved(Node node, Change.Call calls) throws Outcome {
+  void unlessRemoved(Node node, Call calls) throws Outcome {
     try {
       calls.run();
     } catch (Outcome e) {

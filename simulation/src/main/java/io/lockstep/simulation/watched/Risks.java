@@ -58,10 +58,13 @@ final class Risks {
     return fromNow(() -> lapses.getOrDefault(writer, 0L));
   }
 
-  /** For its unsynced bytes. */
+  /**
+   * For its unsynced bytes. A mount may accept writes until it hears that its lease was cleared.
+   */
   BooleanSupplier ofBytes(MountNode writer) {
     return either(
-        ofNames(writer), fromNow(() -> reopenings + history.blackouts() + writer.losses()));
+        either(ofNames(writer), cluster::hasClearedLeases),
+        fromNow(() -> reopenings + history.blackouts() + writer.losses()));
   }
 
   /** For the times of its writes, even synced ones: settling takes them from a member (I15). */

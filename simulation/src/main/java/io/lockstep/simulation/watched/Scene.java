@@ -2,6 +2,7 @@ package io.lockstep.simulation.watched;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.simulation.cluster.MountNode;
+import io.lockstep.simulation.watched.Node.Place;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;

@@ -12,29 +12,24 @@ import java.util.List;
 import java.util.Random;
 
 /**
- * What the programs of one seed share. They move on to a new {@link Scene} now and then, and as
- * soon as a fault has left the model in doubt. The former scene is still watched. Confined to the
- * simulation.
+ * Runs the programs of one seed. They move on to a new {@link Scene} now and then, and as soon as a
+ * fault has left the model in doubt. The former scene is still watched. Confined to the simulation.
  */
 public final class WatchedFiles {
   private static final int SCENES_MAX = 2;
 
-  final Risks risks;
-  final Pace pace;
-  final boolean namesBehind;
+  private final Stage stage;
   private final Cluster cluster;
   private final ArrayDeque<Scene> scenes = new ArrayDeque<>();
-  private int nodes;
-  private boolean changed;
 
   /**
    * @param healthy whether the seed has no faults, so that no call may fail
    */
   public WatchedFiles(Cluster cluster, Variants variants, History history, boolean healthy) {
     this.cluster = cluster;
-    this.risks = new Risks(cluster, history, healthy);
-    this.pace = new Pace(cluster.time(), variants.timing().mounts());
-    this.namesBehind = variants.hasNamesBehind();
+    Risks risks = new Risks(cluster, history, healthy);
+    Pace pace = new Pace(cluster.time(), variants.timing().mounts());
+    this.stage = new Stage(risks, pace, variants.hasNamesBehind());
     cluster.time().watch(risks::afterEvent);
   }
 
@@ -46,29 +41,25 @@ public final class WatchedFiles {
 
   /** An answer can become wrong only if its mount has run, or a change has returned. */
   private void look(List<CacheWatch> watches) {
+    boolean changed = stage.takeChanged();
     for (CacheWatch watch : watches) {
       if (changed || cluster.time().mayHaveChanged(watch.host())) {
         scenes.forEach(scene -> watch.look(scene.nodes, cluster.time().steps()));
       }
     }
-    changed = false;
-  }
-
-  void onChanged() {
-    changed = true;
   }
 
   /** Runs one short program. Must run on a fiber of the mount. */
   public void runProgram(MountNode mount, String name, Random chance) throws Outcome {
     try {
-      pace.awaitTurn(mount);
+      stage.pace.awaitTurn(mount);
       if (needsScene()) {
         addScene(mount.vfs(), chance);
       }
       scenes.getLast().onStep();
-      new Program(this, scenes.getLast(), mount, name, chance).run();
+      new Script(new Program(stage, scenes.getLast(), mount, name, chance)).run();
     } catch (Outcome e) {
-      if (risks.isHealthy()) {
+      if (stage.risks.isHealthy()) {
         throw new AssertionError("a call of " + name + " has failed in a healthy cluster", e);
       }
       throw e;
@@ -82,7 +73,7 @@ public final class WatchedFiles {
   private void addScene(Vfs vfs, Random chance) throws Outcome {
     Scene scene = new Scene();
     for (int names : List.of(2 + chance.nextInt(3), 1)) {
-      Node directory = newNode(true);
+      Node directory = stage.newNode(true);
       directory.inode =
           vfs.makeDirectory(
                   Program.ROOT,
@@ -103,9 +94,5 @@ public final class WatchedFiles {
         scenes.remove();
       }
     }
-  }
-
-  Node newNode(boolean isDirectory) {
-    return new Node((isDirectory ? "directory" : "file") + ++nodes, isDirectory);
   }
 }

@@ -1,6 +1,7 @@
 package io.lockstep.simulation.watched;
 
 import io.lockstep.simulation.check.FileModel;
+import io.lockstep.simulation.watched.Node.Place;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.DirectoryEntry;
 import io.lockstep.wire.message.Timestamp;

@@ -9,6 +9,7 @@ import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.simulation.cluster.ModelPages;
+import io.lockstep.simulation.watched.Node.Place;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Timestamp;
@@ -17,7 +18,7 @@ import java.util.Arrays;
 import java.util.Random;
 
 /** The calls of a program on one file. Confined to its fiber. */
-final class FileCalls {
+final class ContentCalls {
   /** With tiny segments, a page is a piece. */
   private static final int SPAN_BYTES = 3 * PAGE_BYTES;
 
@@ -28,7 +29,7 @@ final class FileCalls {
   private Node file;
   private long handle = Files.NO_HANDLE;
 
-  FileCalls(Program program) {
+  ContentCalls(Program program) {
     this.program = program;
     this.vfs = program.vfs;
     this.chance = program.chance;
@@ -119,10 +120,9 @@ final class FileCalls {
     if (place.node() != null) {
       return;
     }
-    Node made = program.files.newNode(false);
+    Node made = program.stage.newNode(false);
     OpenMode mode = new OpenMode(true, true, chance.nextBoolean(), false, false);
-    program
-        .change("create " + place + " as " + made.label)
+    new ModelledCall(program, "create " + place + " as " + made.label)
         .names(place, made)
         .maybeBehind()
         .tryRun(
@@ -140,7 +140,7 @@ final class FileCalls {
   }
 
   private void open(OpenMode mode) throws Outcome {
-    Change.Call open =
+    Program.Call open =
         () -> {
           handle = vfs.files().open(ROOT, file.inode, mode);
           pages.onOpened(file.inode, vfs.files().tryKeepPages(handle));
@@ -150,7 +150,7 @@ final class FileCalls {
   }
 
   /** Does nothing if the file was not opened. */
-  private void whileOpen(Change.Call calls) throws Outcome {
+  private void whileOpen(Program.Call calls) throws Outcome {
     if (handle == Files.NO_HANDLE) {
       return;
     }
@@ -181,9 +181,8 @@ final class FileCalls {
     return 1 + chance.nextInt(chance.nextBoolean() ? 100 : 2 * PAGE_BYTES);
   }
 
-  private void changeBytes(String what, Content after, Change.Call call) throws Outcome {
-    program
-        .change(what + " of " + file)
+  private void changeBytes(String what, Content after, Program.Call call) throws Outcome {
+    new ModelledCall(program, what + " of " + file)
         .writes(file, after)
         .tryRun(
             () -> {
@@ -206,8 +205,7 @@ final class FileCalls {
 
   private void truncate() throws Outcome {
     int size = anyOffset();
-    program
-        .change("truncate " + file + " to " + size)
+    new ModelledCall(program, "truncate " + file + " to " + size)
         .writes(file, file.content.newest().truncated(size))
         .maybeRunAndJudge(
             file,
@@ -245,9 +243,9 @@ final class FileCalls {
         time == null
             ? new AttributeChange().atimeNow().mtimeNow()
             : new AttributeChange().atime(time).mtime(time);
-    Change change =
-        program
-            .change(
+    ModelledCall change =
+        new ModelledCall(
+                program,
                 "set the times of " + file + " to " + (time == null ? "now" : Convert.nanos(time)))
             .modifies(file, time)
             .setsTime(file.atime, time);
@@ -255,8 +253,7 @@ final class FileCalls {
   }
 
   private void fsync() throws Outcome {
-    program
-        .change("fsync " + file)
+    new ModelledCall(program, "fsync " + file)
         .keeps(file.content)
         .tryRun(
             () -> {

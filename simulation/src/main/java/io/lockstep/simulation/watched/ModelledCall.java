@@ -2,6 +2,7 @@ package io.lockstep.simulation.watched;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.simulation.cluster.MountNode;
+import io.lockstep.simulation.watched.Node.Place;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Timestamp;
 import java.util.Collections;
@@ -19,11 +20,7 @@ import org.jspecify.annotations.Nullable;
  * the same {@link Timeline}, or a kernel would lock the same inode for them. Confined to the fiber
  * of its program.
  */
-final class Change {
-  interface Call {
-    void run() throws Outcome;
-  }
-
+final class ModelledCall {
   interface Answering {
     Attributes run() throws Outcome;
   }
@@ -37,12 +34,12 @@ final class Change {
   private final Map<Fact, BooleanSupplier> risks = new LinkedHashMap<>();
   private boolean byName;
 
-  Change(Program program, String what) {
+  ModelledCall(Program program, String what) {
     this.program = program;
     this.what = what;
   }
 
-  <T> Change sets(Timeline<T> fact, T value) {
+  <T> ModelledCall sets(Timeline<T> fact, T value) {
     claims.add(fact);
     effects.put(fact, () -> fact.begin(value));
     return this;
@@ -51,50 +48,50 @@ final class Change {
   /**
    * @param chosen null = the present time
    */
-  Change setsTime(FileTime time, @Nullable Timestamp chosen) {
+  ModelledCall setsTime(FileTime time, @Nullable Timestamp chosen) {
     effects.put(time, () -> time.begin(chosen));
     return this;
   }
 
-  Change touches(Node node) {
+  ModelledCall touches(Node node) {
     claims.add(new InodeLock(program.mount, node));
     return setsTime(node.ctime, null);
   }
 
   /** Moves the times that the holder of a file's lease keeps. */
-  Change modifies(Node file, @Nullable Timestamp mtime) {
+  ModelledCall modifies(Node file, @Nullable Timestamp mtime) {
     claims.add(file.content);
-    BooleanSupplier risk = program.files.risks.ofTimes(program.mount);
+    BooleanSupplier risk = program.stage.risks.ofTimes(program.mount);
     List.of(file.atime, file.mtime, file.ctime).forEach(time -> risks.put(time, risk));
     return touches(file).setsTime(file.mtime, mtime);
   }
 
-  Change writes(Node file, Content after) {
-    risks.put(file.content, program.files.risks.ofBytes(program.mount));
+  ModelledCall writes(Node file, Content after) {
+    risks.put(file.content, program.stage.risks.ofBytes(program.mount));
     return modifies(file, null).sets(file.content, after);
   }
 
-  Change names(Place place, @Nullable Node node) {
+  ModelledCall names(Place place, @Nullable Node node) {
     byName = true;
     return touches(place.directory())
         .setsTime(place.directory().mtime, null)
         .sets(place.target(), Optional.ofNullable(node));
   }
 
-  Change addsLinks(Node node, int count) {
+  ModelledCall addsLinks(Node node, int count) {
     return touches(node).sets(node.links, node.links.newest() + count);
   }
 
   /** No other call may change this meanwhile. */
-  Change keeps(Timeline<?> fact) {
+  ModelledCall keeps(Timeline<?> fact) {
     claims.add(fact);
     return this;
   }
 
   /** The mount may answer the call itself (P18). Call this last. */
-  Change maybeBehind() {
-    if (program.files.namesBehind) {
-      BooleanSupplier risk = program.files.risks.ofNames(program.mount);
+  ModelledCall maybeBehind() {
+    if (program.stage.namesBehind) {
+      BooleanSupplier risk = program.stage.risks.ofNames(program.mount);
       program.scene.risks.putIfAbsent(program.mount, risk);
       effects.keySet().forEach(fact -> risks.put(fact, risk));
     }
@@ -117,7 +114,7 @@ final class Change {
   }
 
   /** Returns false, and does nothing, if another call is in the way. */
-  boolean tryRun(Call call) throws Outcome {
+  boolean tryRun(Program.Call call) throws Outcome {
     Scene scene = program.scene;
     if (scene.isInDoubt() || !Collections.disjoint(scene.claimed, claims)) {
       return false;
@@ -144,7 +141,7 @@ final class Change {
     }
     effects.keySet().forEach(fact -> fact.end(program.instant()));
     scene.claimed.removeAll(claims);
-    program.files.onChanged();
+    program.stage.onChanged();
     return true;
   }
 }

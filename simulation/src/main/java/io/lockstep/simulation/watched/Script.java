@@ -1,0 +1,74 @@
+package io.lockstep.simulation.watched;
+
+import io.lockstep.core.Outcome;
+import io.lockstep.simulation.watched.Node.Place;
+import java.util.Random;
+
+/** Chooses what a program does. Confined to its fiber. */
+final class Script {
+  private static final int RUN_LENGTH = 20;
+
+  private final Program program;
+  private final NameCalls names;
+  private final Random chance;
+
+  Script(Program program) {
+    this.program = program;
+    this.names = new NameCalls(program);
+    this.chance = program.chance;
+  }
+
+  void run() throws Outcome {
+
+    switch (chance.nextInt(16)) {
+      case 0, 1, 2, 3, 4 -> new ContentCalls(program).edit(program.anyPlace());
+      case 5, 6, 7 -> new ContentCalls(program).follow(program.anyPlace());
+      case 8, 9 -> program.list(program.anyPlace().directory());
+      case 10 -> unpack();
+      case 11 -> new ContentCalls(program).changeByName(program.anyPlace());
+      default -> changeAny();
+    }
+  }
+
+  private void changeAny() throws Outcome {
+    Place place = program.anyPlace();
+    Node node = program.lookup(place);
+    if (node == null) {
+      make(place);
+    } else if (node.isDirectory) {
+      names.remove(place, node);
+    } else {
+      switch (chance.nextInt(8)) {
+        case 0, 1 -> names.remove(place, node);
+        case 2, 3 -> names.link(node, program.anyPlace());
+        case 4 -> names.chmod(chance.nextInt(4) == 0 ? place.directory() : node);
+        default -> names.rename(place, node, program.anyPlace());
+      }
+    }
+  }
+
+  /** So many changes in a row that the mount may write them behind (P18). */
+  private void unpack() throws Outcome {
+    program.stage.pace.leaveAlone(program.mount, chance);
+    for (int i = 0; i < RUN_LENGTH; i++) {
+      Place place = program.anyPlace();
+      Node node = program.lookup(place);
+      if (node == null) {
+        make(place);
+      } else if (chance.nextBoolean()) {
+        names.chmod(node);
+      } else {
+        names.remove(place, node);
+      }
+      program.hurry();
+    }
+  }
+
+  private void make(Place place) throws Outcome {
+    if (chance.nextInt(6) > 0) {
+      new ContentCalls(program).extract(place);
+    } else {
+      names.makeDirectory(place);
+    }
+  }
+}
