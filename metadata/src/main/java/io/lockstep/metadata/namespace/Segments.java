@@ -45,6 +45,10 @@ final class Segments {
     if (!Layouts.isSegmentOffset(file.layout(), offset)) {
       return CommonReplies.refused(ErrorCode.BAD_REQUEST, "no segment begins at " + offset);
     }
+    if (file.layout().hasRest() && offset >= file.layout().getRest().getOffset()) {
+      // Only a late request asks for this. The steps that drop the rest might miss the new segment.
+      return CommonReplies.refused(ErrorCode.BAD_REQUEST, "the file has been cut below " + offset);
+    }
     Inode segment = at(file, offset);
     if (segment == null && set == 0) {
       return CommonReplies.refused(ErrorCode.NO_SPACE);

@@ -200,7 +200,7 @@ public final class WriteBuffer {
     }
   }
 
-  /** Internal. A large file has a new size, which its layout keeps. */
+  /** Internal. A large file has a new size or count of blocks, which its layout keeps. */
   public void onLayoutChanged() {
     lock.lock();
     try {

@@ -269,8 +269,12 @@ final class Reshape {
                 .build());
     SetAttributes change = request.toBuilder().setInode(label.getFile()).setLayout(next).build();
     Attributes logged = call.head().perform(new SetLayout(file.head().file(), change, label));
-    if (next.getCut() || next.getDropsCount() > 0) {
+    boolean drops = next.getCut() || next.getDropsCount() > 0;
+    // The master drops a rest by itself.
+    if (drops || former.hasRest()) {
       file.map().clear();
+    }
+    if (drops) {
       file.written().count(logged.getLayout());
     }
     layout.take(logged);

@@ -44,6 +44,7 @@ final class WrittenSegments {
 
   /** By a caller's thread, which has the segment open, and is about to change it. */
   void add(FileWrites segment, Supplier<PieceLabel> label) {
+    segment.buffer().listen(head.buffer()::onLayoutChanged);
     segment.listen(
         byInode.computeIfAbsent(segment.buffer().inode(), inode -> new Link(segment, label.get())));
   }

@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.patch.Patch;
+import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.AddSegment;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.Reply;
@@ -84,6 +86,36 @@ class CutsTest implements AutoCloseable {
     assertThat(it.first.await()).isEqualTo(ErrorCode.OK);
     assertThat(cut.join().getAllocated()).isEqualTo(2 * SEGMENT);
     return steps;
+  }
+
+  @Test
+  void holderForgetsARestThatTheMasterHasDropped() {
+    for (int size = 1; size <= 4; size++) {
+      int pieces = size;
+      fill(pieces + 1);
+      it.first.run(file -> file.truncate((long) pieces * SEGMENT));
+    }
+    fill(15);
+    cutWithRest(6);
+    for (int second = 0; second < 12; second++) {
+      it.first.run(file -> file.write(0, "x"));
+      it.pass(1);
+    }
+    it.first.run(file -> file.truncate(6 * SEGMENT - 1).write(7 * SEGMENT, "a"));
+    assertThat(pieces()).isEqualTo("xxxxxx.a");
+  }
+
+  @Test
+  void lateRequestAddsNoSegmentToARest() {
+    fill(12);
+    cutWithRest(2);
+    AddSegment.Builder late =
+        AddSegment.newBuilder().setInode(it.first.inode()).setOffset(2 * SEGMENT);
+    long session = it.cluster.masters().catalogue(Catalogue::sessions).get(0).getSession();
+    CompletableFuture<Reply> answer =
+        it.order(Request.newBuilder().setSession(session).setSequence(1000).setAddSegment(late));
+    it.pass(0.1);
+    assertThat(answer.join().getMessage()).contains("has been cut");
   }
 
   @Test
