@@ -33,9 +33,9 @@ class BlindHuntTest {
   /** Those that many seeds find, so that a change of the seeds costs the gate little. */
   @ParameterizedTest
   @CsvSource({
-    "SHARES_TOKEN, 1",
+    "SHARES_TOKEN, 2",
     "COPY_GROWS_EARLY, 4",
-    "HEAL_EMPTIES_LOST_COPY, 9",
+    "HEAL_EMPTIES_LOST_COPY, 11",
     "WRITE_OUTLIVES_LEASE, 82",
     "SOURCE_WITHOUT_CHECKSUMS, 2",
     "TWO_SENDERS, 11",

@@ -154,7 +154,7 @@ public final class Mutants {
               "P13",
               "a mount believes in its leases three times as long",
               EnumSet.of(Fault.CUT, Fault.PAUSE, Fault.CLOCKS),
-              25,
+              26,
               () -> Variants.production().withMountTimes(longLease())),
           new Mutant(
               "P14",
