@@ -230,12 +230,17 @@ public final class FileLocks implements SessionEvents {
   }
 
   /**
-   * Finds a lock that conflicts with this one, for F_GETLK.
+   * Finds a lock that conflicts with this one, for F_GETLK. With {@code UNLOCK}, finds a lock of
+   * the owner itself, as F_OFD_GETLK does.
    *
    * @param onFound called on a thread of the transport, with the conflicting lock or null
    */
   public void test(LockSpec spec, LockAction action, BiConsumer<ErrorCode, FileLockRow> onFound) {
-    questions.test(spec, action, onFound);
+    if (action == LockAction.UNLOCK) {
+      agent.deliver(() -> onFound.accept(ErrorCode.OK, held.find(spec)));
+    } else {
+      questions.test(spec, action, onFound);
+    }
   }
 
   /** Whether locks were lost with the session since this time. Any thread may ask. */

@@ -3,6 +3,7 @@ package io.lockstep.fs.locks;
 import io.lockstep.core.Agent;
 import io.lockstep.core.LockedRanges.Piece;
 import io.lockstep.fs.locks.LockSpec.Whose;
+import io.lockstep.wire.message.FileLockRow;
 import io.lockstep.wire.message.KeptLocks;
 import io.lockstep.wire.message.LockAction;
 import io.lockstep.wire.message.SetLock;
@@ -16,6 +17,8 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Records which locks this mount holds, and through which descriptors they were taken. The mount
@@ -203,6 +206,23 @@ final class HeldLocks {
     return operation.isLock()
         && !key.equals(operation.spec.key())
         && owned.get(key).conflictsWith(operation);
+  }
+
+  /** The owner's first lock within this range, or null. */
+  @Nullable FileLockRow find(LockSpec spec) {
+    return Stream.ofNullable(owned.get(spec.key()))
+        .flatMap(locks -> locks.pieces().stream())
+        .filter(piece -> piece.start() < spec.end() && spec.start() < piece.end())
+        .map(
+            piece ->
+                FileLockRow.newBuilder()
+                    .setStart(piece.start())
+                    .setEnd(piece.end())
+                    .setWrite(piece.write())
+                    .setPid(piece.pid())
+                    .build())
+        .findFirst()
+        .orElse(null);
   }
 
   /** All held locks, as messages for a new lockd. */

@@ -91,6 +91,20 @@ class DelegatedLocksTest extends LockCase {
   }
 
   @Test
+  void ownerFindsOnlyItsOwnLockByAskingWithUnlock() {
+    lockUnderDelegation();
+    List<Boolean> found = new ArrayList<>();
+    for (long owner = 1; owner <= 2; owner++) {
+      a.locks.test(
+          new LockSpec(FILE, false, owner, 0, END, 1),
+          UNLOCK,
+          (code, row) -> found.add(row != null));
+      agent.advance(1);
+    }
+    assertThat(found).containsExactly(true, false);
+  }
+
+  @Test
   void ownersOfOneMountWaitAndFindTheirDeadlock() {
     lockUnderDelegation();
     a.lock(2, LOCK_WRITE, false, 1, 2);
