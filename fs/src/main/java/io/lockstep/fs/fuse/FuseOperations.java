@@ -151,7 +151,7 @@ final class FuseOperations {
 
   void open(FuseThread t, FuseRequest in) throws Outcome {
     int flags = in.openFlags();
-    maybeMarkRead(in);
+    maybeMarkOpened(in);
     OpenMode how = LinuxFlags.mode(flags);
     boolean kills = how.truncate() && in.openKillsPrivileges();
     long handle = writes.open(in.pid(), in.node(), how, kills ? in::lostBits : null);
@@ -174,6 +174,12 @@ final class FuseOperations {
       vfs.operations().onRead(count);
     } finally {
       ended.run();
+    }
+  }
+
+  private void maybeMarkOpened(FuseRequest in) {
+    if (LinuxFlags.movesAtime(in.openFlags())) {
+      vfs.markOpened(inode(in));
     }
   }
 
@@ -225,7 +231,7 @@ final class FuseOperations {
   // ---- directories
 
   void opendir(FuseThread t, FuseRequest in) throws Outcome {
-    maybeMarkRead(in);
+    maybeMarkOpened(in);
     long handle = vfs.directories().open(inode(in));
     journal.onDirectoryOpened(handle, inode(in));
     if (replyOpened(t, handle, 0) == -ENOENT) {

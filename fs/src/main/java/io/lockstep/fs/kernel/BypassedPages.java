@@ -73,6 +73,10 @@ final class BypassedPages {
     return () -> reads.remove(read);
   }
 
+  boolean mayHavePages(long node) {
+    return paged.mayHaveUsed(node, Range.ALL);
+  }
+
   boolean isPagedRead(long node, Range bytes) {
     return reads.stream().anyMatch(read -> read.node == node && read.bytes.equals(bytes));
   }

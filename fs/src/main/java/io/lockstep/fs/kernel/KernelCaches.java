@@ -202,6 +202,11 @@ public final class KernelCaches {
       vfs.dropPrivileges(inode(node));
     }
     Long size = change.newSize();
+    // Earlier stores would move the chosen time when they arrive. The kernel writes none back
+    // during a truncation.
+    if (size == null && change.choosesMtime() && bypassed.mayHavePages(node)) {
+      fetchStores(node);
+    }
     boolean execute =
         size == null || handle == Files.NO_HANDLE || checkTruncation(thread, node, handle, size);
     Runnable resized = sizes.beforeResizing(thread, node, size);

@@ -4,10 +4,12 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.snapshots.SnapshotTree;
+import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.MarkRead;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.Timestamp;
 import io.lockstep.wire.posix.Inodes;
-import java.util.List;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -37,8 +39,14 @@ final class AccessTimes implements AutoCloseable {
   private final NameChanges changes;
   private final boolean enabled;
 
-  /** By inode: when it was first read. */
-  private final Map<Long, Long> waiting = new ConcurrentHashMap<>();
+  /**
+   * @param firstNs when the inode was first read
+   * @param atime that it had when it was last opened
+   */
+  private record Read(long firstNs, Timestamp atime) {}
+
+  /** By inode. */
+  private final Map<Long, Read> waiting = new ConcurrentHashMap<>();
 
   private final AtomicBoolean started = new AtomicBoolean();
   private final CompletableFuture<Void> closing = new CompletableFuture<>();
@@ -52,10 +60,21 @@ final class AccessTimes implements AutoCloseable {
   }
 
   void onRead(long inode) {
+    if (!waiting.containsKey(inode)) {
+      onOpened(inode);
+    }
+  }
+
+  void onOpened(long inode) {
     if (enabled
         && !SnapshotTree.contains(inode)
         && (waiting.size() < WAITING_MAX || trySendBatch(0))) {
-      waiting.putIfAbsent(inode, master.clock().nowNs());
+      try {
+        Read read = new Read(master.clock().nowNs(), lookups.attributes(inode).getAtime());
+        waiting.merge(inode, read, (first, last) -> new Read(first.firstNs, last.atime));
+      } catch (Outcome e) {
+        LOG.debug("a read of inode {} is not noted: {}", inode, e.code());
+      }
       if (!started.getAndSet(true)) {
         master.threads().starter().accept("lockstep-access-times", this::loop);
       }
@@ -87,17 +106,16 @@ final class AccessTimes implements AutoCloseable {
   /** False if no read is that old, or if the master has failed: the reads then go on waiting. */
   private boolean trySendBatch(long ageNs) {
     long nowNs = master.clock().nowNs();
-    List<Long> batch =
-        waiting.entrySet().stream()
-            .filter(read -> nowNs - read.getValue() >= ageNs)
-            .limit(BATCH_MAX)
-            .map(Map.Entry::getKey)
-            .toList();
+    Map<Long, Read> batch = new HashMap<>();
+    waiting.entrySet().stream()
+        .filter(read -> nowNs - read.getValue().firstNs >= ageNs)
+        .limit(BATCH_MAX)
+        .forEach(read -> batch.put(read.getKey(), read.getValue()));
     batch.forEach(waiting::remove);
     try {
       MarkRead.Builder due = MarkRead.newBuilder();
-      for (long inode : batch) {
-        if (isDue(inode)) {
+      for (long inode : batch.keySet()) {
+        if (isDue(inode, batch.get(inode))) {
           due.addInodes(inode);
         }
       }
@@ -107,14 +125,17 @@ final class AccessTimes implements AutoCloseable {
       return !batch.isEmpty();
     } catch (Outcome e) {
       LOG.warn("{} access times are not stored yet: {}", batch.size(), e.code());
-      batch.forEach(inode -> waiting.putIfAbsent(inode, nowNs));
+      batch.forEach((inode, read) -> waiting.putIfAbsent(inode, new Read(nowNs, read.atime)));
       return false;
     }
   }
 
-  private boolean isDue(long inode) throws Outcome {
+  /** Not if a program on another mount has set the access time after the read. */
+  private boolean isDue(long inode, Read read) throws Outcome {
     try {
-      return Inodes.isAtimeDue(lookups.attributes(inode), master.clock().wallTimeNs());
+      Attributes now = lookups.attributes(inode);
+      return now.getAtime().equals(read.atime)
+          && Inodes.isAtimeDue(now, master.clock().wallTimeNs());
     } catch (Outcome e) {
       if (e.code() == ErrorCode.NOT_FOUND || e.code() == ErrorCode.STALE_HANDLE) {
         return false;

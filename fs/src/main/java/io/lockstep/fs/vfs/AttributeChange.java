@@ -81,6 +81,11 @@ public final class AttributeChange {
     return this;
   }
 
+  /** Internal. Whether a program has chosen the new mtime. */
+  public boolean choosesMtime() {
+    return mtime != null && !mtimeNow;
+  }
+
   /** Null if the size stays. */
   public @Nullable Long newSize() {
     return size;

@@ -254,6 +254,11 @@ public final class Vfs implements AutoCloseable {
     accessTimes.onRead(inode);
   }
 
+  /** Internal. The same for an open, after which the kernel may serve the reads itself. */
+  public void markOpened(long inode) {
+    accessTimes.onOpened(inode);
+  }
+
   public Attributes makeDirectory(Caller caller, long parent, ByteString name, int mode)
       throws Outcome {
     return make(caller, parent, name, FileType.DIRECTORY, CreateInode.newBuilder().setMode(mode));

@@ -54,6 +54,22 @@ class AccessTimesTest {
   }
 
   @Test
+  void timeThatAnotherMountSetsStaysUntilTheNextOpen() throws Outcome {
+    long once = make("a").getInode();
+    long twice = make("b").getInode();
+    try (Vfs vfs = withRelatime()) {
+      for (long inode : List.of(once, twice)) {
+        vfs.markOpened(inode);
+        plain.setAttributes(
+            ROOT, inode, new AttributeChange().atime(Timestamp.getDefaultInstance()));
+      }
+      vfs.markOpened(twice);
+    }
+    assertThat(plain.attributes(once).getAtime()).isEqualTo(Timestamp.getDefaultInstance());
+    assertThat(plain.attributes(twice).getAtime()).isNotEqualTo(Timestamp.getDefaultInstance());
+  }
+
+  @Test
   void timeThatIsSetAfterAReadStays() throws Outcome {
     long inode = make("a").getInode();
     try (Vfs vfs = withRelatime()) {

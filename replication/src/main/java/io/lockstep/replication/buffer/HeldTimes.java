@@ -6,6 +6,7 @@ import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
 import io.lockstep.wire.posix.ChangeTimes;
+import io.lockstep.wire.posix.Timestamps;
 import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
@@ -120,10 +121,10 @@ final class HeldTimes {
     untoldAt = version;
     noteChoice(times);
     if (times.hasMtime() || times.getMtimeNow()) {
-      mtime = times.getMtimeNow() ? now : times.getMtime();
+      mtime = times.getMtimeNow() ? now : Timestamps.inRange(times.getMtime());
     }
     if (times.hasAtime() || times.getAtimeNow()) {
-      atime = times.getAtimeNow() ? now : times.getAtime();
+      atime = times.getAtimeNow() ? now : Timestamps.inRange(times.getAtime());
     }
   }
 

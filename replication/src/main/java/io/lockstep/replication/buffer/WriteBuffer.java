@@ -255,7 +255,8 @@ public final class WriteBuffer {
   public Attributes withHeldValues(Attributes master) {
     lock.lock();
     try {
-      Attributes.Builder attributes = master.toBuilder().setSize(size).setAllocated(blocks.bytes());
+      Attributes.Builder attributes =
+          master.toBuilder().setSize(size).setAllocated(blocks.bytesAtMost(size));
       times.overlay(master, attributes);
       return attributes.build();
     } finally {

@@ -364,7 +364,8 @@ public final class FileWrites implements LeaseUser {
     NewFile created = unleased;
     if (created != null) {
       CompletableFuture<?> unused = created.leased().thenRun(() -> tellOwn(then));
-    } else if (cycles.rules().reportedSize(buffer.receivedSize(), buffer.size()) < buffer.size()) {
+    } else if (cycles.rules().reportedSize(buffer.receivedSize(), buffer.size()) < buffer.size()
+        || buffer.doubtfulBytes() > 0) {
       writeBack.flush(buffer.lastWrite(), report);
     } else {
       report.run();

@@ -11,6 +11,7 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ClearLeases;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.Timestamp;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -112,6 +113,27 @@ class OwnAttributesTest {
     Patch.of(OWNER, "&& !token.isOlderThan(Convert.token(answer.getSizeToken()))", "")
         .assertCaughtBy(
             () -> new OwnAttributesTest().newerTokenOutranksALostLeaseThatIsStillInUse());
+  }
+
+  @Test
+  void bufferedWriteIntoAHoleCountsOnBothMounts() {
+    try (SizeCase it = new SizeCase(1, 3, Variants.production())) {
+      it.second.stat();
+      it.first.run(file -> file.append("one").truncate(1 << 20).write(40_000, "two"));
+
+      assertThat(it.first.stat().getAllocated()).isEqualTo(8192);
+      assertThat(it.second.stat().getAllocated()).isEqualTo(8192);
+    }
+  }
+
+  @Test
+  void timeOutOfRangeIsTheSameOnBothMounts() {
+    try (SizeCase it = new SizeCase(1, 3, Variants.production())) {
+      Timestamp year2300 = Timestamp.newBuilder().setSeconds(10_413_792_000L).build();
+      it.first.run(file -> file.append("one").set(new AttributeChange().mtime(year2300)));
+
+      assertThat(it.first.stat().getMtime()).isEqualTo(it.second.stat().getMtime());
+    }
   }
 
   @Test
