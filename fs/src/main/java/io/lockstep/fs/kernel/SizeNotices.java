@@ -93,12 +93,19 @@ final class SizeNotices {
     }
   }
 
-  /** The same, when a program reads behind the end that the kernel knows. */
-  Attributes beforeReadingOn(long node, long inode) throws Outcome {
+  /**
+   * As {@link #beforeShowing}, for a stat. A write of this mount can make the kernel ignore the
+   * size in the answer, but mappings and splice(2) must reach the end that fstat has shown.
+   *
+   * @param readsOn whether a program reads behind the end that the kernel knows
+   */
+  Attributes beforeStat(long node, long inode, boolean readsOn) throws Outcome {
     long askedNs = vfs.clock().nowNs();
     try (Truncations.Notice notice = truncations.beginNotice(node)) {
       Attributes shown = beforeShowing(node, vfs.attributes(inode));
-      if (sizes.mayIgnore(node, shown.getSize(), askedNs)) {
+      if (shown.getType() == FileType.REGULAR
+          && sizes.mayIgnore(node, shown.getSize(), askedNs)
+          && (readsOn || vfs.files().isOpenToWrite(inode))) {
         notice.unlessOutdated(() -> raise(node, shown.getSize()));
       }
       return shown;

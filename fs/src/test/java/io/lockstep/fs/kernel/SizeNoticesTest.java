@@ -86,6 +86,19 @@ class SizeNoticesTest {
   }
 
   @Test
+  void statRaisesTheSizeWhileAWriteExtendsTheFile() throws Outcome {
+    Range bytes = new Range(200, 300);
+    caches.write(
+        new Write(1, node, open(OpenMode.READ_WRITE), bytes, Write.Route.PAGES, false),
+        () -> {
+          caches.attributes(2, node, false);
+          assertThat(raised).containsExactly(150L);
+          return bytes.offset();
+        },
+        () -> {});
+  }
+
+  @Test
   void writerLearnsOfGrowth() throws Outcome {
     open(OpenMode.READ_WRITE);
     walk();
