@@ -197,19 +197,20 @@ final class SizeNotices {
   void write(Write write, Store store, Runnable answer) throws Outcome {
     long node = write.node();
     Range bytes = write.bytes();
+    OpenFile file = vfs.files().get(write.handle());
+    long formerSizeMax = file.content().sizeMax();
     sizes.writeBegins(node, bytes.end());
     long end = KernelSizes.FAILED;
     try {
-      storeAndRepair(write, store);
+      storeAndRepair(write, file, store);
       answer.run();
       end = bytes.end();
     } finally {
-      sizes.writeEnded(node, end);
+      sizes.writeEnded(node, end, formerSizeMax);
     }
   }
 
-  private void storeAndRepair(Write write, Store store) throws Outcome {
-    OpenFile file = vfs.files().get(write.handle());
+  private void storeAndRepair(Write write, OpenFile file, Store store) throws Outcome {
     boolean paged = write.route() == Route.PAGES;
     boolean repair = paged && sizes.takeDoubt(write.node());
     long size;

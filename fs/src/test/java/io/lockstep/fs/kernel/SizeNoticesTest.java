@@ -99,6 +99,22 @@ class SizeNoticesTest {
   }
 
   @Test
+  void onlyTheFirstWriteAfterUnseenGrowthNeedsANotice() throws Outcome {
+    long handle = open(OpenMode.READ_WRITE);
+    for (Range bytes : List.of(new Range(200, 300), new Range(300, 400))) {
+      caches.write(
+          new Write(1, node, handle, bytes, Write.Route.PAGES, false),
+          () -> {
+            vfs.files().write(handle, bytes.offset(), ByteBuffer.allocate(100), false);
+            return bytes.offset();
+          },
+          () -> {});
+      caches.attributes(2, node, true);
+    }
+    assertThat(raised).containsExactly(300L);
+  }
+
+  @Test
   void writerLearnsOfGrowth() throws Outcome {
     open(OpenMode.READ_WRITE);
     walk();

@@ -121,6 +121,11 @@ public interface FileContent {
     return 0;
   }
 
+  /** The size, or {@link Long#MAX_VALUE} if another mount may have changed it. Never blocks. */
+  default long sizeMax() {
+    return knownSize();
+  }
+
   /** Shortens or extends the file. Returns its new attributes. */
   Attributes truncate(long size, Caller caller) throws Outcome;
 

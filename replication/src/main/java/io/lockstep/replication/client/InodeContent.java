@@ -269,6 +269,11 @@ final class InodeContent implements FileContent {
   }
 
   @Override
+  public long sizeMax() {
+    return file.owner().isMount() ? knownSize() : Long.MAX_VALUE;
+  }
+
+  @Override
   public boolean ownsSize() {
     return file.buffer().isOwned() && file.lease().readable() != null;
   }

@@ -145,6 +145,16 @@ public final class KernelSizes {
    * @param end the offset behind the written bytes; {@link #FAILED} if the write failed
    */
   public void writeEnded(long node, long end) {
+    writeEnded(node, end, 0);
+  }
+
+  /**
+   * The same, if the kernel may not have known the size before the write. It takes the new one only
+   * when the whole system call ends, and hides the other mount's bytes until then.
+   *
+   * @param formerSizeMax the file was at most this long before the write
+   */
+  public void writeEnded(long node, long end, long formerSizeMax) {
     lock.lock();
     try {
       File file = file(node);
@@ -152,7 +162,9 @@ public final class KernelSizes {
       file.written = true;
       // The kernel keeps its old size, and may have cleared pages.
       file.doubt |= end == FAILED;
-      file.least = Math.max(file.least, end);
+      if (formerSizeMax <= file.least) {
+        file.least = Math.max(file.least, end);
+      }
       file.heard = Math.max(file.heard, end);
       file.offer(file.heard);
       file.changed(clock.nowNs());

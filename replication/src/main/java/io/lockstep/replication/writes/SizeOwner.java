@@ -50,6 +50,11 @@ public final class SizeOwner {
     return owner == Owner.MOUNT && !token.isOlderThan(Convert.token(answer.getSizeToken()));
   }
 
+  /** Whether this mount has the exclusive lease, or has just created the file. */
+  public boolean isMount() {
+    return owner == Owner.MOUNT;
+  }
+
   /** Whether neither this mount nor the master can be believed now. */
   public boolean isVacant() {
     return owner == Owner.NOBODY;
