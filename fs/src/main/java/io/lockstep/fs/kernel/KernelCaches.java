@@ -181,6 +181,9 @@ public final class KernelCaches {
   public Answer attributes(int thread, long node, boolean readsOn) throws Outcome {
     vfs.loans().onQuestion(thread);
     vfs.loans().awaitRightNames(lender(node));
+    if (!readsOn) {
+      vfs.files().countBlocks(inode(node));
+    }
     Attributes shown = sizes.beforeStat(node, inode(node), readsOn);
     owners.onAsked(thread, node, shown);
     return answer(node, shown, 0, timeouts.ofStat(node, shown));

@@ -43,6 +43,11 @@ public interface Contents {
       }
 
       @Override
+      public void countBlocks(long inode) throws Outcome {
+        client.countBlocks(inode);
+      }
+
+      @Override
       public boolean tryAnnounceChanges(LongConsumer listener) {
         client.changeListener(listener);
         return true;
@@ -167,6 +172,9 @@ public interface Contents {
 
   /** Blocks while neither this mount nor the master knows the size of the file. */
   default void awaitOwner(long inode) throws Outcome {}
+
+  /** Waits until the count of blocks has all earlier writes. */
+  default void countBlocks(long inode) throws Outcome {}
 
   /**
    * Has the listener called after each change of what {@link #overlay} adds. If this returns false,

@@ -190,6 +190,11 @@ public final class Files {
     return file.underLocks(() -> file.content().read(offset, target));
   }
 
+  /** Internal. Before a stat: waits until the count of blocks has all earlier writes. */
+  public void countBlocks(long inode) throws Outcome {
+    contents.countBlocks(inode);
+  }
+
   /** False if no program of this mount has the file open. */
   public boolean mayBeOpen(long inode) {
     return openInodes.contains(inode);

@@ -55,11 +55,6 @@ final class HeldBlocks {
     return bytes;
   }
 
-  /** What a stat shows: doubtful blocks count, as far as the file has room for them. */
-  long bytesAtMost(long size) {
-    return Math.max(bytes, Math.min(bytes + doubtful.bytes(), Convert.wholeBlocks(size)));
-  }
-
   /** Takes the value of the master: a lease was granted, or the master has changed the file. */
   void take(Attributes attributes) {
     begin(Convert.allocated(attributes), attributes.getSize());

@@ -255,8 +255,7 @@ public final class WriteBuffer {
   public Attributes withHeldValues(Attributes master) {
     lock.lock();
     try {
-      Attributes.Builder attributes =
-          master.toBuilder().setSize(size).setAllocated(blocks.bytesAtMost(size));
+      Attributes.Builder attributes = master.toBuilder().setSize(size).setAllocated(blocks.bytes());
       times.overlay(master, attributes);
       return attributes.build();
     } finally {

@@ -70,6 +70,13 @@ final class InodeContent implements FileContent {
     pieces.onOpened(attributes);
   }
 
+  void countBlocks() throws Outcome {
+    if (pieces.hasUncountedBlocks()) {
+      head.flushBuffer();
+      pieces.flush();
+    }
+  }
+
   FileWrites file() {
     return file;
   }

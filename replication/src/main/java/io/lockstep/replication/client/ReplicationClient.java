@@ -403,6 +403,14 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     }
   }
 
+  /** Internal. Sends the buffered writes of a file if they may have filled holes, and waits. */
+  public void countBlocks(long inode) throws Outcome {
+    Entry entry = entries.get(inode);
+    if (entry != null) {
+      entry.content.countBlocks();
+    }
+  }
+
   /** Internal. Whether the file was opened to write since it last had no descriptor. */
   public boolean isOpenToWrite(long inode) {
     FileWrites file = find(inode);

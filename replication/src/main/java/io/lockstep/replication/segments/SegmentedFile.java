@@ -244,6 +244,12 @@ public final class SegmentedFile {
     return parts.written().any(segment -> !segment.buffer().isEmpty());
   }
 
+  /** Whether only the members can tell if the buffered writes have filled holes. */
+  public boolean hasUncountedBlocks() {
+    return head.file().buffer().doubtfulBytes() > 0
+        || parts.written().any(segment -> segment.buffer().doubtfulBytes() > 0);
+  }
+
   public void flush() throws Outcome {
     if (hasUnsentWrites()) {
       parts.await(parts.written()::flush);

@@ -56,12 +56,7 @@ final class WrittenSegments {
 
   /** By any thread. */
   long allocated() {
-    return Math.max(
-        0,
-        countedBytes
-            + byInode.values().stream()
-                .mapToLong(link -> link.grownBytes() + link.segment.buffer().doubtfulBytes())
-                .sum());
+    return Math.max(0, countedBytes + byInode.values().stream().mapToLong(Link::grownBytes).sum());
   }
 
   /** By any thread. */

@@ -121,8 +121,9 @@ class OwnAttributesTest {
       it.second.stat();
       it.first.run(file -> file.append("one").truncate(1 << 20).write(40_000, "two"));
 
-      assertThat(it.first.stat().getAllocated()).isEqualTo(8192);
       assertThat(it.second.stat().getAllocated()).isEqualTo(8192);
+      it.first.run(file -> file.write(80_000, "three").files().countBlocks(file.inode()));
+      assertThat(it.first.stat().getAllocated()).isEqualTo(12_288);
     }
   }
 

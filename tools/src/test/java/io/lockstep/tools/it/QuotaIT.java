@@ -107,7 +107,7 @@ class QuotaIT extends ClusterCase {
           image = os.open("image", os.O_RDWR | os.O_CREAT)
           for block in range(1536):
             os.pwrite(image, b"x" * 4096, block << 16)
-            assert block % 100 or os.fstat(image).st_blocks <= 1536 * 8'
+            assert block % 100 or block * 8 < os.fstat(image).st_blocks <= 1536 * 8'
         put of=image bs=4K count=1 oflag=direct
         test $(kib image) = 6144
         put of=rest count=32
