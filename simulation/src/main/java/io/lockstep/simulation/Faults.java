@@ -611,5 +611,11 @@ final class Faults implements AimedFaults.Outages {
     if (stalledUntilNs > time.nowNs()) {
       time.runUntil(stalledUntilNs);
     }
+    // A task pays for all its syncs when it begins, so a slow disk can outlast its mending by
+    // minutes.
+    long busyUntilNs = hosts().stream().mapToLong(SimHost::busyUntilNs).max().orElseThrow();
+    if (busyUntilNs > time.nowNs() + 20 * SECOND_NS) {
+      time.runUntil(busyUntilNs);
+    }
   }
 }

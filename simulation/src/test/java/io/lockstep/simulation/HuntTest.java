@@ -95,7 +95,8 @@ class HuntTest {
         201289,
         231960,
         243045,
-        1798677248
+        1798677248,
+        1798728571630L
       })
   @Tag("soak")
   void seedsThatHaveMisledACheckerPass(long seed) {

@@ -43,6 +43,7 @@ public final class SimAgent implements Agent {
   /** The task that runs now takes this long, and later tasks wait. */
   public void spend(long durationNs) {
     busyUntilNs = Math.max(busyUntilNs, time.nowNs()) + durationNs;
+    host.onBusyUntil(busyUntilNs);
   }
 
   long busyUntilNs() {

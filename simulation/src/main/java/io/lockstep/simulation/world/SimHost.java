@@ -25,6 +25,7 @@ public final class SimHost implements Clock {
   private int life;
   private boolean up = true;
   private long pausedUntilNs;
+  private long busyUntilNs;
   private double rate = 1;
   private long baseNs;
   private long baseRealNs;
@@ -106,6 +107,15 @@ public final class SimHost implements Clock {
   /** Whether it is paused, or was so a second ago, and may still act on what has queued up. */
   public boolean isCatchingUp() {
     return pausedUntilNs != 0 && pausedUntilNs + 1_000_000_000L > time.nowNs();
+  }
+
+  void onBusyUntil(long endNs) {
+    busyUntilNs = Math.max(busyUntilNs, endNs);
+  }
+
+  /** When the longest task of its agents ends. */
+  public long busyUntilNs() {
+    return busyUntilNs;
   }
 
   long pausedUntilNs() {
