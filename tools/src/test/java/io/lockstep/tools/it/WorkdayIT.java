@@ -2,7 +2,6 @@ package io.lockstep.tools.it;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
@@ -37,7 +36,7 @@ class WorkdayIT extends ClusterCase {
   void noProgramNoticesThatDaemonsDieAndHang() throws Exception {
     int killed = cluster.memberOn(2).path("member").asInt();
     int frozen = cluster.memberOn(3).path("member").asInt();
-    long healedBefore = healedBytes(frozen);
+    long healedBefore = healedBytes(3);
     try (Workday day = startWork()) {
       awaitRounds(day, ROUNDS);
       cluster.kill(TestCluster.storage(2));
@@ -54,9 +53,9 @@ class WorkdayIT extends ClusterCase {
     }
     provesEqual();
     // The count comes with the next heartbeat of a member.
-    cluster.eventually("bytes healed on the killed member", 10, () -> healedBytes(killed) > 0);
+    cluster.eventually("bytes healed on the killed member", 10, () -> healedBytes(2) > 0);
     cluster.eventually(
-        "bytes healed on the frozen member", 10, () -> healedBytes(frozen) > healedBefore);
+        "bytes healed on the frozen member", 10, () -> healedBytes(3) > healedBefore);
   }
 
   private Workday startWork() throws Exception {
@@ -83,12 +82,8 @@ class WorkdayIT extends ClusterCase {
     return cluster.mode(member).equals(mode);
   }
 
-  private long healedBytes(int member) throws Exception {
-    for (JsonNode row : cluster.members()) {
-      if (row.path("member").asInt() == member) {
-        return row.path("healBytes").asLong();
-      }
-    }
-    return 0;
+  /** Of all replica sets: the work may have gone to any of them. */
+  private long healedBytes(int storage) throws Exception {
+    return cluster.memberOn(storage).path("healBytes").asLong();
   }
 }
