@@ -112,6 +112,10 @@ final class InvariantWatch {
     return new ArrayList<>(violations.values());
   }
 
+  boolean isViolated() {
+    return !violations.isEmpty();
+  }
+
   /** I9: nothing in the master reads a state for longer than an event. */
   private void afterEvent() {
     if (cluster.masters().pinned() > 0) {
@@ -192,6 +196,7 @@ final class InvariantWatch {
       this.host = host;
       this.request = request;
       this.responder = responder;
+      checks.add(leases.onArrived(host));
       for (DaemonWatch watch : daemons.getOrDefault(host, List.of())) {
         checks.add(watch.onArrived(request, responder.peer().role()));
       }

@@ -9,6 +9,7 @@ import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.simulation.cluster.Variants.WatchedMount;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ObjectContext;
+import io.lockstep.wire.message.Reply;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -16,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 
 /**
  * Checks I1 from the side of the mounts: while one of them relies on an exclusive lease, no other
@@ -28,6 +30,9 @@ final class LeaseWatch {
   private final Map<Long, Map<Holder, EagerLock>> locks = new HashMap<>();
   private final Map<Token, WatchedMount> writers = new HashMap<>();
   private final Set<Long> closing = new HashSet<>();
+
+  /** By host: the newest term that its answers to renewals have named. */
+  private final Map<String, Long> terms = new HashMap<>();
 
   /**
    * @param violated gets the name of the file and what is wrong
@@ -65,6 +70,20 @@ final class LeaseWatch {
           "inode " + change.getInode(),
           "P13 " + sender.host().name() + " sends a change though its leases have run out");
     }
+  }
+
+  /**
+   * P6: returns the check that a request gets no grant of a term which had ended before it came.
+   */
+  Consumer<Reply> onArrived(String host) {
+    long known = terms.getOrDefault(host, 0L);
+    return reply -> {
+      if (reply.hasRenewSession()) {
+        terms.merge(host, reply.getRenewSession().getLockdTerm(), Math::max);
+      } else if (reply.hasLeaseGrant() && reply.getLeaseGrant().getLockdTerm() < known) {
+        violated.accept(host, "P6 a grant has a term below " + known);
+      }
+    };
   }
 
   void onClosing(long session) {

@@ -306,6 +306,12 @@ public final class Simulation {
         cluster.time().nowNs());
   }
 
+  /** Ends the run at the first broken invariant. A mutant may spin through all the rest. */
+  Simulation endingEarly() {
+    cluster.time().watch(() -> Check.that(!watch.isViolated(), "an invariant is broken"));
+    return this;
+  }
+
   private int faultsHappened() {
     return formerFaults + (faults == null ? 0 : faults.happened());
   }

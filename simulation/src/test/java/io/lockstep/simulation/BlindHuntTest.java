@@ -60,6 +60,10 @@ class BlindHuntTest {
   }
 
   private static List<String> problems(long seed, Set<PastBug> bugs) {
-    return Recipe.of(seed).simulation(PastBug.planted(bugs)).run(note -> {}).problems();
+    return Recipe.of(seed)
+        .simulation(PastBug.planted(bugs))
+        .endingEarly()
+        .run(note -> {})
+        .problems();
   }
 }

@@ -76,6 +76,7 @@ class ProtocolMutantsTest {
 
   private static List<String> problems(Run run, Variants variants) {
     return new Simulation(run.seed(), run.operations(), variants, Set.of(), run.faults())
+        .endingEarly()
         .run(note -> {})
         .problems();
   }

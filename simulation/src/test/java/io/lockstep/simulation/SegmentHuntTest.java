@@ -42,7 +42,7 @@ class SegmentHuntTest {
   }
 
   private static void passes(long seed, Variants variants) {
-    assertThat(Recipe.of(seed).simulation(variants).run(note -> {}).problems())
+    assertThat(Recipe.of(seed).simulation(variants).endingEarly().run(note -> {}).problems())
         .as("seed %d", seed)
         .isEmpty();
   }

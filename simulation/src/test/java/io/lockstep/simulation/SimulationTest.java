@@ -14,6 +14,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -114,7 +115,7 @@ class SimulationTest {
               return request;
             });
     Simulation.Result result =
-        scan(watched, Fault.DELAY, Fault.BREAKAGE, Fault.MOUNT_KILL, Fault.MASTER_KILL);
+        scan(1, watched, Fault.DELAY, Fault.BREAKAGE, Fault.MOUNT_KILL, Fault.MASTER_KILL);
     assertThat(result.problems()).isEmpty();
     assertThat(result.faultsHappened()).isPositive();
     assertThat(sent)
@@ -130,13 +131,20 @@ class SimulationTest {
             return true;
           }
         };
-    assertThat(scan(Variants.production()).problems()).isEmpty();
-    assertThat(scan(Variants.production().withLoans(mutant)).problems())
-        .anyMatch(problem -> problem.startsWith("pipe"));
+    long seed =
+        LongStream.rangeClosed(2, 20)
+            .filter(
+                each ->
+                    scan(each, Variants.production().withLoans(mutant)).problems().stream()
+                        .anyMatch(problem -> problem.startsWith("pipe")))
+            .findFirst()
+            .orElseThrow();
+    System.out.println("a listing that lends: seed " + seed);
+    assertThat(scan(seed, Variants.production()).problems()).isEmpty();
   }
 
-  private static Simulation.Result scan(Variants variants, Fault... faults) {
-    return new Simulation(1, OPERATIONS / 3, variants, Set.of(), Set.of(faults))
+  private static Simulation.Result scan(long seed, Variants variants, Fault... faults) {
+    return new Simulation(seed, OPERATIONS / 3, variants, Set.of(), Set.of(faults))
         .withScans()
         .run(note -> {});
   }

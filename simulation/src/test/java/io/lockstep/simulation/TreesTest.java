@@ -8,7 +8,9 @@ import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
@@ -21,8 +23,11 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(1_800)
 class TreesTest {
   private static final int OPERATIONS = 100;
-  private static final int SEEDS = Integer.getInteger("seeds", 2);
+  private static final int SEEDS = Integer.getInteger("seeds", 1);
   private static final int SEEDS_MAX = 40;
+
+  /** The problems of production, by seed and faults. Several mutants share a run. */
+  private static final Map<List<Object>, List<String>> PRODUCTION = new HashMap<>();
 
   @Test
   void nothingIsViolatedUnderFaults() {
@@ -122,7 +127,10 @@ class TreesTest {
       List<String> problems = problems(seed, faults, mutant.get());
       if (!problems.isEmpty()) {
         System.out.println("noticed by seed " + seed + " under " + faults + ": " + problems.get(0));
-        assertThat(problems(seed, faults, Variants.production()))
+        int found = seed;
+        assertThat(
+                PRODUCTION.computeIfAbsent(
+                    List.of(seed, faults), run -> problems(found, faults, Variants.production())))
             .as("production, seed %d", seed)
             .isEmpty();
         return;

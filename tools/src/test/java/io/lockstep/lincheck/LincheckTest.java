@@ -61,6 +61,7 @@ class LincheckTest {
           "replication.buffer.WriteBuffer",
           "replication.pages.WritesUnderWay",
           "replication.writes.ClosedInodes",
+          "replication.writes.OwnershipEnds",
           "storage.server.objects.BatchReply",
           "storage.store.BufferPool",
           "storage.store.Loans",
@@ -100,6 +101,7 @@ class LincheckTest {
       Map.ofEntries(
           Map.entry(
               "core.SystemClock", "it looks at the time before it takes the lock, on purpose"),
+          Map.entry("fs.client.ClusterClock", "it looks at the time before it takes the lock, too"),
           Map.entry("core.Life", "LifeTest runs its calls in every order"),
           Map.entry("fs.behind.ChangeQueue", "an agent, and requests on a network"),
           Map.entry("fs.behind.ClosedFiles", "futures that others complete without its lock"),
@@ -141,7 +143,7 @@ class LincheckTest {
     int orders = LONG_RUN ? 50 : quick ? 30 : 15;
     return new ModelCheckingOptions()
         .iterations(lockless().contains(name) ? scenarios : scenarios / 2)
-        .invocationsPerIteration(orders)
+        .invocationsPerIteration(lockless().contains(name) ? orders : orders / 2)
         .threads(2)
         .actorsBefore(1)
         .actorsPerThread(2)

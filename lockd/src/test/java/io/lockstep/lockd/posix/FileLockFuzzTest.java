@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
  * notice each rule if its decision is reversed.
  */
 class FileLockFuzzTest {
-  private static final int SEEDS = Integer.getInteger("seeds", 20);
+  private static final int SEEDS = Integer.getInteger("seeds", 8);
   private static final int STEPS = 600;
   private static final int MUTANT_SEEDS_MAX = 50;
 

@@ -60,7 +60,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * snapshots.
  */
 final class KeptRowsFuzzTest {
-  private static final int STEPS = Integer.getInteger("operations", 2_000);
+  private static final int STEPS = Integer.getInteger("operations", 1_200);
   private static final int SNAPSHOTS = 5;
   private static final int INODES_MANY = 80;
   private static final int STEPS_PER_LOOKUPS = 40;

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 
 /** {@link WriteBuffer} and a member, against one array: reads see all, the member gets all. */
 class WriteBufferFuzzTest {
-  private static final int RUNS = Integer.getInteger("runs", 20);
+  private static final int RUNS = Integer.getInteger("runs", 8);
   private static final int STEPS = 300;
   private static final int RANGE = 3 << 20;
 

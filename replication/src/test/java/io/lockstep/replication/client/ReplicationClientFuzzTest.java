@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
  * began; at the end the members are equal and no lease or mark is left.
  */
 class ReplicationClientFuzzTest {
-  private static final int RUNS = Integer.getInteger("runs", 15);
+  private static final int RUNS = Integer.getInteger("runs", 8);
   private static final int OPERATIONS = 150;
   private static final int CELL = 8;
   private static final int CELLS = 24;

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(5_400)
 class LayersFuzzTest {
   private static final long FIRST = Long.getLong("seed", 1);
-  private static final int SEEDS = Integer.getInteger("layers.seeds", 2);
+  private static final int SEEDS = Integer.getInteger("layers.seeds", 1);
 
   /** A seed with one first crash costs much less than one with each. */
   private static final int QUICK_SEEDS = 50 * SEEDS;

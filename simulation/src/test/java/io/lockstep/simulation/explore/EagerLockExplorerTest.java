@@ -66,6 +66,16 @@ class EagerLockExplorerTest {
   /** Found here: a recall of an upgrade whose answer was lost was answered "not mine". */
   @Test
   void readersUpgradesAndBuffersBreakNothingEither() {
+    Exploration exploration =
+        explore(EagerLockVariant.LOCKSTEP, new EagerLockBounds(2, 1, 1, 1, 1, 1, 0));
+    assertThat(exploration.found()).isEmpty();
+    assertThat(exploration.isGood()).isTrue();
+    assertThat(exploration.states()).as("states").isGreaterThan(20_000);
+  }
+
+  @Test
+  @Tag("soak")
+  void norDoTheyWhileTheEpochChanges() {
     Exploration exploration = explore(EagerLockVariant.LOCKSTEP, EagerLockBounds.MIXED);
     assertThat(exploration.found()).isEmpty();
     assertThat(exploration.isGood()).isTrue();

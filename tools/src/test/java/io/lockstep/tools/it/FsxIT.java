@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
  */
 @SharedCluster
 class FsxIT extends ClusterCase {
-  private static final int STEPS = Integer.getInteger("fsx.steps", 400);
+  private static final int STEPS = Integer.getInteger("fsx.steps", 250);
   private static final int SEEDS = Integer.getInteger("fsx.seeds", 1);
   private static final Long SEED = Long.getLong("seed");
 

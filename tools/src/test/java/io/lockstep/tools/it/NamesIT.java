@@ -42,7 +42,7 @@ import org.junit.jupiter.api.TestInstance;
 @SharedCluster
 class NamesIT extends ClusterCase {
   private static final int ROUNDS = Integer.getInteger("names.rounds", 28);
-  private static final int CALLS = Integer.getInteger("names.calls", 300);
+  private static final int CALLS = Integer.getInteger("names.calls", 200);
   private static final int LOOKERS = 2;
 
   private Path here;

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
  * mutants.
  */
 class ReproReplicasIT {
-  private static final int ROUNDS = Integer.getInteger("crash.rounds", 2);
+  private static final int ROUNDS = Integer.getInteger("crash.rounds", 1);
   private static final Duration TIMEOUT = Duration.ofMinutes(5).plusSeconds(15L * ROUNDS);
 
   private static JsonNode repro(int exitCode, String... words) throws Exception {

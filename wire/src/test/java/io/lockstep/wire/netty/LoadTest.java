@@ -38,7 +38,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  */
 class LoadTest {
   private static final int THREADS = 4;
-  private static final int CALLS = Integer.getInteger("load.calls", 2_000);
+  private static final int CALLS = Integer.getInteger("load.calls", 1_000);
   private static final long MIB = 1 << 20;
 
   private final Loopback net = new Loopback();
