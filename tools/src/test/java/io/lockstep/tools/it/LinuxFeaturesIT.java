@@ -49,7 +49,7 @@ class LinuxFeaturesIT extends ClusterCase {
     String seen =
         run(
             "python3 random-acls.py \"$PWD\"/{.,a,b}/calls %d %d"
-                .formatted(seed, Integer.getInteger("acl.steps", 400)));
+                .formatted(seed, Integer.getInteger("acl.steps", 600)));
     System.out.println("random-acls with seed " + seed + ": " + seen);
     assertThat(seen).contains("EACCES", "EPERM", "EINVAL", "2 lists");
   }
