@@ -88,7 +88,7 @@ public final class Restore {
    */
   public long run(Path data, String master, boolean newCluster, Instant now, LongConsumer progress)
       throws IOException {
-    if (now.isBefore(taken())) {
+    if (now.isBefore(taken()) || now.getEpochSecond() > Restoring.SECONDS_MAX) {
       throw new IOException(
           "the backup was taken at "
               + taken()
@@ -109,7 +109,7 @@ public final class Restore {
           RestoredState.write(
               state,
               store,
-              header.getIndex() + restoring.distance(),
+              restoring.raised(header.getIndex()),
               batch -> {
                 restoring.apply(batch, new Namespace());
                 Identities known = new Identities(batch);

@@ -20,21 +20,28 @@ import io.lockstep.wire.message.VolumeSnapshotsRecord;
  * storage daemons and mounts know terms, epochs, sessions and inodes that the backup does not. All
  * these numbers begin anew above any that the cluster can have reached since.
  *
- * <p>That also holds if the same backup is restored twice: the second time is later, so the numbers
- * begin higher. Immutable.
+ * <p>The new numbers follow from the time of day, so a later restore begins above an earlier one,
+ * whichever backups they use. Immutable.
  */
 public final class Restoring {
-  private static final long SECOND_NS = 1_000_000_000L;
+  /**
+   * On average, no number rises faster. Counted from 1970, inodes then keep to 48 bits until 2106.
+   * They also lie above those of releases that added 2^20 for each second of a backup's age, up to
+   * an age of three years.
+   */
+  public static final long PER_SECOND = 1L << 16;
 
-  /** In no second does one of the numbers rise by more than this. */
-  private static final long PER_SECOND = 1L << 20;
+  /** A clock beyond this time is wrong, and would use up the inode numbers. */
+  public static final long SECONDS_MAX = 4_000_000_000L;
+
+  private static final long SECOND_NS = 1_000_000_000L;
 
   /** By how much the clocks of two machines may differ. */
   private static final long CLOCKS_SECONDS = 600;
 
   private final long takenNs;
   private final long nowNs;
-  private final long distance;
+  private final long floor;
 
   /**
    * @param takenNs when the backup was taken
@@ -43,17 +50,33 @@ public final class Restoring {
   public Restoring(long takenNs, long nowNs) {
     this.takenNs = takenNs;
     this.nowNs = nowNs;
-    this.distance = ((nowNs - takenNs) / SECOND_NS + CLOCKS_SECONDS) * PER_SECOND;
+    this.floor = numbersIn(nowNs);
   }
 
-  /** How far all numbers jump, that of the next log entry included. */
+  /** The number with which the restored master goes on, for this one of the backup. */
+  public long raised(long number) {
+    // The second is larger only if the clock of an earlier restore was ahead.
+    return Math.max(floor, number + numbersIn(nowNs - takenNs) + 1);
+  }
+
+  /**
+   * A jump that is far enough for any number.
+   *
+   * @deprecated Such jumps add up over several restores. Use {@link #raised}.
+   */
+  @Deprecated
   public long distance() {
-    return distance;
+    return floor + 1;
+  }
+
+  private static long numbersIn(long timeNs) {
+    return timeNs / SECOND_NS * PER_SECOND + timeNs % SECOND_NS * PER_SECOND / SECOND_NS;
   }
 
   public void apply(KvTransaction state, Namespace namespace) {
     Catalogue catalogue = new Catalogue(state);
-    namespace.skipInodes(state, distance);
+    long nextInode = namespace.nextInode(state);
+    namespace.skipInodes(state, raised(nextInode) - nextInode);
     raise(state, Tables.NEXT_ID);
     raise(state, Tables.LOCKD_TERM);
     EventOperations.onRestore(state, takenNs, nowNs, CLOCKS_SECONDS * SECOND_NS);
@@ -127,7 +150,7 @@ public final class Restoring {
 
   private void raise(KvTransaction state, byte table) {
     byte[] key = Keys.of(table);
-    state.put(key, Keys.numbers(Keys.numberOr0(state.get(key)) + distance));
+    state.put(key, Keys.numbers(raised(Keys.numberOr0(state.get(key)))));
   }
 
   /**
@@ -145,7 +168,7 @@ public final class Restoring {
         .setConfig(config)
         .setReason("restored from a backup")
         .setRestoredNs(takenNs)
-        .setRestoredEpoch(newest + distance)
+        .setRestoredEpoch(raised(newest))
         .build();
   }
 }

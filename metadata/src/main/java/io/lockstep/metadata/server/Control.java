@@ -92,8 +92,15 @@ final class Control {
       case CLUSTER_STATUS ->
           then.accept(
               lead.status.cluster(
-                  name.cluster(), name.version(), name.address().get(), lead.sizes.rows()));
-      case RETIRE_DAEMON -> lead.placement.retire(request.getRetireDaemon(), then);
+                  name.cluster(),
+                  name.version(),
+                  name.address().get(),
+                  lead.sizes.rows(),
+                  lead.restored.awaited()));
+      case RETIRE_DAEMON ->
+          lead.placement.retire(
+              request.getRetireDaemon(),
+              reply -> then.accept(lead.restored.onRetired(request.getRetireDaemon(), reply)));
       case CONFIGURE_DAEMON -> lead.placement.configure(request.getConfigureDaemon(), then);
       case FORGET_DAEMON -> lead.placement.forget(request.getForgetDaemon(), then);
       case SET_REPAIR -> lead.placement.set(request.getSetRepair(), then);

@@ -12,6 +12,7 @@ import io.lockstep.metadata.server.sessions.Sessions;
 import io.lockstep.metadata.server.sets.Daemons;
 import io.lockstep.metadata.server.sets.Growth;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.AwaitedDaemon;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.ListVolumesReply;
 import io.lockstep.wire.message.Reply;
@@ -52,7 +53,12 @@ final class Status {
     this.growth = growth;
   }
 
-  Reply cluster(long cluster, String version, String leader, List<WrongSizeRow> wrongSizes) {
+  Reply cluster(
+      long cluster,
+      String version,
+      String leader,
+      List<WrongSizeRow> wrongSizes,
+      List<AwaitedDaemon> awaited) {
     long nowNs = ports.nowNs();
     Reply reply =
         ports.read(
@@ -71,6 +77,7 @@ final class Status {
                       .addAllForeignDaemons(daemons.foreign().rows(nowNs))
                       .addAllSettleStalls(ports.stalls().rows(nowNs))
                       .addAllWrongSizes(wrongSizes)
+                      .addAllAwaitedDaemons(awaited)
                       .addAllVolumes(volumes.all(state));
               for (SessionRecord session : catalogue.sessions()) {
                 status.addSessions(row(catalogue, session, nowNs));

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.FeatureLevel;
+import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Stamp;
@@ -19,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Arrays;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -89,8 +91,9 @@ class RestoreTest {
     data = directory.resolve("again");
     restore(backup, false, NOW.plusSeconds(60));
     // More than one master can use up in a minute.
-    assertThat(nextInode() - first).isEqualTo(60L << 20);
-    assertThat(first).isGreaterThan(3600L << 20);
+    assertThat(nextInode() - first).isEqualTo(60 * Restoring.PER_SECOND);
+    // Earlier releases got so far with a backup that was three years old.
+    assertThat(first).isBetween(TimeUnit.DAYS.toSeconds(3 * 365) << 20, 1L << 48);
   }
 
   private long nextInode() throws IOException {

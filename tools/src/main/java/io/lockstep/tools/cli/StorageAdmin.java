@@ -21,6 +21,7 @@ import io.lockstep.tools.cluster.Rebuild;
 import io.lockstep.tools.machine.DiskDaemons;
 import io.lockstep.tools.quickstart.LocalCluster;
 import io.lockstep.tools.quickstart.LocalProcesses;
+import io.lockstep.wire.message.AwaitedDaemon;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.ForgetDaemon;
@@ -320,7 +321,11 @@ final class StorageAdmin {
     @Override
     public Integer call() throws UserError, Outcome, IOException, InterruptedException {
       try (AdminConnection connection = cluster.connectToDestroy()) {
-        DaemonRow row = find(connection.status(ClusterOptions.ASK_NS), daemon);
+        ClusterStatusReply status = connection.status(ClusterOptions.ASK_NS);
+        if (gone && tryEndWait(connection, status)) {
+          return 0;
+        }
+        DaemonRow row = find(status, daemon);
         if (gone) {
           Retirement retirement = Retirement.newBuilder().setGone(true).build();
           retire(connection, row, retirement, spec.commandLine().getErr());
@@ -336,6 +341,27 @@ final class StorageAdmin {
         }
       }
       return 0;
+    }
+
+    /**
+     * Gives up a daemon for which a restored master waits. Its sets may wait for others, too, so
+     * this returns at once.
+     */
+    private boolean tryEndWait(AdminConnection connection, ClusterStatusReply status)
+        throws Outcome {
+      for (AwaitedDaemon row : status.getAwaitedDaemonsList()) {
+        if (row.getDispensable() && row.getName().equals(daemon)) {
+          Rebuild.order(connection, row.getDaemon(), Retirement.newBuilder().setGone(true).build());
+          spec.commandLine()
+              .getErr()
+              .println(
+                  "the restored master no longer waits for "
+                      + daemon
+                      + "; lockstep doctor shows what else it needs");
+          return true;
+        }
+      }
+      return false;
     }
 
     /** Ends the daemon if it has no replicas, and is that of a disk of this machine. */

@@ -14,8 +14,8 @@ class RestoredRecordsTest {
   }
 
   private static void assertWins(ObjectState.Builder winner, ObjectState.Builder loser) {
-    assertThat(RestoredSets.witness(winner.build(), loser.build())).isEqualTo(winner.build());
-    assertThat(RestoredSets.witness(loser.build(), winner.build())).isEqualTo(winner.build());
+    assertThat(RestoredObjects.witness(winner.build(), loser.build())).isEqualTo(winner.build());
+    assertThat(RestoredObjects.witness(loser.build(), winner.build())).isEqualTo(winner.build());
   }
 
   @Test

@@ -80,6 +80,7 @@ public final class Diagnosis {
     found.addAll(DaemonWarnings.of(status));
     found.addAll(processes);
     found.addAll(foreign(status));
+    found.addAll(RestoreFindings.of(status, cluster));
     List<MemberView> members = HealViews.view(status, null).members();
     Map<Long, List<MemberView>> bySet =
         members.stream().collect(Collectors.groupingBy(MemberView::set));

@@ -1,0 +1,66 @@
+package io.lockstep.tools.cli.doctor;
+
+import io.lockstep.core.Shell;
+import io.lockstep.tools.cli.output.Finding;
+import io.lockstep.tools.cli.output.Words;
+import io.lockstep.wire.message.AwaitedDaemon;
+import io.lockstep.wire.message.ClusterStatusReply;
+import io.lockstep.wire.message.SetConfigMessage;
+import io.lockstep.wire.message.VolumeRow;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/** Says what the volumes of a restored master wait for. Immutable. */
+final class RestoreFindings {
+  private RestoreFindings() {}
+
+  /**
+   * @param cluster the options that name the cluster in a command
+   */
+  static List<Finding> of(ClusterStatusReply status, String cluster) {
+    List<Finding> found = new ArrayList<>();
+    for (VolumeRow volume : status.getVolumesList()) {
+      Set<Long> sets =
+          volume.getSetsList().stream().map(SetConfigMessage::getSet).collect(Collectors.toSet());
+      List<AwaitedDaemon> awaited =
+          status.getAwaitedDaemonsList().stream()
+              .filter(row -> sets.contains(row.getSet()))
+              .toList();
+      if (!awaited.isEmpty()) {
+        found.add(closed(volume, awaited, cluster));
+      }
+    }
+    return found;
+  }
+
+  private static Finding closed(VolumeRow volume, List<AwaitedDaemon> awaited, String cluster) {
+    String names =
+        Words.some(awaited.stream().map(AwaitedDaemon::getName).distinct().sorted().toList());
+    long closed = awaited.stream().map(AwaitedDaemon::getSet).distinct().count();
+    String part =
+        closed == volume.getSetsCount()
+            ? ""
+            : ", in " + closed + " of its " + volume.getSetsCount() + " replica sets";
+    String otherwise =
+        awaited.stream()
+            .filter(AwaitedDaemon::getDispensable)
+            .findFirst()
+            .map(
+                row ->
+                    "; if "
+                        + row.getName()
+                        + " is lost for good, go on without the writes that only it has: lockstep storage remove --gone "
+                        + Shell.quote(row.getName())
+                        + cluster)
+            .orElse("");
+    return new Finding(
+        "volume " + volume.getName(),
+        "is closed: its files can be neither read nor written" + part,
+        "the master was restored from a backup, and waits for "
+            + names
+            + ", which may have the newest writes",
+        "bring back " + names + otherwise);
+  }
+}
