@@ -42,6 +42,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -144,7 +145,9 @@ public final class MasterState {
       }
       case RECORD_EVENTS -> EventOperations.record(state, operation.getRecordEvents(), nowNs);
       case CHANGE_SET -> changeSet(state, operation.getChangeSet());
-      case REGISTER_DAEMON -> registerDaemon(state, operation.getRegisterDaemon());
+      case REGISTER_DAEMON -> registerDaemon(state, operation.getRegisterDaemon(), index);
+      case NOTE_STAMPS -> StampTable.note(state, operation.getNoteStamps());
+      case FALL_BACK -> Fallbacks.apply(state, operation.getFallBack(), nowNs);
       case ADD_VOLUME -> volumes.add(state, operation.getAddVolume(), nowNs);
       case PUBLISH_VOLUME ->
           volumes.publish(state, operation.getPublishVolume().getVolume(), nowNs);
@@ -401,18 +404,26 @@ public final class MasterState {
         .build();
   }
 
-  private Reply registerDaemon(KvTransaction state, DaemonRecord daemon) {
+  private Reply registerDaemon(KvTransaction state, DaemonRecord daemon, long index) {
     Reply admitted = levels.admit(new Catalogue(state), daemon.getVersion());
     if (!Replies.isOk(admitted)) {
       return admitted;
     }
-    DaemonRecord former = new Catalogue(state).daemon(Convert.uuid(daemon.getDaemon()));
+    UUID id = Convert.uuid(daemon.getDaemon());
+    if (daemon.hasMemory()) {
+      Reply verdict = new StampTable(state).judge(id, daemon.getMemory(), index - 1);
+      if (!Replies.isOk(verdict)) {
+        return verdict;
+      }
+      StampTable.put(state, id, daemon.getMemory().getOwn());
+    }
+    DaemonRecord former = new Catalogue(state).daemon(id);
     if (former != null
         && Long.compareUnsigned(daemon.getIncarnation(), former.getIncarnation()) < 0) {
       return Replies.failure(
           ErrorCode.CONFLICT,
           "a newer run of daemon "
-              + Convert.uuid(daemon.getDaemon())
+              + id
               + " has registered: "
               + former.getIncarnation()
               + ", this one is "

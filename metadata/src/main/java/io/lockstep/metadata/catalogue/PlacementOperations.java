@@ -68,7 +68,7 @@ public final class PlacementOperations {
   /** A registration with what operators have ordered for the daemon and its machine. */
   static DaemonRecord registered(
       Catalogue catalogue, @Nullable DaemonRecord former, DaemonRecord announced) {
-    DaemonRecord.Builder record = announced.toBuilder();
+    DaemonRecord.Builder record = announced.toBuilder().clearMemory();
     if (former != null && former.hasRetirement()) {
       record.setRetirement(former.getRetirement());
     }
@@ -106,6 +106,7 @@ public final class PlacementOperations {
       }
     }
     Catalogue.removeDaemon(state, id);
+    StampTable.forget(state, id);
     for (DaemonRecord other : catalogue.daemons()) {
       String second = secondName(daemon.getName(), Convert.uuid(other.getDaemon()));
       if (other.getName().equals(second)) {

@@ -79,6 +79,7 @@ public final class Restoring {
     namespace.skipInodes(state, raised(nextInode) - nextInode);
     raise(state, Tables.NEXT_ID);
     raise(state, Tables.LOCKD_TERM);
+    StampTable.onRestore(state, raised(new StampTable(state).number()));
     EventOperations.onRestore(state, takenNs, nowNs, CLOCKS_SECONDS * SECOND_NS);
     for (SessionRecord session : catalogue.sessions()) {
       // Its mount has seen a later state of the cluster, and must begin anew.
@@ -140,7 +141,7 @@ public final class Restoring {
     }
   }
 
-  private static void markSnapshots(KvTransaction state, Catalogue catalogue, long volume) {
+  static void markSnapshots(KvTransaction state, Catalogue catalogue, long volume) {
     VolumeSnapshotsRecord.Builder all = catalogue.snapshots(volume).toBuilder();
     all.getSnapshotsBuilderList().forEach(snapshot -> snapshot.setRestored(true));
     if (all.getSnapshotsCount() > 0) {

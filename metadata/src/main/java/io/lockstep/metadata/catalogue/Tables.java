@@ -32,6 +32,10 @@ final class Tables {
   static final byte EVENT_RING = (byte) 0xb5; // ring -> its events so far; ring, slot -> id
   static final byte EVENT_IDS = (byte) 0xb6; // 0 -> the newest id; 1 -> that of a dropped warning
   static final byte TOPIC = (byte) 0xb7; // key -> TopicRecord
+  static final byte STAMP = (byte) 0xc0; // -> u64, the newest stamp
+  static final byte RESTORED_STAMP = (byte) 0xc1; // -> u64, the first stamp after the last restore
+  static final byte DIRECTORY_AGE = (byte) 0xc2; // UUID -> DirectoryAge
+
   static final byte LEVEL = StoredLevel.TABLE; // -> u64, the feature level; absent = 1
 
   private Tables() {}

@@ -77,6 +77,7 @@ record ChangeRecorder(RequestHandler next, Supplier<MasterContext> leader)
     MasterContext context =
         CHANGES.contains(request.getBodyCase()) && !isPartOfBackup(request) ? leader.get() : null;
     if (context == null
+        || request.getAcceptOldCopies().getDryRun()
         || (request.hasRaiseLevel() && request.getRaiseLevel().getLevel() <= context.level())) {
       next.onRequest(request, payload, responder);
       return;

@@ -102,6 +102,8 @@ final class Control {
               request.getRetireDaemon(),
               reply -> then.accept(lead.restored.onRetired(request.getRetireDaemon(), reply)));
       case CONFIGURE_DAEMON -> lead.placement.configure(request.getConfigureDaemon(), then);
+      case ACCEPT_OLD_COPIES -> lead.replicaOrders.accept(request.getAcceptOldCopies(), then);
+      case REBUILD_REPLICAS -> lead.replicaOrders.rebuild(request.getRebuildReplicas(), then);
       case FORGET_DAEMON -> lead.placement.forget(request.getForgetDaemon(), then);
       case SET_REPAIR -> lead.placement.set(request.getSetRepair(), then);
       case SCRUB_SIZES -> lead.sizes.serve(request.getScrubSizes(), then);

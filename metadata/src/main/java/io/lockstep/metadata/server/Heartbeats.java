@@ -50,7 +50,9 @@ final class Heartbeats {
         said.getAddress(),
         daemons.address(id),
         refusal -> {
-          if (refusal == null) {
+          if (refusal == null && said.hasBehind()) {
+            registerOldCopy(id, said, then);
+          } else if (refusal == null) {
             register(id, said, then);
           } else {
             LOG.warn("daemon {} is refused: {}", id, refusal.getMessage());
@@ -59,8 +61,31 @@ final class Heartbeats {
         });
   }
 
+  /**
+   * Acts only on the daemon's answer to what the log remembers now, never on a delayed one (P30).
+   */
+  private void registerOldCopy(UUID id, RegisterDaemon said, Consumer<Reply> then) {
+    Reply.Builder refusal = lead.stamps.judge(id, said.getMemory()).toBuilder();
+    if (!refusal.getRegisterDaemon().getRemembered().equals(said.getBehind())) {
+      register(id, said, then);
+      return;
+    }
+    if (lead.oldCopies.tryDistrust(said)) {
+      refusal.getRegisterDaemonBuilder().setPardon(lead.stamps.of(id)).setLevel(context.level());
+    }
+    then.accept(refusal.build());
+  }
+
+  /** A daemon knows a later state of the log than this master has (P30). */
+  private void onOldLog(RegisterDaemon said) {
+    LOG.error(
+        "{} has seen entry {} of the log: this master is an old copy",
+        said.getName(),
+        said.getMemory().getLog().getIndex());
+  }
+
   private void register(UUID id, RegisterDaemon said, Consumer<Reply> then) {
-    DaemonRecord record =
+    DaemonRecord.Builder record =
         DaemonRecord.newBuilder()
             .setDaemon(said.getDaemon())
             .setIncarnation(said.getIncarnation())
@@ -68,11 +93,22 @@ final class Heartbeats {
             .setVersion(said.getVersion())
             .setMachine(said.getMachine())
             .setName(daemons.uniqueName(id, said.getName()))
-            .setZone(context.level() < FeatureLevel.THIRD ? "" : said.getZone())
-            .build();
+            .setZone(context.level() < FeatureLevel.THIRD ? "" : said.getZone());
+    if (said.hasMemory() && context.level() >= FeatureLevel.FOURTH) {
+      record.setMemory(said.getMemory());
+    }
+    lead.stamps.beforeRegistration(id);
     context.log(
         LogOperation.newBuilder().setRegisterDaemon(record),
-        reply -> {
+        logged -> {
+          // A copy from before feature level 4 could not log the daemon's memory.
+          boolean unjudged =
+              !record.hasMemory() && said.getMemory().getLog().getIndex() > context.appliedIndex();
+          Reply reply =
+              Replies.isOk(logged) && unjudged ? lead.stamps.judge(id, said.getMemory()) : logged;
+          if (reply.getRegisterDaemon().getOldLog()) {
+            onOldLog(said);
+          }
           if (!Replies.isOk(reply)) {
             then.accept(reply);
             return;
@@ -123,10 +159,12 @@ final class Heartbeats {
             .addAllMasters(lead.lasting.name().masters().get())
             .addAllRevoked(lead.revoked)
             .setHealBytesPerSecond(lead.healBytesPerSecond);
-    if (!daemons.isCurrent(said)) {
+    if (!daemons.isCurrent(said) || !lead.stamps.agreesWith(id, said.getMemory())) {
       reply.setRegister(true);
     } else if (Replies.isOk(outcome)) {
       daemons.onHeartbeat(said, context.nowNs());
+      lead.stamps.onStored(id, said.getMemory().getOwn().getStamp());
+      reply.setStamp(lead.stamps.of(id));
       // A daemon that has run since before the backup does not register with a restored master.
       lead.upgrades.raise(said.getLevel(), raised -> {});
       lead.settler.maybeFetchMissing(said.getReplicasList());

@@ -20,11 +20,14 @@ import io.lockstep.metadata.server.sets.Daemons;
 import io.lockstep.metadata.server.sets.Growth;
 import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.metadata.server.sets.MountReports;
+import io.lockstep.metadata.server.sets.OldCopies;
 import io.lockstep.metadata.server.sets.OrphanMarks;
 import io.lockstep.metadata.server.sets.Placement;
+import io.lockstep.metadata.server.sets.ReplicaOrders;
 import io.lockstep.metadata.server.sets.ReplicaSets;
 import io.lockstep.metadata.server.sets.RestoredSets;
 import io.lockstep.metadata.server.sets.SizeScrub;
+import io.lockstep.metadata.server.sets.Stamps;
 import io.lockstep.metadata.server.sets.Volumes;
 import io.lockstep.metadata.server.snapshots.Clones;
 import io.lockstep.metadata.server.snapshots.DirtySync;
@@ -79,6 +82,9 @@ final class Leadership {
   final Snapshots snapshots;
   final CallBacks callBacks;
   final MountReports reports;
+  final Stamps stamps;
+  final OldCopies oldCopies;
+  final ReplicaOrders replicaOrders;
   private final Sessions sessions;
   private final Reaper reaper;
   private final OrphanMarks orphans;
@@ -123,6 +129,9 @@ final class Leadership {
             lasting.lockdTerm(),
             lockdHost::beginTerm);
     callBacks = new CallBacks(context);
+    stamps = new Stamps(context, times.stampNs());
+    oldCopies = new OldCopies(context, daemons);
+    replicaOrders = new ReplicaOrders(context, daemons, oldCopies);
     reports = new MountReports(context, callBacks, sets, daemons, sessions, new BadPaths(rules));
     reaper = new Reaper(context, namespace, lasting.openTable(), sets, daemons, lockd);
     orphans = new OrphanMarks(context, namespace, sets, settler, lockd);
@@ -146,6 +155,7 @@ final class Leadership {
     sets.configs().forEach(reaper::onConfig);
     snapshots.resume(all);
     orphans.scheduleRound();
+    stamps.scheduleNext();
     context.after(TICK_NS, this::tick);
     lockdHost.beginTerm();
   }
@@ -227,7 +237,7 @@ final class Leadership {
                   catalogue.daemon(Convert.uuid(operation.getRegisterDaemon().getDaemon())))
               .ifPresent(daemons::onRegistered);
       case RETIRE_DAEMON, CONFIGURE_DAEMON, FORGET_DAEMON -> daemons.onChanged(catalogue.daemons());
-      case CHANGE_SET -> onSetChanged(reply.getSetConfigs().getSets(0));
+      case CHANGE_SET, FALL_BACK -> onSetChanged(reply.getSetConfigs().getSets(0));
       case PUBLISH_SET -> onSetAdded(catalogue.set(operation.getPublishSet().getSet()));
       case ADOPT_SET -> onSetAdded(catalogue.set(operation.getAdoptSet().getSet()));
       case PUBLISH_VOLUME -> addSets(catalogue, volume.getVolume());

@@ -65,6 +65,8 @@ final class MasterRequests {
           BodyCase.CLUSTER_STATUS,
           BodyCase.RETIRE_DAEMON,
           BodyCase.CONFIGURE_DAEMON,
+          BodyCase.ACCEPT_OLD_COPIES,
+          BodyCase.REBUILD_REPLICAS,
           BodyCase.FORGET_DAEMON,
           BodyCase.LIST_MOVES,
           BodyCase.LIST_EVENTS,

@@ -99,7 +99,7 @@ public final class MasterNode {
             "simulated",
             RaftOptions.SINGLE,
             variants.timing.servers(),
-            KeeperTimes.DEFAULT,
+            KeeperTimes.DEFAULT.withStampNs(variants.timing.stampNs()),
             1,
             1,
             variants.firstLevel);

@@ -1,6 +1,7 @@
 package io.lockstep.simulation.cluster;
 
 import io.lockstep.core.Times;
+import io.lockstep.metadata.catalogue.KeeperTimes;
 import io.lockstep.replication.session.ReplicationOptions;
 import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
@@ -9,9 +10,19 @@ import java.util.random.RandomGenerator;
  * The timeouts and delays of a simulated cluster. No promise may depend on them. Immutable.
  *
  * @param servers those of masters and storage daemons
+ * @param stampNs between two stamps (P30). Runs in which no directory goes back save their cost
  */
-public record Timing(Times servers, ReplicationOptions mounts) {
+public record Timing(Times servers, ReplicationOptions mounts, long stampNs) {
   public static final Timing USUAL = new Timing(Times.DEFAULT, ReplicationOptions.DEFAULT);
+
+  public Timing(Times servers, ReplicationOptions mounts) {
+    this(servers, mounts, TimeUnit.DAYS.toNanos(365));
+  }
+
+  /** With stamps as often as in production. */
+  public Timing withStamps() {
+    return new Timing(servers, mounts, KeeperTimes.DEFAULT.stampNs());
+  }
 
   /** The life of a session stays: all processes must agree on it (P13). */
   public static Timing any(RandomGenerator random) {

@@ -16,8 +16,12 @@ public sealed interface HealEffect {
   /** Lists a page of an RW member's marked objects, or of all its objects: {@code onListed}. */
   record ListSource(long sweep, int member, long cursor, boolean all) implements HealEffect {}
 
-  /** Lists a page of the local objects that are dirty or half healed: {@code onOwnListed}. */
-  record ListOwn(long sweep, long cursor) implements HealEffect {}
+  /** Lists a page of the local objects that are not settled, or of all: {@code onOwnListed}. */
+  record ListOwn(long sweep, long cursor, boolean all) implements HealEffect {
+    public ListOwn(long sweep, long cursor) {
+      this(sweep, cursor, false);
+    }
+  }
 
   /** Asks for the state of the object at the source: {@code onStat}. */
   record StatSource(long inode, long task, int member) implements HealEffect {}
@@ -69,6 +73,9 @@ public sealed interface HealEffect {
 
   /** Deletes the local object with this token, as the source has done: {@code onDone}. */
   record DeleteLocal(long inode, long task, Token token) implements HealEffect {}
+
+  /** Puts aside a local object of which the source has no record: {@code onDone}. */
+  record Discard(long inode, long task) implements HealEffect {}
 
   /** Gets the checksums of a range on both sides: {@code onCompared}. */
   record Compare(long inode, long task, int member, long offset, int blocks)

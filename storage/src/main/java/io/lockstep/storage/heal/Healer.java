@@ -289,7 +289,7 @@ public final class Healer {
     for (int member : sources) {
       effects.add(new HealEffect.ListSource(sweep, member, cursor, listsAll));
     }
-    effects.add(new HealEffect.ListOwn(sweep, cursor));
+    effects.add(new HealEffect.ListOwn(sweep, cursor, listsAll));
     return effects;
   }
 

@@ -4,6 +4,7 @@ import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Range;
+import io.lockstep.core.Token;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.storage.heal.HealEffect.Begin;
 import io.lockstep.storage.heal.HealEffect.ClearPendingAt;
@@ -210,6 +211,11 @@ final class ObjectRepair {
     if (!code.isOk()) {
       return nextSource(code);
     }
+    if (whole && isUnknownToSources(found)) {
+      state = State.DELETE;
+      endsWhole = false;
+      return new HealEffect.Discard(inode, task);
+    }
     if (found.tombstone()) {
       RareBranch.HEAL_DELETES_OBJECT.reach();
       state = State.DELETE;
@@ -233,6 +239,13 @@ final class ObjectRepair {
         sourceDirty,
         range.offset() > 0,
         missedNothing());
+  }
+
+  private boolean isUnknownToSources(SourceState found) {
+    return !found.exists()
+        && found.newest().equals(Token.NONE)
+        && sourceDirty == null
+        && pendingVersions.isEmpty();
   }
 
   @Nullable HealEffect onCompared(ErrorCode code, byte[] source, byte[] local) {

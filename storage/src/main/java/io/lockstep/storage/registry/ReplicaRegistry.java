@@ -164,11 +164,20 @@ public class ReplicaRegistry {
 
   /** The replica is in step: from now on, marks name all that it misses. Null if this is known. */
   public @Nullable ReplicaRecord onWhole(long set) {
+    return setWhole(set, true);
+  }
+
+  /** The replica is now a member that was never in step. Null if that changes nothing. */
+  public @Nullable ReplicaRecord onRenumbered(long set) {
+    return setWhole(set, false);
+  }
+
+  private @Nullable ReplicaRecord setWhole(long set, boolean whole) {
     ReplicaRecord record = records.get(set);
-    if (record == null || record.whole()) {
+    if (record == null || record.whole() == whole) {
       return null;
     }
-    return put(new ReplicaRecord(set, record.volume(), record.state(), record.epoch(), true));
+    return put(new ReplicaRecord(set, record.volume(), record.state(), record.epoch(), whole));
   }
 
   /** The replicas that could not be created, with the number of tries and the last reason. */

@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -225,6 +226,12 @@ final class ReplicaKeeper {
       onDone.accept(ErrorCode.OK, "");
       return;
     }
+    try {
+      maybePutAside(there, request.getKeepBelowEpoch());
+    } catch (IOException e) {
+      onDone.accept(ErrorCode.IO_ERROR, IoReason.withFile(e));
+      return;
+    }
     ReplicaRecord doomed = registry.onDelete(set);
     if (doomed == null) {
       onDone.accept(ErrorCode.BUSY, "the replica is " + record.state());
@@ -245,6 +252,16 @@ final class ReplicaKeeper {
         context,
         disk -> disk.table().forgetSet(set),
         () -> context.onIo(() -> deleteFiles(set, onDone)));
+  }
+
+  private void maybePutAside(@Nullable Replica replica, long belowEpoch) throws IOException {
+    if (replica != null
+        && replica.view().epoch() < belowEpoch
+        && Files.exists(context.directories().directory(replica.set))) {
+      replica.lose("the replica is being put aside");
+      quarantine.take(
+          context.directories().directory(replica.set), "its set has gone on without it");
+    }
   }
 
   private void deleteFiles(long set, BiConsumer<ErrorCode, String> onDone) {
@@ -282,6 +299,17 @@ final class ReplicaKeeper {
       } catch (IOException e) {
         LOG.error("the record of replica {}: {}", Long.toHexString(set), e.getMessage());
       }
+    }
+  }
+
+  /** Marks name a member by its id, so they say nothing about a replica with a new one (P9). */
+  void onRenumbered(long set) throws IOException {
+    if (compared(set) != 0) {
+      context.db().putCompared(set, 0);
+    }
+    ReplicaRecord record = registry.onRenumbered(set);
+    if (record != null) {
+      context.db().putRecord(record);
     }
   }
 

@@ -8,6 +8,7 @@ import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.repair.HealRunner;
 import io.lockstep.storage.server.replicas.Census;
+import io.lockstep.storage.server.replicas.StampKeeper;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ListActivityReply;
 import io.lockstep.wire.message.ReplicaRow;
@@ -22,13 +23,18 @@ final class ReplicaRows {
 
   /** Called on the control agent. */
   static List<ReplicaRow> of(
-      DaemonContext context, ReplicaKeeper replicas, Map<Long, HealRunner> heals, Census census) {
+      DaemonContext context,
+      ReplicaKeeper replicas,
+      Map<Long, HealRunner> heals,
+      Census census,
+      StampKeeper stamps) {
     List<ReplicaRow> rows = new ArrayList<>();
     for (ReplicaRecord record : replicas.records()) {
       ReplicaRow.Builder row =
           ReplicaRow.newBuilder()
               .setSet(record.set())
               .setVolume(record.volume())
+              .setInStepStamp(stamps.inStepAt(record.set()))
               .setState(record.state().name());
       Replica replica = context.replicas().get(record.set());
       if (replica != null) {
@@ -74,6 +80,7 @@ final class ReplicaRows {
     }
     List<Long> missing = replica.missing.inodes();
     row.setEpoch(replica.view().epoch())
+        .setMember(replica.view().member())
         .setMissingObjects(missing.size())
         .addAllMissingInodes(missing.stream().limit(Healer.MISSING_MAX).toList())
         .setObjects(Math.max(0, replica.objects.sum()))

@@ -27,6 +27,7 @@ import io.lockstep.storage.server.replicas.MasterLink;
 import io.lockstep.storage.server.replicas.QuarantineKeeper;
 import io.lockstep.storage.server.replicas.Registration;
 import io.lockstep.storage.server.replicas.SpaceGauge;
+import io.lockstep.storage.server.replicas.StampKeeper;
 import io.lockstep.storage.store.BufferPool;
 import io.lockstep.storage.store.DiskSpace;
 import io.lockstep.storage.store.LayerRules;
@@ -51,6 +52,7 @@ import io.lockstep.wire.identity.Grant;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.AdoptConfig;
 import io.lockstep.wire.message.CallBack;
+import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
@@ -93,6 +95,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
   private final MasterLink master;
   private final ConfigKeeper configs;
   private final ReplicaKeeper replicas;
+  private final StampKeeper stamps;
   private final Listings listings;
   private final RequestDispatch dispatch;
   private final Consumer<Outcome> onFatal;
@@ -110,6 +113,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
   private volatile BooleanSupplier down = () -> false;
   private volatile String announced = "";
   private volatile boolean registered;
+  private volatile boolean oldCopy;
   private volatile boolean closing;
 
   private StorageDaemon(
@@ -121,6 +125,8 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     this.configs = new ConfigKeeper(context, master, this::onAdopted);
     this.quarantine = new QuarantineKeeper(context);
     this.replicas = new ReplicaKeeper(context, rules, quarantine);
+    this.stamps = new StampKeeper(context);
+    configs.whenRenumbered(replicas::onRenumbered);
     this.listings = new Listings(context.db(), context.directories());
     this.dispatch = new RequestDispatch(context, listings);
     this.staleMarks = new StaleMarks(context);
@@ -232,6 +238,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
               live,
               new HealRate());
       StorageDaemon daemon = new StorageDaemon(context, agents, parts.replicaRules(), onFatal);
+      daemon.stamps.open();
       daemon.replicas.open();
       daemon.census.open();
       disks.forEach(disk -> disk.syncTogetherOn(directories.root()));
@@ -274,6 +281,11 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     return registered;
   }
 
+  /** Whether this run has begun from an old copy of its directory (P30). */
+  public boolean isOldCopy() {
+    return oldCopy;
+  }
+
   public Clock clock() {
     return context.control().clock();
   }
@@ -281,7 +293,11 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
   /** What the daemon is doing. Call it on the control agent. */
   public StorageReport report() {
     boolean heard = registration != null && registration.isHeard();
-    return StorageReport.of(context, heard, ReplicaRows.of(context, replicas, heals, census));
+    return StorageReport.of(context, heard, rows());
+  }
+
+  private List<ReplicaRow> rows() {
+    return ReplicaRows.of(context, replicas, heals, census, stamps);
   }
 
   /** Counters by name. */
@@ -317,12 +333,14 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
             context,
             master,
             configs,
+            stamps,
             address,
-            () -> ReplicaRows.of(context, replicas, heals, census),
+            this::rows,
             this::onRegistered,
             names -> whenRevoked.accept(names),
             onFatal);
     registration.holdWhile(down);
+    registration.whenOld(() -> oldCopy = true);
     registration.start();
     leftovers.start();
     new SpaceGauge(context).start();

@@ -52,7 +52,7 @@ public final class StorageDirectory implements AutoCloseable {
   private final Path root;
   private final DirectoryLock held;
   private final UUID daemon;
-  private final long incarnation;
+  private volatile long incarnation;
   private final ReentrantLock lock = new ReentrantLock();
 
   @GuardedBy("lock")
@@ -141,11 +141,15 @@ public final class StorageDirectory implements AutoCloseable {
       DurableFiles.replace(identity, identityFile(cluster, daemon, level));
     }
     long incarnation = lastIncarnation(root) + 1;
+    storeIncarnation(root, incarnation);
+    return new StorageDirectory(root, held, daemon, cluster, incarnation, level);
+  }
+
+  private static void storeIncarnation(Path root, long incarnation) throws IOException {
     DurableFiles.replace(
         root.resolve(INCARNATION),
         Checksummed.file(
             INCARNATION_KIND, VERSION, ByteBuffer.allocate(8).putLong(incarnation).array()));
-    return new StorageDirectory(root, held, daemon, cluster, incarnation, level);
   }
 
   private static ByteBuffer identity(Path file) throws IOException, Outcome {
@@ -260,6 +264,14 @@ public final class StorageDirectory implements AutoCloseable {
   /** The number of this run; higher than that of any earlier run. */
   public long incarnation() {
     return incarnation;
+  }
+
+  /** An old copy has forgotten runs (P30). Call this only before the daemon serves anything. */
+  public void raiseIncarnationAbove(long used) throws IOException {
+    if (incarnation <= used) {
+      storeIncarnation(root, used + 1);
+      incarnation = used + 1;
+    }
   }
 
   /** 0 until a master has answered. */

@@ -256,7 +256,7 @@ class HealerTest {
     List<HealEffect> effects = healer.onOwnListed(1, ErrorCode.OK, List.of(), true);
     effects = finishAll(healer, effects);
     assertThat(effects)
-        .containsExactly(new Compared(4), new ListSource(2, 1, 4, true), new ListOwn(2, 4));
+        .containsExactly(new Compared(4), new ListSource(2, 1, 4, true), new ListOwn(2, 4, true));
     // The next epoch, or the next run: up to there, only what is marked.
     Healer next = new Healer(List.of(1), 4);
     assertThat(next.onStart()).containsExactly(new ListSource(1, 1, 0, false), new ListOwn(1, 0));
@@ -264,7 +264,7 @@ class HealerTest {
     effects = next.onOwnListed(1, ErrorCode.OK, List.of(), true);
     assertThat(effects).containsExactly(new StatSource(2, 1, 1));
     effects = finishAll(next, effects);
-    assertThat(effects).containsExactly(new ListSource(2, 1, 4, true), new ListOwn(2, 4));
+    assertThat(effects).containsExactly(new ListSource(2, 1, 4, true), new ListOwn(2, 4, true));
   }
 
   @Test
@@ -274,7 +274,7 @@ class HealerTest {
     healer.onListed(1, 1, ErrorCode.OK, List.of(new Found(4, 0, null)), false);
     healer.onOwnListed(1, ErrorCode.OK, List.of(), true);
     assertThat(healer.onStat(1, ErrorCode.CORRUPT, found(false, false, 0, Token.NONE)))
-        .containsExactly(new ListSource(2, 1, 4, true), new ListOwn(2, 4));
+        .containsExactly(new ListSource(2, 1, 4, true), new ListOwn(2, 4, true));
   }
 
   @Test

@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -21,10 +22,16 @@ public final class DaemonReporter implements Reporter {
   private final Path data;
   private final List<String> configured;
   private final PeerDirectory peers;
-  private final Identity self;
+  private final Supplier<Identity> self;
   private volatile List<String> heard = List.of();
 
   public DaemonReporter(Path data, List<String> masters, PeerDirectory peers, Identity self) {
+    this(data, masters, peers, () -> self);
+  }
+
+  /** For a daemon whose incarnation may still rise, as that of an old copy does. */
+  public DaemonReporter(
+      Path data, List<String> masters, PeerDirectory peers, Supplier<Identity> self) {
     this.data = data;
     this.configured = masters;
     this.peers = peers;
@@ -53,8 +60,8 @@ public final class DaemonReporter implements Reporter {
         Request.newBuilder()
             .setReportDown(
                 ReportDown.newBuilder()
-                    .setDaemon(Convert.message(self.daemon()))
-                    .setIncarnation(self.incarnation())
+                    .setDaemon(Convert.message(self.get().daemon()))
+                    .setIncarnation(self.get().incarnation())
                     .setReason(down))
             .build();
     CompletableFuture<Boolean> arrived = new CompletableFuture<>();

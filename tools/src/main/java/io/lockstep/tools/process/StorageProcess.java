@@ -110,7 +110,13 @@ public final class StorageProcess {
         lifetime.closes(new NettyPeers(ClientOptions.plain(identity, credentials, Fatal.INSTANCE)));
     peers.set(connections);
     daemon.holdHeartbeatsWhile(check::isDown);
-    check.watch(new DaemonReporter(settings.data(), settings.masters(), peers, identity), stop);
+    check.watch(
+        new DaemonReporter(
+            settings.data(),
+            settings.masters(),
+            peers,
+            () -> Identity.storage(daemon.daemon(), daemon.incarnation())),
+        stop);
     // This may wait for a leader, so the listener has to close first.
     lifetime.closes(check::sayFarewell);
     Listener listener = Listener.start(place, settings.data(), credentials, identity, daemon);
@@ -118,7 +124,8 @@ public final class StorageProcess {
     daemon.whenRevoked(new Revocations(server)::onNames);
     daemon.start(listener.address());
     metrics.watch(new StorageSampler(daemon, agents));
-    while (!daemon.isRegistered()) {
+    // An old copy may wait for daemons that are started only when this one is ready.
+    while (!daemon.isRegistered() && !daemon.isOldCopy()) {
       // Without a master there is nothing else to do. SIGTERM ends the wait.
       LockSupport.parkNanos(POLL_NS);
     }

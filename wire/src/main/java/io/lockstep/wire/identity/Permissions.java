@@ -130,6 +130,8 @@ public final class Permissions {
           TRANSFER_LEAD,
           RETIRE_DAEMON,
           CONFIGURE_DAEMON,
+          ACCEPT_OLD_COPIES,
+          REBUILD_REPLICAS,
           FORGET_DAEMON,
           LIST_MOVES,
           SET_REPAIR,

@@ -169,7 +169,10 @@ final class MemberChanges {
   /** The daemon refuses if it knows a newer epoch, at which it may be a member. */
   private void delete(LoggedSet set, UUID daemon, Consumer<Boolean> then) {
     DeleteReplica.Builder delete =
-        DeleteReplica.newBuilder().setSet(set.config().set()).setEpoch(set.config().epoch());
+        DeleteReplica.newBuilder()
+            .setSet(set.config().set())
+            .setEpoch(set.config().epoch())
+            .setKeepBelowEpoch(set.record().getRestoredEpoch());
     ask(set, daemon, Request.newBuilder().setDeleteReplica(delete).build(), then);
   }
 

@@ -122,20 +122,25 @@ public final class Listings {
   public record OwnPage(List<Found> objects, boolean end) {}
 
   public OwnPage own(long set, long cursor) throws IOException, Outcome {
+    return own(set, cursor, false);
+  }
+
+  /** With {@code all}, also the settled ones: an old copy has objects that no source lists. */
+  public OwnPage own(long set, long cursor, boolean all) throws IOException, Outcome {
     List<Found> found = new ArrayList<>();
     boolean[] more = new boolean[1];
     int[] rows = new int[1];
     db.scan(
         set,
         cursor,
-        true,
+        !all,
         (key, marks) -> {
           rows[0]++;
           if (found.size() >= ENTRIES_MAX || (rows[0] > ROWS_MAX && !found.isEmpty())) {
             more[0] = true;
             return false;
           }
-          if (!marks.isSettled()) {
+          if (all || !marks.isSettled()) {
             found.add(new Found(key.inode(), 0, marks.dirty()));
           }
           return true;

@@ -278,7 +278,7 @@ public final class HealRunner implements RepairSteps.Machine {
           Listings.OwnPage page = new Listings.OwnPage(List.of(), true);
           ErrorCode code = ErrorCode.OK;
           try {
-            page = listings.own(replica.set, effect.cursor());
+            page = listings.own(replica.set, effect.cursor(), effect.all());
           } catch (IOException e) {
             code = ErrorCode.IO_ERROR;
           } catch (Outcome e) {

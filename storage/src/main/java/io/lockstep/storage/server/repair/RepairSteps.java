@@ -16,6 +16,7 @@ import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskOperation;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.OwnReads;
+import io.lockstep.storage.server.replicas.QuarantineKeeper;
 import io.lockstep.storage.store.BlockHashes;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.wire.Convert;
@@ -136,6 +137,14 @@ final class RepairSteps {
           delete.inode(),
           RepairOperation.delete(
               owner(delete.task()), delete.inode(), delete.token(), done(delete.task())));
+    } else if (effect instanceof HealEffect.Discard discard) {
+      submit(
+          discard.inode(),
+          new RepairDiscard(
+              owner(discard.task()),
+              discard.inode(),
+              new QuarantineKeeper(context),
+              done(discard.task())));
     } else if (effect instanceof HealEffect.Compare compare) {
       new Comparison(compare).start();
     } else if (effect instanceof HealEffect.Borrow borrow) {

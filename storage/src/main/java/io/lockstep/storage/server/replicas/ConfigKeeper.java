@@ -36,6 +36,11 @@ public final class ConfigKeeper {
     void onAdopted(Replica replica, Replica.View view);
   }
 
+  /** Called before a configuration is stored in which a replica has another member id. */
+  public interface Renumbering {
+    void before(long set) throws IOException;
+  }
+
   private static final Logger LOG = LoggerFactory.getLogger(ConfigKeeper.class);
   private static final int WAITING_MAX = 4096;
   private static final long REFETCH_NS = 50_000_000L;
@@ -52,11 +57,16 @@ public final class ConfigKeeper {
   private final Set<Long> fetching = new HashSet<>();
 
   private int waitingCount;
+  private Renumbering renumbering = set -> {};
 
   public ConfigKeeper(DaemonContext context, MasterLink master, Listener listener) {
     this.context = context;
     this.master = master;
     this.listener = listener;
+  }
+
+  public void whenRenumbered(Renumbering step) {
+    renumbering = step;
   }
 
   /**
@@ -113,6 +123,9 @@ public final class ConfigKeeper {
     }
     Replica.View adopted =
         Replica.View.of(message, context.data().daemon(), context.data().incarnation());
+    if (adopted.member() != own.member() && adopted.member() != 0) {
+      renumbering.before(replica.set);
+    }
     context.db().putConfig(message);
     replica.become(adopted);
     if (order > 0) {

@@ -47,6 +47,11 @@ public final class QuarantineKeeper {
     take(context.directories().object(key), "it cannot be opened, or its shared blocks are lost");
   }
 
+  /** The same for a file that only an old copy has. */
+  public void takeOutdated(ObjectKey key) throws IOException {
+    take(context.directories().object(key), "the replicas in step do not have this object");
+  }
+
   /** Deletes what was put aside long enough ago. Called every hour. */
   public void onHour() {
     long hours = TimeUnit.NANOSECONDS.toHours(context.options().upkeep().quarantineNs());

@@ -9,9 +9,12 @@ import io.lockstep.storage.server.StorageDaemonOptions;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskLog;
 import io.lockstep.wire.Convert;
+import io.lockstep.wire.DirectoryAges;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.DaemonHeartbeat;
+import io.lockstep.wire.message.DirectoryAge;
 import io.lockstep.wire.message.RegisterDaemon;
+import io.lockstep.wire.message.RegisterDaemonReply;
 import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -39,6 +42,7 @@ public final class Registration {
   private final DaemonContext context;
   private final MasterLink master;
   private final ConfigKeeper configs;
+  private final StampKeeper stamps;
   private final DiskLog diskLog;
   private final String address;
   private final Supplier<List<ReplicaRow>> rows;
@@ -47,6 +51,11 @@ public final class Registration {
   private final Consumer<Outcome> onFatal;
   private final RetryPause pauses;
   private boolean known;
+
+  /** What the log remembers, while this directory is an old copy (P30). */
+  private @Nullable DirectoryAge behind;
+
+  private Runnable whenOld = () -> {};
 
   /** How often in a row the master could not call this daemon. */
   private int uncalled;
@@ -65,6 +74,7 @@ public final class Registration {
       DaemonContext context,
       MasterLink master,
       ConfigKeeper configs,
+      StampKeeper stamps,
       String address,
       Supplier<List<ReplicaRow>> rows,
       Runnable onRegistered,
@@ -73,6 +83,7 @@ public final class Registration {
     this.context = context;
     this.master = master;
     this.configs = configs;
+    this.stamps = stamps;
     this.diskLog = new DiskLog(context);
     this.address = address;
     this.rows = rows;
@@ -116,6 +127,11 @@ public final class Registration {
     down = isDown;
   }
 
+  /** Sets who learns that the directory is an old copy, whose registration may take long. */
+  public void whenOld(Runnable listener) {
+    whenOld = listener;
+  }
+
   public void stop() {
     stopped = true;
   }
@@ -131,11 +147,14 @@ public final class Registration {
     }
     registering = true;
     StorageDaemonOptions options = context.options();
+    RegisterDaemon.Builder said = RegisterDaemon.newBuilder().setMemory(stamps.memory());
+    if (behind != null) {
+      said.setBehind(behind);
+    }
     master.ask(
         Request.newBuilder()
             .setRegisterDaemon(
-                RegisterDaemon.newBuilder()
-                    .setDaemon(Convert.message(context.data().daemon()))
+                said.setDaemon(Convert.message(context.data().daemon()))
                     .setIncarnation(context.data().incarnation())
                     .setAddress(address)
                     .setVersion(Build.current(options.version()).text())
@@ -157,6 +176,9 @@ public final class Registration {
       return;
     }
     ErrorCode code = Replies.code(reply);
+    if (reply.getRegisterDaemon().hasRemembered()) {
+      onRemembered(reply.getRegisterDaemon());
+    }
     if (!code.isOk()) {
       onRefused(code, reply.getMessage());
       return;
@@ -189,6 +211,32 @@ public final class Registration {
     onRegistered.run();
     if (first) {
       context.control().schedule(context.options().heartbeatNs(), this::heartbeat);
+    }
+  }
+
+  /** The daemon compares for itself, because the master may have judged a delayed message. */
+  private void onRemembered(RegisterDaemonReply reply) {
+    if (!DirectoryAges.isBehind(stamps.age(), reply.getRemembered())) {
+      behind = null;
+      return;
+    }
+    if (known) {
+      stopped = true;
+      onFatal.accept(
+          new Outcome(
+              ErrorCode.CONFLICT,
+              "this process was rolled back with its machine: start it again, and it heals"));
+      return;
+    }
+    behind = reply.getRemembered();
+    whenOld.run();
+    if (reply.hasPardon()) {
+      try {
+        stamps.onPardon(reply);
+        behind = null;
+      } catch (IOException | Outcome e) {
+        LOG.warn("this old copy cannot begin anew: {}", e.getMessage());
+      }
     }
   }
 
@@ -257,6 +305,7 @@ public final class Registration {
                     .setDiskError(context.counters().objects.takeDiskError())
                     .setZone(context.options().zone())
                     .setLevel(context.data().level())
+                    .setMemory(stamps.memory())
                     .setClockMs(context.control().clock().wallTimeNs() / 1_000_000)
                     .addAllReplicas(rows.get()))
             .build(),
@@ -288,6 +337,7 @@ public final class Registration {
       return;
     }
     adoptLevel(reply.getDaemonHeartbeat().getLevel());
+    stamps.onStamp(reply.getDaemonHeartbeat().getStamp());
     master.onMasters(reply.getDaemonHeartbeat().getMastersList());
     onRevoked.accept(reply.getDaemonHeartbeat().getRevokedList());
     context.healRate().set(reply.getDaemonHeartbeat().getHealBytesPerSecond());

@@ -1,0 +1,104 @@
+package io.lockstep.metadata.server.sets;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.metadata.catalogue.StampTable;
+import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.DaemonMemory;
+import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.LogStamp;
+import io.lockstep.wire.message.NoteStamps;
+import io.lockstep.wire.message.Reply;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Logs the next stamp every few seconds, together with those that the daemons have stored (P30).
+ * Confined to the master agent.
+ */
+public final class Stamps {
+  private final MasterContext context;
+  private final long periodNs;
+
+  /** The stamps that daemons have reported, until the log has them. */
+  private final Map<UUID, Long> unlogged = new TreeMap<>();
+
+  public Stamps(MasterContext context, long periodNs) {
+    this.context = context;
+    this.periodNs = periodNs;
+  }
+
+  public void scheduleNext() {
+    context.after(periodNs, () -> log(/* advance= */ true, this::scheduleNext));
+  }
+
+  /** Whether neither the log nor the daemon seems old. If one does, a registration decides. */
+  public boolean agreesWith(UUID daemon, DaemonMemory memory) {
+    if (context.level() < FeatureLevel.FOURTH || !memory.hasOwn()) {
+      return memory.getLog().getIndex() <= context.appliedIndex();
+    }
+    return memory.getOwn().getStamp() >= unlogged.getOrDefault(daemon, 0L)
+        && Replies.isOk(judge(daemon, memory));
+  }
+
+  /** See {@link StampTable#judge}. */
+  public Reply judge(UUID daemon, DaemonMemory memory) {
+    Reply verdict =
+        context.read(state -> new StampTable(state).judge(daemon, memory, context.appliedIndex()));
+    return verdict == null ? Replies.failure(ErrorCode.CLOSING, "the master is closing") : verdict;
+  }
+
+  public void onStored(UUID daemon, long stamp) {
+    unlogged.put(daemon, stamp);
+  }
+
+  /** Lets the log judge the registration that follows by all that this leader has heard. */
+  public void beforeRegistration(UUID daemon) {
+    if (unlogged.getOrDefault(daemon, 0L) != 0) {
+      log(/* advance= */ false, () -> {});
+    }
+  }
+
+  /** What to tell a daemon; empty below feature level 4. */
+  public LogStamp of(UUID daemon) {
+    LogStamp stamp =
+        context.level() < FeatureLevel.FOURTH
+            ? null
+            : context.read(state -> of(daemon, new StampTable(state)));
+    return stamp == null ? LogStamp.getDefaultInstance() : stamp;
+  }
+
+  private LogStamp of(UUID daemon, StampTable table) {
+    return LogStamp.newBuilder()
+        .setNumber(table.number())
+        .setIndex(context.appliedIndex())
+        .setConfirmed(table.remembered(daemon).getStamp())
+        .setTimeMs(TimeUnit.NANOSECONDS.toMillis(context.wallTimeNs()))
+        .build();
+  }
+
+  private void log(boolean advance, Runnable then) {
+    // Without a witness, an entry would only help an old log to overtake the true one.
+    if (unlogged.isEmpty() || context.level() < FeatureLevel.FOURTH) {
+      then.run();
+      return;
+    }
+    NoteStamps.Builder note = NoteStamps.newBuilder().setAdvance(advance);
+    unlogged.forEach(
+        (daemon, stamp) ->
+            note.addStoredBuilder().setDaemon(Convert.message(daemon)).setStamp(stamp));
+    Map<UUID, Long> sent = Map.copyOf(unlogged);
+    context.log(
+        LogOperation.newBuilder().setNoteStamps(note),
+        reply -> {
+          if (Replies.isOk(reply)) {
+            sent.forEach(unlogged::remove);
+          }
+          then.run();
+        });
+  }
+}

@@ -1,0 +1,125 @@
+package io.lockstep.storage.server.replicas;
+
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.IoReason;
+import io.lockstep.core.MemberMode;
+import io.lockstep.core.Outcome;
+import io.lockstep.storage.server.disk.DaemonContext;
+import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.storage.store.StampFile;
+import io.lockstep.wire.message.DaemonMemory;
+import io.lockstep.wire.message.DirectoryAge;
+import io.lockstep.wire.message.LogStamp;
+import io.lockstep.wire.message.RegisterDaemonReply;
+import io.lockstep.wire.message.StoredStamp;
+import java.io.IOException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Stores the stamps that the leader sends, and tells what this daemon remembers (P30). It claims a
+ * stamp only when that is durable. Confined to the control agent.
+ */
+public final class StampKeeper {
+  private static final Logger LOG = LoggerFactory.getLogger(StampKeeper.class);
+
+  private final DaemonContext context;
+  private final StampFile file;
+  private final long startedNs;
+  private StoredStamp stored = StoredStamp.getDefaultInstance();
+  private volatile LogStamp heard = LogStamp.getDefaultInstance();
+  private boolean storing;
+  private boolean failing;
+
+  public StampKeeper(DaemonContext context) {
+    this.context = context;
+    this.file = new StampFile(context.data().root());
+    this.startedNs = context.control().clock().wallTimeNs();
+  }
+
+  /** Called before the agents run. */
+  public void open() throws IOException {
+    stored = file.read();
+    heard = stored.getLog();
+  }
+
+  /** The newest state of the log that this daemon knows. Any thread may ask. */
+  public LogStamp heard() {
+    return heard;
+  }
+
+  DirectoryAge age() {
+    return DirectoryAge.newBuilder()
+        .setStamp(stored.getLog().getNumber())
+        .setIncarnation(context.data().incarnation())
+        .setStartedNs(startedNs)
+        .build();
+  }
+
+  DaemonMemory memory() {
+    return DaemonMemory.newBuilder().setOwn(age()).setLog(heard).build();
+  }
+
+  /** The last stamp at which the replica of this set was in step; 0 = none. */
+  public long inStepAt(long set) {
+    return stored.getInStepOrDefault(set, 0);
+  }
+
+  /** Takes the stamp from the answer to a heartbeat, which never waits for the disk. */
+  void onStamp(LogStamp stamp) {
+    if (stamp.getIndex() > heard.getIndex()) {
+      heard = stamp;
+    }
+    if (!storing
+        && heard.getNumber() > stored.getLog().getNumber()
+        && context.data().level() >= FeatureLevel.FOURTH) {
+      StoredStamp next = withReplicas(heard);
+      storing = context.onIo(() -> store(next));
+    }
+  }
+
+  /** Makes an old copy count as current again. The master has taken its replicas out of step. */
+  void onPardon(RegisterDaemonReply reply) throws IOException, Outcome {
+    context.data().raiseLevel(reply.getLevel());
+    context.data().raiseIncarnationAbove(reply.getRemembered().getIncarnation());
+    StoredStamp next = stored.toBuilder().setLog(reply.getPardon()).build();
+    file.write(next);
+    stored = next;
+    heard = next.getLog();
+  }
+
+  private StoredStamp withReplicas(LogStamp stamp) {
+    StoredStamp.Builder next = StoredStamp.newBuilder().setLog(stamp);
+    for (Replica replica : context.replicas().values()) {
+      Replica.View view = replica.view();
+      boolean inStep = view.mode() == MemberMode.RW && view.config().open() && !replica.isLost();
+      next.putInStep(replica.set, inStep ? stamp.getNumber() : inStepAt(replica.set));
+    }
+    return next.build();
+  }
+
+  /** Runs on an I/O thread. */
+  private void store(StoredStamp next) {
+    try {
+      file.write(next);
+      context.toControl(() -> onStored(next));
+    } catch (IOException e) {
+      context.toControl(() -> onFailed(e));
+    }
+  }
+
+  private void onStored(StoredStamp next) {
+    stored = next;
+    storing = false;
+    failing = false;
+  }
+
+  private void onFailed(IOException cause) {
+    if (!failing) {
+      LOG.warn(
+          "the stamp is not stored, so a rollback may go unnoticed: {}", IoReason.withFile(cause));
+    }
+    storing = false;
+    failing = true;
+  }
+}
