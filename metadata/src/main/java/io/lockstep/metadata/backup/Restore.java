@@ -7,7 +7,9 @@ import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.raft.CheckpointFiles;
 import io.lockstep.metadata.raft.RestoredState;
+import io.lockstep.metadata.raft.StoppedLog;
 import io.lockstep.metadata.store.MasterDirectory;
+import io.lockstep.metadata.store.Replacement;
 import io.lockstep.wire.message.BackupHeader;
 import io.lockstep.wire.message.CheckpointFile;
 import io.lockstep.wire.message.IdentityRecord;
@@ -25,25 +27,56 @@ import java.util.function.LongConsumer;
 import java.util.zip.CRC32C;
 
 /**
- * Makes the directory of a master from a backup. The directory becomes a master's only when all of
- * the backup is there and its checksums are right. Confined to its caller.
+ * Makes the directory of a master from a backup, or from the directory of a stopped master. The
+ * directory becomes a master's only when all of the backup is there and its checksums are right.
+ * Confined to its caller.
  */
 public final class Restore {
   private static final int BUFFER_BYTES = 1 << 20;
 
-  private final InputStream in;
-  private final BackupHeader header;
+  /** Writes the files of a store, and returns what they hold. */
+  private interface Source {
+    BackupHeader unpack(Path store, LongConsumer progress) throws IOException;
+  }
+
+  private final Source source;
+  private BackupHeader header;
   private final List<String> revoked = new ArrayList<>();
   private Optional<List<IdentityRecord>> identities = Optional.empty();
 
-  private Restore(InputStream in, BackupHeader header) {
-    this.in = in;
+  private Restore(Source source, BackupHeader header) {
+    this.source = source;
     this.header = header;
   }
 
   /** Reads the header of a backup. */
   public static Restore open(InputStream in) throws IOException {
-    return new Restore(in, BackupFormat.readHeader(in));
+    BackupHeader header = BackupFormat.readHeader(in);
+    return new Restore(
+        (store, progress) -> {
+          unpack(in, header, store, progress);
+          return header;
+        },
+        header);
+  }
+
+  /**
+   * Takes all that a stopped master has. {@link #taken} is known only after the restore.
+   *
+   * @param onDamage receives the first entry that is left out because the log cannot be read
+   */
+  public static Restore of(MasterDirectory stopped, LongConsumer onDamage) {
+    BackupHeader known =
+        BackupHeader.newBuilder().setCluster(stopped.cluster()).setLevel(stopped.level()).build();
+    return new Restore(
+        (store, progress) -> {
+          StoppedLog.End end = StoppedLog.read(stopped, store);
+          if (!end.isWhole()) {
+            onDamage.accept(end.index() + 1);
+          }
+          return known.toBuilder().setIndex(end.index()).setTakenNs(end.timeNs()).build();
+        },
+        known);
   }
 
   /** When the backup was taken. */
@@ -88,6 +121,22 @@ public final class Restore {
    */
   public long run(Path data, String master, boolean newCluster, Instant now, LongConsumer progress)
       throws IOException {
+    return MasterDirectory.make(
+        data,
+        newCluster ? 0 : header.getCluster(),
+        master.isEmpty() ? String.valueOf(data.toAbsolutePath().normalize().getFileName()) : master,
+        FeatureLevel.of(header.getLevel()),
+        state -> write(state, now, progress));
+  }
+
+  /** Restores into the directory of a stopped master. Returns where its former content is now. */
+  public Path replace(MasterDirectory stopped, Instant now) throws IOException {
+    return Replacement.run(stopped, state -> write(state, now, bytes -> {}));
+  }
+
+  private void write(Path state, Instant now, LongConsumer progress) throws IOException {
+    Path store = state.resolve("backup");
+    header = source.unpack(store, progress);
     if (now.isBefore(taken()) || now.getEpochSecond() > Restoring.SECONDS_MAX) {
       throw new IOException(
           "the backup was taken at "
@@ -98,31 +147,23 @@ public final class Restore {
     }
     long nowNs = TimeUnit.SECONDS.toNanos(now.getEpochSecond()) + now.getNano();
     Restoring restoring = new Restoring(header.getTakenNs(), nowNs);
-    return MasterDirectory.make(
-        data,
-        newCluster ? 0 : header.getCluster(),
-        master.isEmpty() ? String.valueOf(data.toAbsolutePath().normalize().getFileName()) : master,
-        FeatureLevel.of(header.getLevel()),
-        state -> {
-          Path store = state.resolve("backup");
-          unpack(store, progress);
-          RestoredState.write(
-              state,
-              store,
-              restoring.raised(header.getIndex()),
-              batch -> {
-                restoring.apply(batch, new Namespace());
-                Identities known = new Identities(batch);
-                if (known.authority() != null) {
-                  revoked.forEach(name -> Restoring.revoke(batch, name, nowNs));
-                  identities = Optional.of(known.all());
-                }
-              });
-          DurableFiles.deleteTree(store);
+    RestoredState.write(
+        state,
+        store,
+        restoring.raised(header.getIndex()),
+        batch -> {
+          restoring.apply(batch, new Namespace());
+          Identities known = new Identities(batch);
+          if (known.authority() != null) {
+            revoked.forEach(name -> Restoring.revoke(batch, name, nowNs));
+            identities = Optional.of(known.all());
+          }
         });
+    DurableFiles.deleteTree(store);
   }
 
-  private void unpack(Path store, LongConsumer progress) throws IOException {
+  private static void unpack(InputStream in, BackupHeader header, Path store, LongConsumer progress)
+      throws IOException {
     Files.createDirectory(store);
     byte[] buffer = new byte[BUFFER_BYTES];
     for (CheckpointFile file : header.getFilesList()) {

@@ -110,6 +110,9 @@ public final class MasterState {
           operation.getSession() == 0
               ? execute(state, operation, 0, index)
               : once(state, operation, index));
+      if (Lineage.isStart(operation)) {
+        Lineage.onStart(state, index, operation.getWallTimeNs());
+      }
     }
     return replies;
   }

@@ -81,6 +81,7 @@ public final class Restoring {
     raise(state, Tables.LOCKD_TERM);
     StampTable.onRestore(state, raised(new StampTable(state).number()));
     EventOperations.onRestore(state, takenNs, nowNs, CLOCKS_SECONDS * SECOND_NS);
+    Lineage.onRestore(state, nowNs);
     for (SessionRecord session : catalogue.sessions()) {
       // Its mount has seen a later state of the cluster, and must begin anew.
       state.delete(Keys.of(Tables.SESSION, session.getSession()));

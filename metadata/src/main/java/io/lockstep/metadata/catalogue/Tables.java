@@ -35,6 +35,7 @@ final class Tables {
   static final byte STAMP = (byte) 0xc0; // -> u64, the newest stamp
   static final byte RESTORED_STAMP = (byte) 0xc1; // -> u64, the first stamp after the last restore
   static final byte DIRECTORY_AGE = (byte) 0xc2; // UUID -> DirectoryAge
+  static final byte LINEAGE = (byte) 0xbc; // -> LineageRecord
 
   static final byte LEVEL = StoredLevel.TABLE; // -> u64, the feature level; absent = 1
 

@@ -3,19 +3,23 @@ package io.lockstep.metadata.raft;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.metadata.store.RocksKvStore;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.jspecify.annotations.Nullable;
 
@@ -128,8 +132,11 @@ public final class LogRepair {
   }
 
   /** The files of the log by their first entry. */
-  private static NavigableMap<Long, Path> segments(MasterDirectory directory) throws IOException {
+  static NavigableMap<Long, Path> segments(MasterDirectory directory) throws IOException {
     NavigableMap<Long, Path> segments = new TreeMap<>();
+    if (Files.notExists(directory.raft())) {
+      return segments;
+    }
     try (Stream<Path> files = Files.find(directory.raft(), 3, (path, is) -> is.isRegularFile())) {
       for (Path file : (Iterable<Path>) files::iterator) {
         Matcher name = SEGMENT.matcher(String.valueOf(file.getFileName()));
@@ -139,6 +146,17 @@ public final class LogRepair {
       }
     }
     return segments;
+  }
+
+  /** The entries of one file, up to the first that cannot be read. */
+  static List<LogEntryProto> entries(Path file) throws IOException {
+    byte[] bytes = Files.readAllBytes(file);
+    List<LogEntryProto> entries = new ArrayList<>();
+    for (int at = HEADER_BYTES; isWhole(bytes, at); at = end(bytes, at)) {
+      entries.add(
+          LogEntryProto.parseDelimitedFrom(new ByteArrayInputStream(bytes, at, bytes.length - at)));
+    }
+    return entries;
   }
 
   /** Returns where the entry that begins here should end; 0 if its length makes no sense. */

@@ -65,6 +65,8 @@ public final class MasterRaft implements ReplicatedLog {
   private final ReplicatedState state;
   private final RaftServer server;
   private final MasterGroup masters;
+  private final Witnesses witnesses = new Witnesses();
+  private final LogGuard guard;
 
   /**
    * Opens the log. It owns {@code directory} from now on, and closes it if opening fails.
@@ -132,6 +134,14 @@ public final class MasterRaft implements ReplicatedLog {
             .setProperties(settings)
             .setOption(known ? RaftStorage.StartupOption.RECOVER : RaftStorage.StartupOption.FORMAT)
             .build();
+    this.guard =
+        new LogGuard(
+            directory.path(),
+            witnesses,
+            server.getDivision(group),
+            state::position,
+            why -> events.onFailure(OldLog.STOPS, why));
+    transport.setGuard(guard);
     this.masters =
         new MasterGroup(
             server,

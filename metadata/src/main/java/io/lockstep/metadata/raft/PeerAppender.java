@@ -164,6 +164,9 @@ final class PeerAppender extends LogAppenderBase {
       }
       case NOT_LEADER -> onFollowerTerm(reply.getTerm());
       case INCONSISTENCY -> {
+        if (reply.getNextIndex() <= getFollower().getMatchIndex()) {
+          forgetMatch();
+        }
         long first = heartbeat ? RaftLog.INVALID_LOG_INDEX : request.getEntries(0).getIndex();
         getFollower().setNextIndex(getNextIndexForInconsistency(first, reply.getNextIndex()));
         moved = onRefused(reply.getNextIndex());
@@ -172,6 +175,20 @@ final class PeerAppender extends LogAppenderBase {
     }
     getLeaderState().onAppendEntriesReply(this, reply);
     return moved;
+  }
+
+  /**
+   * The other master lacks entries that it had confirmed: it runs on an old copy (P30). Ratis would
+   * count it for them, and go on sending only later ones.
+   */
+  private void forgetMatch() {
+    LOG.warn(
+        "master {} has lost entries up to {}, and gets them again",
+        getFollowerId(),
+        getFollower().getMatchIndex());
+    // No other method lowers the match index.
+    getFollower().setSnapshotIndex(RaftLog.INVALID_LOG_INDEX);
+    checkpointIndex = Long.MIN_VALUE;
   }
 
   /**

@@ -102,6 +102,7 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
   private final AtomicBoolean installing = new AtomicBoolean();
   private final AtomicBoolean electionsPaused = new AtomicBoolean();
   private volatile RaftServer server;
+  private volatile LogGuard guard;
 
   /**
    * @param electionNs the minimal election time-out of all masters
@@ -141,6 +142,11 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
     Parameters parameters = new Parameters();
     parameters.put(KEY, this, PeerTransport.class);
     return parameters;
+  }
+
+  /** Called before the start. */
+  void setGuard(LogGuard next) {
+    guard = next;
   }
 
   /** Sets the address that other masters are told with each message. */
@@ -258,6 +264,7 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
 
   @Override
   public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
+    guard.checkCandidate();
     if (!request.getPreVote()) {
       long beganNs = clock.nowNs();
       durable.onVote(request.getCandidateTerm());
@@ -334,6 +341,7 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
             .setTo(master)
             .setAddress(ownAddress)
             .setOrder(orders.incrementAndGet())
+            .setPosition(guard.position())
             .build();
     RaftFrame frame = new RaftFrame(head, message);
     CompletableFuture<RaftFrame> answer = new CompletableFuture<>();
@@ -400,6 +408,7 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
     if (ratis == null) {
       throw new IOException("this master is starting");
     }
+    guard.check(asked.head());
     Kind kind = asked.head().getKind();
     switch (kind) {
       case REQUEST_VOTE -> {
@@ -505,6 +514,7 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
 
   private RaftFrame append(RaftServer ratis, RaftFrame asked) throws IOException {
     AppendEntriesRequestProto request = AppendEntriesRequestProto.parseFrom(asked.message());
+    guard.checkEntries(asked.head(), request);
     long begun =
         votes.beginAppend(asked.head().getMaster(), asked.head().getOrder(), clock.nowNs());
     backoff.onAppend(request.getLeaderTerm(), clock.nowNs());

@@ -6,11 +6,13 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.IoReason;
 import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.Lineage;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.store.Generations;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.LogPosition;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
@@ -66,6 +68,7 @@ final class ReplicatedState extends BaseStateMachine {
   private long applied = -1;
   private boolean failed;
   private volatile boolean closing;
+  private volatile LogPosition position = LogPosition.getDefaultInstance();
   private volatile Consumer<Map<String, String>> masters = all -> {};
   private volatile UnaryOperator<String> addresses = master -> "";
   private volatile LevelRecord levelRecord = level -> {};
@@ -172,6 +175,18 @@ final class ReplicatedState extends BaseStateMachine {
       applied = found.getIndex();
       setLastAppliedTermIndex(found);
     }
+    readPosition();
+  }
+
+  private void readPosition() {
+    try (KvStore.Snapshot state = generations.writable().snapshot()) {
+      position = LogPosition.newBuilder().setLineage(Lineage.of(state)).setApplied(applied).build();
+    }
+  }
+
+  /** What has been executed. Any thread. */
+  LogPosition position() {
+    return position;
   }
 
   /**
@@ -261,6 +276,11 @@ final class ReplicatedState extends BaseStateMachine {
       batch.commit();
     }
     applied = raftEntry.getIndex();
+    if (entry.getOperationsList().stream().anyMatch(Lineage::isStart)) {
+      readPosition();
+    } else {
+      position = position.toBuilder().setApplied(applied).build();
+    }
     updateLastAppliedTermIndex(raftEntry.getTerm(), raftEntry.getIndex());
     install.onApplied(applied);
     retention.onLogged(raftEntry.getSerializedSize());
@@ -274,7 +294,7 @@ final class ReplicatedState extends BaseStateMachine {
     }
   }
 
-  private static LogEntry parse(LogEntryProto raftEntry) throws IOException {
+  static LogEntry parse(LogEntryProto raftEntry) throws IOException {
     try {
       LogEntry entry =
           LogEntry.parseFrom(

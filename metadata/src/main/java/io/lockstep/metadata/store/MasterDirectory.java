@@ -33,6 +33,7 @@ import org.jspecify.annotations.Nullable;
  * raft/      the Raft log, by Ratis
  * state/     the live store, and its checkpoints
  * damaged-N/ what {@link #putAside} has moved there
+ * before-restore-N/ what a {@link Replacement} has moved there
  * </pre>
  *
  * <p>Immutable but for {@link #close}.
@@ -241,6 +242,11 @@ public final class MasterDirectory implements AutoCloseable {
     return identity.master();
   }
 
+  /** The feature level at the time of opening. */
+  public int level() {
+    return identity.level();
+  }
+
   /** Makes software that does not know this feature level refuse the directory (P19). */
   public void raiseLevel(int level) throws IOException {
     Path file = path.resolve("identity");
@@ -352,7 +358,7 @@ public final class MasterDirectory implements AutoCloseable {
     held.close();
   }
 
-  private static DirectoryLock lock(Path path) throws IOException {
+  static DirectoryLock lock(Path path) throws IOException {
     DirectoryLock held = DirectoryLock.tryLock(path);
     if (held == null) {
       throw new IOException("data directory " + path + " is in use by another process");
@@ -361,6 +367,9 @@ public final class MasterDirectory implements AutoCloseable {
   }
 
   private static void refuseForeign(Path path) throws IOException {
+    if (Replacement.isInterrupted(path)) {
+      throw new IOException("a restore in " + path + " was interrupted: repeat that command");
+    }
     for (Path entry : DurableFiles.list(path)) {
       if (!isOfNobody(entry)) {
         throw new IOException(

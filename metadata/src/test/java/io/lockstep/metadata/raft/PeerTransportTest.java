@@ -10,10 +10,12 @@ import io.lockstep.wire.LocalPeer;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.LogPosition;
 import io.lockstep.wire.message.RaftMessage;
 import io.lockstep.wire.message.RaftMessage.Kind;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -31,6 +33,7 @@ import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.util.LifeCycle;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -69,7 +72,17 @@ class PeerTransportTest {
             RaftConfiguration.class,
             Map.of("getCurrentPeers", List.of(), "getPreviousPeers", List.of()));
     DivisionInfo info =
-        fixed(DivisionInfo.class, Map.of("getLifeCycleState", LifeCycle.State.RUNNING));
+        fixed(
+            DivisionInfo.class,
+            Map.of("getLifeCycleState", LifeCycle.State.RUNNING, "getCurrentTerm", 5L));
+    RaftLog log = fixed(RaftLog.class, Map.of("getNextIndex", 0L));
+    transport.setGuard(
+        new LogGuard(
+            Path.of("m1"),
+            new Witnesses(),
+            fixed(RaftServer.Division.class, Map.of("getRaftLog", log, "getInfo", info)),
+            LogPosition::getDefaultInstance,
+            why -> events.add("stopped")));
     RequestVoteReplyProto granted =
         RequestVoteReplyProto.newBuilder()
             .setServerReply(RaftRpcReplyProto.newBuilder().setSuccess(true))

@@ -6,6 +6,8 @@ import io.lockstep.core.Shell;
 import io.lockstep.core.SystemClock;
 import io.lockstep.metadata.backup.Backup;
 import io.lockstep.metadata.backup.Restore;
+import io.lockstep.metadata.store.MasterDirectory;
+import io.lockstep.metadata.store.Replacement;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.options.CommandGroup;
@@ -154,6 +156,8 @@ final class MetadataCommand extends CommandGroup {
       name = "restore",
       description = {
         "Makes the directory of a master from a backup, when no master is left.",
+        "The directory of a stopped master can take the place of the backup. If it is also --data, "
+            + "its former content is kept in a subdirectory.",
         "Start the master there afterwards. Before it serves a volume, it asks the storage daemons "
             + "what has changed since. Files that the backup does not know are then in lost+found."
       },
@@ -162,14 +166,14 @@ final class MetadataCommand extends CommandGroup {
   static final class RestoreCommand implements Callable<Integer> {
     @Spec private CommandSpec command;
 
-    @Parameters(paramLabel = "FILE", description = "the backup; - = stdin")
+    @Parameters(paramLabel = "FILE", description = "the backup, or a master's directory; - = stdin")
     private String file;
 
     @Option(
         names = "--data",
         paramLabel = "DIR",
         required = true,
-        description = "the master's directory; it must be empty or not exist")
+        description = "the master's directory; it must be empty, not exist, or be FILE")
     private Path data;
 
     @Option(
@@ -196,6 +200,10 @@ final class MetadataCommand extends CommandGroup {
               "--revoke is \"%s\", expected the name of a client or of another machine", name);
         }
       }
+      if (!file.equals(STREAM) && Files.isDirectory(Path.of(file))) {
+        restoreDirectory(Path.of(file), master, around);
+        return 0;
+      }
       try (InputStream in =
           file.equals(STREAM)
               ? System.in
@@ -206,30 +214,69 @@ final class MetadataCommand extends CommandGroup {
         try (Progress progress = new Progress("restore", restore.sizeBytes())) {
           cluster = restore.run(data, master, newCluster, Instant.now(), progress);
         }
-        PrintWriter out = command.commandLine().getOut();
-        out.printf(
-            Locale.ROOT,
-            "%s has the names of %s, for cluster %016x: now start the master%n"
-                + "(%s).%n"
-                + "Then start the other masters in the same way, without a restore: they join this one.%n"
-                + "Files that were created since then will be in lost+found of their volume.%n",
-            data,
-            restore.taken(),
-            cluster,
-            startCommand(around));
-        out.flush();
-        PrintWriter err = command.commandLine().getErr();
-        if (restore.identities().isPresent()) {
-          whoMayEnter(
-                  restore.identities().get(),
-                  ofMachine ? " --dir " + Shell.quote(around.top()) : "")
-              .forEach(err::println);
-        } else if (!revoked.isEmpty()) {
-          err.println("lockstep: this cluster has no certificates, so --revoke has done nothing");
-        }
-        err.flush();
+        report(restore, cluster, around);
       }
       return 0;
+    }
+
+    private void restoreDirectory(Path source, String master, ClusterDirectory around)
+        throws IOException, UserError {
+      boolean inPlace = Files.exists(data) && Files.isSameFile(source, data);
+      if (inPlace && newCluster) {
+        throw UserError.misuse("--new-cluster needs another directory than %s for --data", source);
+      }
+      if (inPlace) {
+        Replacement.maybeFinish(data);
+      }
+      if (MasterDirectory.clusterOf(source) == 0) {
+        throw UserError.failed("%s is neither a backup nor the directory of a master", source);
+      }
+      PrintWriter err = command.commandLine().getErr();
+      // This also makes sure that the master does not run.
+      try (MasterDirectory stopped = MasterDirectory.open(source, 0, "")) {
+        Restore restore =
+            Restore.of(
+                stopped,
+                index ->
+                    err.println(
+                        "lockstep: warning: the log is damaged; entries from "
+                            + index
+                            + " on are left out"));
+        revoked.forEach(restore::revoke);
+        if (inPlace) {
+          Path aside = restore.replace(stopped, Instant.now());
+          command.commandLine().getOut().println("what this master had is now in " + aside);
+          report(restore, stopped.cluster(), around);
+        } else {
+          report(
+              restore, restore.run(data, master, newCluster, Instant.now(), bytes -> {}), around);
+        }
+      }
+    }
+
+    private void report(Restore restore, long cluster, ClusterDirectory around) {
+      PrintWriter out = command.commandLine().getOut();
+      out.printf(
+          Locale.ROOT,
+          "%s has the names of %s, for cluster %016x: now start the master%n"
+              + "(%s).%n"
+              + "Then start the other masters in the same way, without a restore: they join this one.%n"
+              + "Files that were created since then will be in lost+found of their volume.%n",
+          data,
+          restore.taken(),
+          cluster,
+          startCommand(around));
+      out.flush();
+      PrintWriter err = command.commandLine().getErr();
+      if (restore.identities().isPresent()) {
+        whoMayEnter(
+                restore.identities().get(),
+                around.exists() && around.isMachine() ? " --dir " + Shell.quote(around.top()) : "")
+            .forEach(err::println);
+      } else if (!revoked.isEmpty()) {
+        err.println("lockstep: this cluster has no certificates, so --revoke has done nothing");
+      }
+      err.flush();
     }
 
     private String startCommand(ClusterDirectory around) {
@@ -253,9 +300,9 @@ final class MetadataCommand extends CommandGroup {
           "lockstep: warning: certificates that were revoked or replaced after the backup are valid again",
           "  let in:   " + String.join(", ", valid),
           "  shut out: " + (out.isEmpty() ? "nobody" : String.join(", ", out)),
-          "  to keep one out from the start: delete "
+          "  to keep one out from the start: move "
               + Shell.quote(data)
-              + ", and restore again with --revoke NAME",
+              + " away, and restore again with --revoke NAME",
           "  or, when the master runs: lockstep client revoke NAME --force" + cluster);
     }
   }

@@ -1,0 +1,87 @@
+package io.lockstep.metadata.store;
+
+import io.lockstep.core.DirectoryLock;
+import io.lockstep.core.DurableFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Set;
+
+/**
+ * Gives the directory of a stopped master a new state, and keeps all that it had in {@code
+ * before-restore-N/}. That is inside, because the directory may be a mount point.
+ *
+ * <p>The identity is moved first and written last, so no master starts on what an interruption
+ * leaves. Immutable.
+ */
+public final class Replacement {
+  static final String ASIDE = "before-restore-";
+  private static final String PARTIAL = "restoring";
+  private static final String IDENTITY = "identity";
+
+  /** Daemons and mounts look for the master at its former port. */
+  private static final Set<String> STAYING = Set.of("lock", "port", PARTIAL);
+
+  private Replacement() {}
+
+  /**
+   * @param state writes the new content of {@code state/}; if it fails, nothing has changed
+   * @return where the former content is now
+   */
+  public static Path run(MasterDirectory directory, MasterDirectory.Content state)
+      throws IOException {
+    Path path = directory.path();
+    Path partial = path.resolve(PARTIAL);
+    DurableFiles.deleteTree(partial);
+    Files.createDirectory(partial);
+    try {
+      state.write(partial);
+    } catch (IOException e) {
+      DurableFiles.deleteTree(partial);
+      throw e;
+    }
+    Path aside = Files.createDirectory(path.resolve(ASIDE + (lastNumber(path) + 1)));
+    DurableFiles.move(path.resolve(IDENTITY), aside.resolve(IDENTITY));
+    DurableFiles.sync(path);
+    finish(path, aside);
+    return aside;
+  }
+
+  /** Ends a {@link #run} that was interrupted after it had written the new state. */
+  public static void maybeFinish(Path path) throws IOException {
+    if (isInterrupted(path)) {
+      try (DirectoryLock held = MasterDirectory.lock(path)) {
+        finish(path, path.resolve(ASIDE + lastNumber(path)));
+        held.check();
+      }
+    }
+  }
+
+  static boolean isInterrupted(Path path) throws IOException {
+    return Files.notExists(path.resolve(IDENTITY))
+        && Files.exists(path.resolve(ASIDE + lastNumber(path)).resolve(IDENTITY))
+        && (Files.exists(path.resolve(PARTIAL)) || Files.exists(path.resolve("state")));
+  }
+
+  private static void finish(Path path, Path aside) throws IOException {
+    if (Files.exists(path.resolve(PARTIAL))) {
+      for (Path entry : DurableFiles.list(path)) {
+        String name = String.valueOf(entry.getFileName());
+        if (!STAYING.contains(name) && !name.startsWith(ASIDE)) {
+          DurableFiles.move(entry, aside.resolve(name));
+        }
+      }
+      DurableFiles.move(path.resolve(PARTIAL), path.resolve("state"));
+    }
+    DurableFiles.replace(path.resolve(IDENTITY), Files.readAllBytes(aside.resolve(IDENTITY)));
+  }
+
+  private static int lastNumber(Path path) throws IOException {
+    return DurableFiles.list(path).stream()
+        .map(entry -> String.valueOf(entry.getFileName()))
+        .filter(name -> name.matches(ASIDE + "[0-9]{1,9}"))
+        .mapToInt(name -> Integer.parseInt(name.substring(ASIDE.length())))
+        .max()
+        .orElse(0);
+  }
+}

@@ -1,0 +1,194 @@
+package io.lockstep.metadata.raft;
+
+import static io.lockstep.metadata.raft.RealMasters.eventually;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.lockstep.core.DurableFiles;
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.patch.Patch;
+import io.lockstep.metadata.backup.Restore;
+import io.lockstep.metadata.store.MasterDirectory;
+import io.lockstep.metadata.store.Replacement;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Ratis meets old copies of its directories (P30). */
+class OldMastersTest {
+  private static final long KEEPS_LOG = RaftOptions.SNAPSHOT_ENTRIES;
+  private static final String CAUGHT = "the mutant is caught";
+  private static final String RAFT = "io.lockstep.metadata.raft.";
+
+  @Test
+  void followerGetsTheEntriesAgainThatItHadConfirmed() throws IOException {
+    try (RealMasters masters = new RealMasters(KEEPS_LOG)) {
+      masters.found(FeatureLevel.HIGHEST, "m2");
+      rollBackAndCatchUp(masters, "m2");
+    }
+  }
+
+  @Test
+  @Tag("soak")
+  void eachOfThreeCatchesUpFromAnOldCopy() throws IOException {
+    for (long snapshotEntries : List.of(KEEPS_LOG, 1L)) {
+      try (RealMasters masters = new RealMasters(snapshotEntries)) {
+        masters.found(FeatureLevel.HIGHEST, "m2", "m3");
+        // The first one leads, and its copy lacks the next term.
+        for (String name : List.of("m1", "m2", "m3")) {
+          rollBackAndCatchUp(masters, name);
+        }
+      }
+    }
+  }
+
+  private static void rollBackAndCatchUp(RealMasters masters, String name) throws IOException {
+    masters.stop(name);
+    masters.copy(name);
+    masters.start(name);
+    masters.beginTerm();
+    masters.write(2);
+    masters.write(3);
+    masters.awaitEqual();
+    masters.stop(name);
+    masters.goBack(name);
+    masters.start(name);
+    masters.awaitEqual();
+    assertThat(masters.read(name)).isEqualTo(3);
+    assertThat(masters.stopped).isEmpty();
+  }
+
+  /** Both histories have the same terms at the same indexes, so Raft sees no difference. */
+  @Test
+  @Tag("soak")
+  void masterStopsBeforeItFollowsAnotherHistory() throws IOException {
+    fork(FeatureLevel.HIGHEST, KEEPS_LOG, 1);
+  }
+
+  @Test
+  @Tag("soak")
+  void masterInstallsNoCheckpointOfAnotherHistory() throws IOException {
+    fork(FeatureLevel.HIGHEST, 1, 4);
+  }
+
+  @Test
+  @Tag("soak")
+  void executedEntriesAreNotCutOffEvenWithoutALineage() throws IOException {
+    fork(FeatureLevel.THIRD, KEEPS_LOG, 2);
+  }
+
+  /** Only m1 has a vote, so it forks the log without an election. */
+  private static void fork(int level, long snapshotEntries, int terms) throws IOException {
+    try (RealMasters masters = new RealMasters(snapshotEntries)) {
+      masters.found(level, "m2");
+      masters.stop("m1");
+      masters.copy("m1");
+      masters.start("m1");
+      masters.beginTerm();
+      masters.write(2);
+      masters.awaitEqual();
+      masters.stop("m1", "m2");
+      masters.goBack("m1");
+      masters.start("m1");
+      masters.beginTerm();
+      for (int term = 1; term < terms; term++) {
+        masters.stop("m1");
+        masters.start("m1");
+        masters.beginTerm();
+      }
+      masters.write(3);
+      masters.write(3);
+      masters.start("m2");
+      eventually("m2 decides", () -> !masters.stopped.isEmpty() || masters.read("m2") == 3);
+      assertThat(masters.stopped.get("m2")).contains("metadata restore " + masters.path("m2"));
+
+      masters.stop("m1", "m2");
+      DurableFiles.deleteTree(masters.path("m1"));
+      try (MasterDirectory kept = MasterDirectory.open(masters.path("m2"), 0, "")) {
+        Restore.of(kept, index -> {}).run(masters.path("m1"), false, Instant.now(), bytes -> {});
+      }
+      masters.start("m1");
+      assertThat(masters.read(masters.leader())).isEqualTo(2);
+    }
+  }
+
+  /** The store is not synced, so a power cut can take it back. */
+  @Test
+  void restoreInPlaceTakesAllOfTheLogAndKeepsTheFormerDirectory() throws IOException {
+    try (RealMasters masters = new RealMasters(KEEPS_LOG)) {
+      Path data = masters.path("m1");
+      masters.found(FeatureLevel.HIGHEST);
+      masters.stop("m1");
+      masters.copy("m1/state");
+      masters.start("m1");
+      masters.write(2);
+      masters.stop("m1");
+      masters.goBack("m1/state");
+      List<Long> damaged = new ArrayList<>();
+      try (MasterDirectory own = MasterDirectory.open(data, 0, "")) {
+        Path aside = Restore.of(own, damaged::add).replace(own, Instant.now());
+        assertThat(MasterDirectory.clusterOf(aside)).isEqualTo(7);
+        assertThat(damaged).isEmpty();
+
+        // As if the command had been killed between its moves.
+        Files.delete(data.resolve("identity"));
+        Files.move(own.state(), data.resolve("restoring"));
+        Files.move(aside.resolve("raft"), own.raft());
+      }
+      assertThatThrownBy(() -> masters.start("m1")).hasMessageContaining("was interrupted");
+      Replacement.maybeFinish(data);
+      assertThat(data.resolve("before-restore-1/raft")).isNotEmptyDirectory();
+      masters.start("m1");
+      assertThat(masters.read(masters.leader())).isEqualTo(2);
+    }
+  }
+
+  /** Ratis finds its transport by name in one class loader, so each mutant needs a process. */
+  @ParameterizedTest
+  @Tag("soak")
+  @CsvSource(
+      delimiter = '|',
+      value = {
+        "PeerAppender|forgetMatch();|followerGetsTheEntriesAgainThatItHadConfirmed",
+        "PeerTransport|guard.check(asked.head());|masterStopsBeforeItFollowsAnotherHistory",
+        "PeerTransport|guard.check(asked.head());|masterInstallsNoCheckpointOfAnotherHistory",
+        "LogGuard|obey(Verdict.FORKED, head);|executedEntriesAreNotCutOffEvenWithoutALineage",
+        "StoppedLog|execute(entry);|restoreInPlaceTakesAllOfTheLogAndKeepsTheFormerDirectory"
+      })
+  void missingStatementIsCaught(String type, String statement, String test, @TempDir Path directory)
+      throws IOException {
+    Patch patch = Patch.of(RAFT + type, statement, "");
+    Process mutant =
+        new ProcessBuilder(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-XX:TieredStopAtLevel=1",
+                patch.jvmOption(directory),
+                "-cp",
+                System.getProperty("java.class.path"),
+                getClass().getName(),
+                test)
+            .redirectErrorStream(true)
+            .start();
+    String output = new String(mutant.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    patch.checkOutput(output);
+    assertThat(output).contains(CAUGHT);
+  }
+
+  public static void main(String[] test) throws ReflectiveOperationException {
+    try {
+      OldMastersTest.class.getDeclaredMethod(test[0]).invoke(new OldMastersTest());
+    } catch (java.lang.reflect.InvocationTargetException e) {
+      System.out.println(e.getCause() instanceof AssertionError ? CAUGHT : e.getCause());
+    }
+    System.exit(0);
+  }
+}

@@ -1,0 +1,229 @@
+package io.lockstep.metadata.raft;
+
+import static org.awaitility.Awaitility.await;
+
+import io.lockstep.core.DurableFiles;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.SystemClock;
+import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.MasterState;
+import io.lockstep.metadata.kv.KvStore;
+import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.store.MasterDirectory;
+import io.lockstep.wire.Calls;
+import io.lockstep.wire.LocalPeer;
+import io.lockstep.wire.Payload;
+import io.lockstep.wire.Peer;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.JoinMasters;
+import io.lockstep.wire.message.LogEntry;
+import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.RaiseLevel;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetHealRate;
+import io.lockstep.wire.message.StartLockd;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
+
+/** Real logs in one process, whose directories can go back. A master's name is its address. */
+final class RealMasters implements AutoCloseable {
+  final Map<String, String> stopped = new ConcurrentHashMap<>();
+  private final Map<String, MasterRaft> running = new ConcurrentHashMap<>();
+  private final Path top;
+  private final long snapshotEntries;
+
+  RealMasters(long snapshotEntries) throws IOException {
+    this.top = Files.createTempDirectory("masters");
+    this.snapshotEntries = snapshotEntries;
+  }
+
+  /** Fails with an AssertionError, which a mutant needs. */
+  static void eventually(String what, Callable<Boolean> condition) {
+    try {
+      await(what)
+          .atMost(Duration.ofSeconds(40))
+          .pollInterval(Duration.ofMillis(20))
+          .until(condition);
+    } catch (org.awaitility.core.ConditionTimeoutException e) {
+      throw new AssertionError(what, e);
+    }
+  }
+
+  void found(int level, String... others) throws IOException {
+    start("m1");
+    log(LogOperation.newBuilder().setRaiseLevel(RaiseLevel.newBuilder().setLevel(level)));
+    for (String name : others) {
+      start(name);
+      Request join =
+          Request.newBuilder()
+              .setJoinMasters(JoinMasters.newBuilder().setMaster(name).setAddress(name))
+              .build();
+      eventually(
+          name + " joins",
+          () -> Replies.isOk(Calls.async(peer(leader()), join, TimeUnit.MINUTES.toNanos(1)).get()));
+    }
+    write(1);
+    awaitEqual();
+  }
+
+  Path path(String name) {
+    return top.resolve(name);
+  }
+
+  MasterRaft get(String name) {
+    return running.get(name);
+  }
+
+  void start(String... names) throws IOException {
+    for (String name : names) {
+      MasterRaft master =
+          MasterRaft.open(
+              MasterDirectory.open(path(name), 7, name),
+              new RaftOptions(snapshotEntries, !name.equals("m1")),
+              this::peer,
+              SystemClock.INSTANCE,
+              new Events(name));
+      running.put(name, master);
+      master.announce(name);
+      master.start();
+    }
+  }
+
+  void stop(String... names) throws IOException {
+    for (String name : names) {
+      running.remove(name).close();
+    }
+  }
+
+  void copy(String name) throws IOException {
+    try (Stream<Path> files = Files.walk(path(name))) {
+      for (Path file : files.toList()) {
+        Files.copy(file, path(name + ".old").resolve(path(name).relativize(file)));
+      }
+    }
+  }
+
+  void goBack(String name) throws IOException {
+    DurableFiles.deleteTree(path(name));
+    Files.move(path(name + ".old"), path(name));
+  }
+
+  String leader() {
+    AtomicReference<String> found = new AtomicReference<>();
+    eventually(
+        "a master leads",
+        () -> {
+          running.keySet().stream().filter(name -> get(name).leads()).forEach(found::set);
+          return found.get() != null;
+        });
+    return found.get();
+  }
+
+  /** Logs what each leader logs first. */
+  void beginTerm() {
+    log(LogOperation.newBuilder().setStartLockd(StartLockd.getDefaultInstance()));
+  }
+
+  /** Logs a number that {@link #read} returns. */
+  void write(long number) {
+    log(
+        LogOperation.newBuilder()
+            .setSetHealRate(SetHealRate.newBuilder().setBytesPerSecond(number)));
+  }
+
+  long read(String name) {
+    try (KvStore.Snapshot state = get(name).snapshot()) {
+      return new Catalogue(state).healBytesPerSecond();
+    }
+  }
+
+  void awaitEqual() {
+    eventually(
+        "all have caught up",
+        () -> running.values().stream().map(MasterRaft::appliedIndex).distinct().count() == 1);
+  }
+
+  void log(LogOperation.Builder operation) {
+    LogEntry entry =
+        LogEntry.newBuilder()
+            .setVersion(1)
+            .addOperations(operation.setWallTimeNs(SystemClock.INSTANCE.wallTimeNs()))
+            .build();
+    CompletableFuture<Boolean> done = new CompletableFuture<>();
+    get(leader())
+        .propose(
+            entry,
+            new ReplicatedLog.Handler() {
+              @Override
+              public void onExecuted(List<Reply> replies) {
+                done.complete(true);
+              }
+
+              @Override
+              public void onFailed(ErrorCode code, String message) {
+                done.complete(false);
+              }
+            });
+    if (!done.orTimeout(1, TimeUnit.MINUTES).join()) {
+      log(operation);
+    }
+  }
+
+  private Peer peer(String address) {
+    return (request, payload, timeoutNs, onReply) -> {
+      MasterRaft called = running.get(address);
+      if (called == null || stopped.containsKey(address)) {
+        payload.release();
+        onReply.onReply(Replies.failure(ErrorCode.DISCONNECTED, "down"), Payload.EMPTY);
+      } else {
+        new LocalPeer(called.masters()).call(request, payload, timeoutNs, onReply);
+      }
+    };
+  }
+
+  @Override
+  public void close() throws IOException {
+    stop(running.keySet().toArray(String[]::new));
+    DurableFiles.deleteTree(top);
+  }
+
+  private final class Events implements RaftEvents {
+    private final MasterState operations = new MasterState(new Namespace());
+    private final String name;
+
+    Events(String name) {
+      this.name = name;
+    }
+
+    @Override
+    public List<Reply> apply(KvTransaction state, LogEntry entry, long index) {
+      return operations.apply(state, entry, index);
+    }
+
+    @Override
+    public void onApplied(LogEntry entry, List<Reply> replies, long index) {}
+
+    @Override
+    public void onLeading() {}
+
+    @Override
+    public void onFollowing() {}
+
+    @Override
+    public void onFailure(String what, Throwable failure) {
+      stopped.putIfAbsent(name, String.valueOf(failure.getMessage()));
+    }
+  }
+}
