@@ -63,8 +63,22 @@ final class VolumeCheckCommand extends VolumeReport {
         output.err().println("next: " + SizeFindings.repair(row.getName(), clusterWords()));
         output.err().flush();
       }
+      if (verdicts.stream().anyMatch(verdict -> !verdict.differences().isEmpty())) {
+        adviseOnDifferences(row, output.err());
+      }
       return sound && verdicts.stream().allMatch(v -> v.verdict() == SetVerdict.Verdict.EQUAL);
     }
+  }
+
+  private void adviseOnDifferences(VolumeRow row, PrintWriter err) throws UserError {
+    err.println(
+        "next: "
+            + (repair ? "" : "repeat this with --repair; if differences stay, ")
+            + "decide which disk is wrong, then: lockstep volume rebuild "
+            + row.getName()
+            + " --on DAEMON"
+            + clusterWords());
+    err.flush();
   }
 
   /** False if damage is left. The same damage on all members makes no difference between them. */

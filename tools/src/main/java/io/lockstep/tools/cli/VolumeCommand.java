@@ -39,7 +39,7 @@ import picocli.CommandLine.Spec;
 /** {@code lockstep volume ...}. Confined to the main thread. */
 @Command(
     name = "volume",
-    description = "Volumes: create, list, info, set, delete, check.",
+    description = "Volumes: create, list, info, set, delete, check, rebuild, accept-old.",
     subcommands = {
       VolumeCommand.Create.class,
       VolumeCommand.ListAll.class,
@@ -47,6 +47,8 @@ import picocli.CommandLine.Spec;
       VolumeSetCommand.class,
       VolumeCommand.Delete.class,
       VolumeCheckCommand.class,
+      VolumeRebuildCommand.class,
+      VolumeAcceptCommand.class,
     },
     footer = {"", "Example: lockstep volume create photos --replicas 3"})
 final class VolumeCommand extends CommandGroup {

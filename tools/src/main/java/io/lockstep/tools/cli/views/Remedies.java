@@ -8,6 +8,7 @@ import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.machine.MachineFile;
 import io.lockstep.wire.message.ClusterStatusReply;
+import io.lockstep.wire.message.DownReason;
 import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.MoveRow;
 import java.nio.file.Path;
@@ -60,6 +61,10 @@ public record Remedies(String machine, Optional<ClusterDirectory> directory) {
    * @param needing the volumes whose last good copy the daemon may have
    */
   public String forDaemon(String name, DownView down, List<String> needing) {
+    if (down.kind() == DownReason.Kind.OLD_COPY) {
+      return "start the daemons with the other replicas, or give this one its current directory back; if all that is lost: "
+          + command("volume accept-old " + (needing.size() == 1 ? needing.get(0) : "VOLUME"));
+    }
     return where() + (needing.isEmpty() ? forReplaceable(name, down) : forLastCopy(down, needing));
   }
 

@@ -1,0 +1,62 @@
+package io.lockstep.tools.cli;
+
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Times;
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.options.ClusterOptions;
+import io.lockstep.tools.cli.options.VolumeName;
+import io.lockstep.tools.cli.output.Words;
+import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.wire.message.AcceptOldCopies;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import java.io.PrintWriter;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/** {@code lockstep volume accept-old}. Confined to the main thread. */
+@Command(
+    name = "accept-old",
+    description = {
+      "Lets a volume go on from a disk that was rolled back, where no current replica is left.",
+      "What was written there since is lost. Without --force, it only says which copies it would use."
+    },
+    mixinStandardHelpOptions = true,
+    footer = {"", "Example: lockstep volume accept-old photos --force"})
+final class VolumeAcceptCommand implements Callable<Integer> {
+  @Spec private CommandSpec spec;
+  @Mixin private ClusterOptions cluster;
+  @Mixin private VolumeName.Parameter volume;
+
+  @Option(names = "--force", description = "give up the newer bytes")
+  private boolean force;
+
+  @Override
+  public Integer call() throws UserError, Outcome {
+    String name = volume.name().text();
+    PrintWriter out = spec.commandLine().getOut();
+    try (AdminConnection connection = cluster.connectToDestroy()) {
+      connection.requireLevel(FeatureLevel.FOURTH, "accepting an old copy");
+      AcceptOldCopies.Builder order =
+          AcceptOldCopies.newBuilder().setVolume(name).setDryRun(!force);
+      Reply reply =
+          connection.ask(
+              Request.newBuilder().setAcceptOldCopies(order).build(), Times.DEFAULT.operationNs());
+      String goes = "volume " + name + (force ? " goes" : " would go") + " on from ";
+      reply.getMessage().lines().forEach(source -> out.println(goes + Words.oneLine(source)));
+    }
+    out.println(
+        "Files there get the bytes of that copy, and newer files become empty. The volume's snapshots can then only be deleted.");
+    out.flush();
+    if (!force) {
+      throw UserError.failed(
+          "nothing was changed; to accept this loss, unmount the volume, and repeat the command with --force");
+    }
+    return 0;
+  }
+}
