@@ -85,6 +85,17 @@ final class CopyWatch {
 
   void onRestart(String host) {
     changing.keySet().removeIf(copy -> copy.host().equals(host));
+    cluster.storages().stream()
+        .filter(StorageNode::isRolledBack)
+        .forEach(node -> wholeOnce.removeIf(seat -> hasVanished(seat, node)));
+  }
+
+  /** A disk that has gone back to before its replica gets an empty one, as a new member does. */
+  private boolean hasVanished(Seat seat, StorageNode node) {
+    SetConfig set = cluster.masters().config(seat.key().set());
+    Member member = set == null ? null : set.member(seat.member());
+    return StoredRows.config(node, seat.key().set()).isEmpty()
+        && (member == null || member.daemon().equals(node.id()));
   }
 
   /** Another member asks for the length or the bytes of this copy. */
@@ -113,6 +124,7 @@ final class CopyWatch {
         && !layered.contains(copy.key())
         && set != null
         && set.memberOn(copy.node().id()) != null
+        && !copy.node().isRolledBack()
         && !copy.node().disk().wasDamaged();
   }
 

@@ -54,7 +54,7 @@ final class MoveWatch {
       }
       time.note("log", describe(set));
       checkMinimum(before, set, volume);
-      if (before.members().stream().anyMatch(member -> set.member(member.id()) == null)) {
+      if (before.members().stream().anyMatch(member -> set.memberOn(member.daemon()) == null)) {
         moved++;
         if (set.epoch() == before.epoch() + 1 && set.readers().size() < replicas) {
           throw new AssertionError("P23 a member has left too early: " + describe(set));

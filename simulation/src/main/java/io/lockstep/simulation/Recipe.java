@@ -269,6 +269,9 @@ record Recipe(
         default -> {}
       }
     }
+    if (rollsDisksBack()) {
+      simulation.withDiskRollbacks();
+    }
     return switch (work) {
       case BURSTS -> simulation.withBurstWork();
       case SHARED_FILES -> simulation;
@@ -279,16 +282,22 @@ record Recipe(
     };
   }
 
+  /** Tests rely on the runs of lower seeds. With moves, a second disk would be lost for good. */
+  boolean rollsDisksBack() {
+    return seed >= 1_000_000 && seed % 4 == 1 && !features.contains(Feature.MOVES);
+  }
+
   @Override
   public String toString() {
     return String.format(
         Locale.ROOT,
-        "%s with %s; masters %d, replicas %d, level %d; faults %s",
+        "%s with %s; masters %d, replicas %d, level %d; faults %s%s",
         work,
         features,
         shape.masters(),
         shape.replicas(),
         level,
-        faults);
+        faults,
+        rollsDisksBack() ? ", and disks go back" : "");
   }
 }

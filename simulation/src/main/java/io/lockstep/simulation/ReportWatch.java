@@ -101,7 +101,7 @@ final class ReportWatch {
 
   private void check(SetConfig now, SetConfig next) {
     for (Member member : now.readers()) {
-      Member after = next.memberOn(member.daemon());
+      Member after = next.member(member.id());
       if (after != null && after.mode() == MemberMode.ERR && isHeard(member)) {
         violated.accept(
             "member " + member.id(),

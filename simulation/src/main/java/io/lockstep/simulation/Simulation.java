@@ -103,6 +103,8 @@ public final class Simulation {
   private Faults faults;
   private DiskChurn churn;
   private ReplicaChurn recounts;
+  private @Nullable DiskRollbacks diskRollbacks;
+  private boolean rollsDisksBack;
   private Operator operator;
   private int formerFaults;
 
@@ -225,6 +227,13 @@ public final class Simulation {
   /** The applications change a few files in every way, and all caches are watched. */
   Simulation withWatchedFiles() {
     watchedFiles = true;
+    return this;
+  }
+
+  /** The disks of storage daemons go back to earlier states. */
+  Simulation withDiskRollbacks() {
+    rollsDisksBack = true;
+    variants.with(variants.timing().withStamps());
     return this;
   }
 
@@ -362,6 +371,9 @@ public final class Simulation {
       recounts = new ReplicaChurn(cluster, random, replicas);
       recounts.start();
     }
+    if (rollsDisksBack) {
+      diskRollbacks = new DiskRollbacks(cluster, new Random(random.nextLong()));
+    }
     operator = new Operator(cluster, random);
   }
 
@@ -372,6 +384,9 @@ public final class Simulation {
 
   private void safety() {
     newFaults(kinds);
+    if (diskRollbacks != null) {
+      diskRollbacks.resume();
+    }
     workload.progress().resume();
     cluster.mounts().forEach(workload::begin);
     faults.start(plots);
@@ -382,6 +397,9 @@ public final class Simulation {
   }
 
   private void liveness() {
+    if (diskRollbacks != null) {
+      diskRollbacks.pause();
+    }
     operator.stop();
     faults.stop();
     workload.progress().stop();
@@ -453,6 +471,7 @@ public final class Simulation {
 
   private boolean isWhole() {
     return (!isHunted || !faults.lingers())
+        && (diskRollbacks == null || !diskRollbacks.lingers())
         && cluster.mounts().stream().allMatch(mount -> mount.isMounted() && mount.isLeaseValid())
         && isReplicated();
   }

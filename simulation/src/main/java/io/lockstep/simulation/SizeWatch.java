@@ -51,10 +51,12 @@ final class SizeWatch {
     List<ObjectMarks> copies =
         cluster.members(set).stream()
             .filter(node -> set.memberOn(node.id()).mode() == MemberMode.RW)
+            .filter(node -> !node.isRolledBack())
             .map(node -> MarkRows.current(node, set.set(), inode))
             .toList();
     List<Long> lengths = copies.stream().map(ObjectMarks::size).distinct().toList();
-    if (copies.stream().allMatch(ObjectMarks::isSettled)
+    if (copies.size() == set.readers().size()
+        && copies.stream().allMatch(ObjectMarks::isSettled)
         && !lengths.equals(List.of(Layouts.objectSize(file)))) {
       report(
           inode,

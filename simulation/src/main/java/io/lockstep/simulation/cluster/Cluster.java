@@ -113,6 +113,7 @@ public final class Cluster implements AutoCloseable {
     return member != null
         && member.mode() == MemberMode.RW
         && node.daemon() != null
+        && !node.isRolledBack()
         && member.incarnation() == node.daemon().incarnation();
   }
 

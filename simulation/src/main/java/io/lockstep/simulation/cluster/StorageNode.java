@@ -30,6 +30,7 @@ public final class StorageNode {
   private final int number;
   private StorageDaemon daemon;
   private boolean diskMissing;
+  private boolean rolledBack;
   private boolean losesPower = true;
   private Runnable told = () -> {};
 
@@ -78,6 +79,26 @@ public final class StorageNode {
 
   public boolean isDiskMissing() {
     return diskMissing;
+  }
+
+  /** Cuts the power, and gives the disk an earlier content. Returns the content that it had. */
+  public SimDisk.Image rollBack(SimDisk.Image earlier) {
+    kill(true);
+    SimDisk.Image latest = disk.image(true);
+    disk.restore(earlier);
+    rolledBack = true;
+    return latest;
+  }
+
+  /** Takes back a {@link #rollBack}. */
+  public void rollForward(SimDisk.Image latest) {
+    rollBack(latest);
+    rolledBack = false;
+  }
+
+  /** Whether the disk was rolled back, and no master has registered its daemon since. */
+  public boolean isRolledBack() {
+    return rolledBack && (daemon == null || !daemon.isRegistered());
   }
 
   /** Begins a run. */
@@ -174,6 +195,7 @@ public final class StorageNode {
   }
 
   private void onStopped() {
+    rolledBack = isRolledBack();
     daemon = null;
     disk.onProcessEnded();
     if (losesPower) {

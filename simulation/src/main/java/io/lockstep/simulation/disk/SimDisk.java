@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.NavigableMap;
 import java.util.Random;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -238,6 +239,28 @@ public final class SimDisk {
   public boolean damage(Damage kind) {
     damaged = true;
     return files.damage(kind, random);
+  }
+
+  /** The content of one disk at one instant. Immutable. */
+  public static final class Image {
+    private final SimFileSystem.Directory files;
+    private final NavigableMap<byte[], byte[]> rows;
+
+    private Image(SimDisk disk, boolean withUnsynced) {
+      this.files = disk.files.copy(withUnsynced);
+      this.rows = disk.rows.copy(withUnsynced);
+    }
+  }
+
+  /** A copy of the files has the unsynced changes. A snapshot of the device may lack them. */
+  public Image image(boolean withUnsynced) {
+    return new Image(this, withUnsynced);
+  }
+
+  /** Call this only while no daemon runs. */
+  public void restore(Image image) {
+    usedBytes = files.restore(image.files);
+    rows.restore(image.rows);
   }
 
   /** The process ended: everything that it wrote is still in the memory of the machine. */

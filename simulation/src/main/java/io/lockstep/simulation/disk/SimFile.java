@@ -50,6 +50,15 @@ final class SimFile implements SimFileSystem.Node {
     this.disk = disk;
   }
 
+  /** A file that has these bytes durably: those that programs see, or only those on the disk. */
+  SimFile copy(boolean withUnsynced) {
+    SimFile copy = new SimFile(disk);
+    copy.current = (withUnsynced ? current : durable).clone();
+    copy.durable = copy.current.clone();
+    copy.written.or(written);
+    return copy;
+  }
+
   int size() {
     return current.length;
   }

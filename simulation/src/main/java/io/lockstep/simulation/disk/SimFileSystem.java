@@ -14,6 +14,7 @@ import java.nio.file.attribute.UserPrincipalLookupService;
 import java.nio.file.spi.FileSystemProvider;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -203,6 +204,37 @@ final class SimFileSystem extends FileSystem {
           }
         });
     files().forEach(file -> file.onPowerLost(random));
+  }
+
+  /** The whole tree as it is now, with its hard links. */
+  Directory copy(boolean withUnsynced) {
+    return copy(root, withUnsynced, new HashMap<>());
+  }
+
+  private static Directory copy(
+      Directory from, boolean withUnsynced, Map<SimFile, SimFile> copied) {
+    Directory copy = new Directory();
+    (withUnsynced ? from.entries : from.durable)
+        .forEach(
+            (name, node) ->
+                copy.entries.put(
+                    name,
+                    node instanceof SimFile file
+                        ? copied.computeIfAbsent(file, same -> file.copy(withUnsynced))
+                        : copy((Directory) node, withUnsynced, copied)));
+    copy.durable.putAll(copy.entries);
+    return copy;
+  }
+
+  /** Replaces the whole tree. Returns the bytes that its files take. */
+  long restore(Directory image) {
+    unsynced.clear();
+    root.entries = copy(image, true, new HashMap<>()).entries;
+    root.durable.clear();
+    root.durable.putAll(root.entries);
+    inodes = 0;
+    walk("", root, (name, node) -> inodes++);
+    return files().stream().distinct().mapToLong(SimFile::size).sum();
   }
 
   boolean damage(Damage kind, Random random) {

@@ -95,6 +95,17 @@ final class SimRows {
     return current.keySet().stream();
   }
 
+  NavigableMap<byte[], byte[]> copy(boolean withUnsynced) {
+    return new TreeMap<>(withUnsynced ? current : durable);
+  }
+
+  void restore(NavigableMap<byte[], byte[]> image) {
+    unsynced.clear();
+    durable.clear();
+    durable.putAll(image);
+    current = new TreeMap<>(image);
+  }
+
   Session open() {
     open = new Session();
     return open;

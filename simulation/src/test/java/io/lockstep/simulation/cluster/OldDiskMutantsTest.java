@@ -1,0 +1,59 @@
+package io.lockstep.simulation.cluster;
+
+import io.lockstep.core.patch.Patch;
+import java.util.function.Consumer;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/**
+ * Each rule about old copies of a daemon's directory (P30) is needed by a scene of {@link
+ * OldDiskTest}.
+ */
+class OldDiskMutantsTest {
+  enum Mutant {
+    IGNORES_STAMP("wire.DirectoryAges", "own.getStamp() < remembered.getStamp()", "false"),
+    IGNORES_REPEATED_RUN("wire.DirectoryAges", "|| repeatsRun", ""),
+    KEEPS_MEMBER_WHOLE(
+        "storage.server.replicas.ConfigKeeper", "renumbering.before(replica.set);", ""),
+    KEEPS_POSITION_OF_HEAL("storage.server.ReplicaKeeper", "compared(set) != 0", "false"),
+    KEEPS_DELETED_OBJECTS(
+        "storage.heal.Healer", "ListOwn(sweep, cursor, listsAll)", "ListOwn(sweep, cursor)"),
+    NEEDS_NO_SOURCE("metadata.catalogue.OldCopyRules", "costsCopy && !hasSource", "false"),
+    OVERWRITES_NEWER_COPY(
+        "metadata.catalogue.OldCopyRules", "copy.getEpoch() < set.getRestoredEpoch()", "false"),
+    KEEPS_NEWER_SIZES("metadata.catalogue.Fallbacks", ".setRestoredEpoch(next.epoch())", "");
+
+    private final String type;
+    private final String piece;
+    private final String replacement;
+
+    Mutant(String type, String piece, String replacement) {
+      this.type = type;
+      this.piece = piece;
+      this.replacement = replacement;
+    }
+  }
+
+  private static Consumer<OldDiskTest> scene(Mutant mutant) {
+    return switch (mutant) {
+      case IGNORES_STAMP, KEEPS_MEMBER_WHOLE, KEEPS_DELETED_OBJECTS ->
+          OldDiskTest::oldCopyIsHealedInFullEachTimeThatItReturns;
+      case IGNORES_REPEATED_RUN -> OldDiskTest::copyFromBeforeTheLastStartIsKnownAtOnce;
+      case KEEPS_POSITION_OF_HEAL -> OldDiskTest::replicaIsRebuiltOnRequestUnlessItIsTheLast;
+      case NEEDS_NO_SOURCE -> OldDiskTest::lastCopyWaitsUntouchedAndTheTrueDiskCanReturn;
+      case OVERWRITES_NEWER_COPY ->
+          OldDiskTest::newestOfSeveralOldCopiesIsAcceptedAndNewerBytesGoToQuarantine;
+      case KEEPS_NEWER_SIZES -> OldDiskTest::acceptedCopyGivesTheFilesItsSizes;
+    };
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void isCaught(Mutant mutant) {
+    String failure =
+        Patch.of("io.lockstep." + mutant.type, mutant.piece, mutant.replacement)
+            .assertCaughtBy(() -> scene(mutant).accept(new OldDiskTest()));
+
+    System.out.println(mutant + ": " + failure.replaceAll("\\s+", " "));
+  }
+}

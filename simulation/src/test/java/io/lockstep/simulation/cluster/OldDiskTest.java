@@ -1,0 +1,174 @@
+package io.lockstep.simulation.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.simulation.disk.SimDisk;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.ListEvents;
+import io.lockstep.wire.message.Request;
+import org.junit.jupiter.api.Test;
+
+/** Tests the storage daemons' half of P30. */
+class OldDiskTest {
+  /** What docs/rollbacks.md promises. */
+  private static final int WINDOW_SECONDS = 5;
+
+  /** Returns a copy of the first disk, after which a file was changed, one made and one deleted. */
+  private static SimDisk.Image copyAndGoOn(RollbackCase it) {
+    it.write("changed", "old");
+    it.write("deleted", "deleted");
+    it.pass(8);
+    SimDisk.Image copy = it.copy(1);
+    it.write("changed", "newer");
+    it.write("made", "made");
+    it.remove("deleted");
+    it.pass(15);
+    return copy;
+  }
+
+  @Test
+  void oldCopyIsHealedInFullEachTimeThatItReturns() {
+    try (RollbackCase it = new RollbackCase(3)) {
+      SimDisk.Image copy = copyAndGoOn(it);
+      for (int round = 0; round < 2; round++) {
+        it.startFrom(1, copy);
+        it.awaitWhole();
+
+        assertThat(it.objects(1, "replicas")).containsExactly("made", "newer");
+        assertThat(it.objects(1, "quarantine")).containsExactly("deleted");
+      }
+      assertThat(
+              it.ask(Request.newBuilder().setListEvents(ListEvents.getDefaultInstance()))
+                  .toString())
+          .contains("disk-rolled-back");
+    }
+  }
+
+  @Test
+  void copyOfFiveSecondsIsKnownThoughTheLeaderDiesWithIt() {
+    try (RollbackCase it = new RollbackCase(3)) {
+      for (int round = 0; round < 3; round++) {
+        it.write("file", "before " + round);
+        it.pass(3 + round);
+        SimDisk.Image copy = it.copy(1);
+        it.write("file", "behind " + round);
+        it.pass(WINDOW_SECONDS);
+        MasterNode master = it.cluster.masters().nodes().get(0);
+        master.host().crash();
+        master.start();
+        it.startFrom(1, copy);
+        it.awaitWhole();
+
+        assertThat(it.objects(1, "replicas")).containsExactly("behind " + round);
+      }
+    }
+  }
+
+  @Test
+  void copyFromBeforeTheLastStartIsKnownAtOnce() {
+    try (RollbackCase it = new RollbackCase(3)) {
+      it.write("file", "old");
+      it.pass(3);
+      SimDisk.Image copy = it.copy(1);
+      it.startFrom(1, copy);
+      it.awaitWhole();
+      it.write("file", "new");
+      it.startFrom(1, copy);
+      it.awaitWhole();
+
+      assertThat(it.objects(1, "replicas")).containsExactly("new");
+    }
+  }
+
+  @Test
+  void restartsAndPowerCutsAreNoRollbacks() {
+    try (RollbackCase it = new RollbackCase(3)) {
+      for (int operations = 0; operations < 8; operations++) {
+        it.storage(1).disk().cutAfter(operations);
+        it.cluster.await("a power cut", 10, () -> !it.storage(1).host().isUp());
+        it.storage(1).start();
+        it.awaitWhole();
+        it.pass(3);
+
+        assertThat(it.storage(1).daemon().isOldCopy()).isFalse();
+      }
+    }
+  }
+
+  @Test
+  void lastCopyWaitsUntouchedAndTheTrueDiskCanReturn() {
+    try (RollbackCase it = new RollbackCase(1)) {
+      SimDisk.Image latest = it.startFrom(1, copyAndGoOn(it));
+      it.pass(30);
+      assertThat(it.storage(1).daemon().isRegistered()).isFalse();
+      assertThat(it.objects(1, "replicas")).containsExactly("deleted", "old");
+
+      it.startFrom(1, latest);
+      it.awaitWhole();
+
+      assertThat(it.read("changed")).isEqualTo("newer");
+    }
+  }
+
+  @Test
+  void acceptedCopyGivesTheFilesItsSizes() {
+    try (RollbackCase it = new RollbackCase(1)) {
+      it.startFrom(1, copyAndGoOn(it));
+      it.pass(5);
+      assertThat(it.accept().getMessage()).contains("is mounted");
+      it.unmount();
+
+      assertThat(Replies.code(it.accept())).isEqualTo(ErrorCode.OK);
+      it.awaitWhole();
+      it.mountAgain();
+
+      assertThat(it.read("changed")).isEqualTo("old");
+      assertThat(it.read("made")).isEmpty();
+    }
+  }
+
+  @Test
+  void newestOfSeveralOldCopiesIsAcceptedAndNewerBytesGoToQuarantine() {
+    try (RollbackCase it = new RollbackCase(2)) {
+      SimDisk.Image older = copyAndGoOn(it);
+      SimDisk.Image newer = it.copy(2);
+      it.write("changed", "newest");
+      it.pass(WINDOW_SECONDS);
+      it.unmount();
+      it.storage(2).kill(true);
+      it.pass(WINDOW_SECONDS);
+      SimDisk.Image latest = it.startFrom(1, older);
+      it.pass(5);
+      assertThat(it.accept().getMessage()).contains("may have newer bytes");
+      it.startFrom(2, newer);
+      it.pass(5);
+
+      assertThat(Replies.code(it.accept())).isEqualTo(ErrorCode.OK);
+      it.awaitWhole();
+      assertThat(it.objects(1, "replicas")).containsExactly("made", "newer");
+
+      it.startFrom(1, latest);
+      it.awaitWhole();
+      assertThat(it.objects(1, "replicas")).containsExactly("made", "newer");
+      assertThat(it.objects(1, "quarantine")).contains("newest");
+    }
+  }
+
+  @Test
+  void replicaIsRebuiltOnRequestUnlessItIsTheLast() {
+    try (RollbackCase it = new RollbackCase(2)) {
+      it.write("file", "right");
+      it.pass(8);
+      for (int round = 0; round < 2; round++) {
+        assertThat(it.storage(1).disk().flipBit()).isTrue();
+
+        assertThat(Replies.code(it.rebuild(1))).isEqualTo(ErrorCode.OK);
+        assertThat(Replies.code(it.rebuild(2))).isEqualTo(ErrorCode.NOT_ENOUGH_REPLICAS);
+        it.awaitWhole();
+
+        assertThat(it.objects(1, "replicas")).containsExactly("right");
+      }
+    }
+  }
+}

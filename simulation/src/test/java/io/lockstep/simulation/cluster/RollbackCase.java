@@ -1,0 +1,171 @@
+package io.lockstep.simulation.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.fs.vfs.Files;
+import io.lockstep.fs.vfs.OpenMode;
+import io.lockstep.simulation.disk.SimDisk;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.message.AcceptOldCopies;
+import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.RebuildReplicas;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+
+/** A simulated cluster with stamps, a replica on each daemon, and one mount that writes texts. */
+final class RollbackCase implements AutoCloseable {
+  final Cluster cluster;
+  private final Applications applications;
+
+  RollbackCase(int replicas) {
+    cluster = new Cluster(1, replicas, 1, Variants.production().with(Timing.USUAL.withStamps()));
+    applications = new Applications(cluster);
+    cluster.start();
+  }
+
+  StorageNode storage(int number) {
+    return cluster.storages().get(number - 1);
+  }
+
+  SimDisk.Image copy(int number) {
+    return storage(number).disk().image(true);
+  }
+
+  /** Returns what the disk had. */
+  SimDisk.Image startFrom(int number, SimDisk.Image copy) {
+    SimDisk.Image latest = storage(number).rollBack(copy);
+    storage(number).start();
+    return latest;
+  }
+
+  void pass(int seconds) {
+    cluster.time().runUntil(cluster.time().nowNs() + TimeUnit.SECONDS.toNanos(seconds));
+  }
+
+  void awaitWhole() {
+    cluster.await(
+        "all members to be in step",
+        60,
+        () ->
+            cluster.masters().isLeading()
+                && cluster.inStep(cluster.masters().config()).size() == cluster.storages().size());
+  }
+
+  void write(String name, String text) {
+    run(
+        () -> {
+          long handle = open(name);
+          Applications.write(mount(), handle, text);
+          files().fsync(handle, false);
+          files().release(handle);
+        });
+  }
+
+  String read(String name) {
+    String[] text = new String[1];
+    run(
+        () -> {
+          long handle = open(name);
+          text[0] = Applications.read(mount(), handle);
+          files().release(handle);
+        });
+    return text[0];
+  }
+
+  void remove(String name) {
+    run(
+        () ->
+            mount()
+                .vfs()
+                .unlink(
+                    Caller.getDefaultInstance(),
+                    mount().vfs().options().root(),
+                    ByteString.copyFromUtf8(name)));
+  }
+
+  void unmount() {
+    mount().fibers().start(mount().host(), "unmount", mount()::unmount);
+    cluster.await("the mount to end", 60, () -> !mount().host().isUp());
+  }
+
+  void mountAgain() {
+    mount().start();
+    cluster.await("the mount", 20, mount()::isMounted);
+  }
+
+  /** The contents of all objects in that part of a daemon's directory. */
+  List<String> objects(int number, String part) {
+    SimDisk disk = storage(number).disk();
+    try (Stream<Path> all = java.nio.file.Files.walk(disk.root().resolve(part))) {
+      return all.filter(file -> file.toString().endsWith(".0"))
+          .map(file -> new String(disk.peek(file, 100), UTF_8))
+          .sorted()
+          .toList();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  Reply accept() {
+    return ask(
+        Request.newBuilder()
+            .setAcceptOldCopies(AcceptOldCopies.newBuilder().setVolume(Cluster.VOLUME)));
+  }
+
+  Reply rebuild(int number) {
+    return ask(
+        Request.newBuilder()
+            .setRebuildReplicas(
+                RebuildReplicas.newBuilder()
+                    .setVolume(Cluster.VOLUME)
+                    .setDaemon(Convert.message(storage(number).id()))));
+  }
+
+  Reply ask(Request.Builder request) {
+    Reply[] answer = new Reply[1];
+    cluster.ask(cluster.masters().leaderAddress(), request.build(), reply -> answer[0] = reply);
+    cluster.await("an answer", 5, () -> answer[0] != null);
+    return answer[0];
+  }
+
+  private MountNode mount() {
+    return cluster.mounts().get(0);
+  }
+
+  private Files files() {
+    return mount().vfs().files();
+  }
+
+  private long open(String name) throws Outcome {
+    return files()
+        .create(
+            Caller.getDefaultInstance(),
+            mount().vfs().options().root(),
+            ByteString.copyFromUtf8(name),
+            0644,
+            OpenMode.READ_WRITE)
+        .handle();
+  }
+
+  private void run(Applications.Task task) {
+    int before = applications.codes().size();
+    applications.on(mount(), task);
+    applications.await(before + 1);
+    assertThat(applications.codes().get(before)).isEqualTo(ErrorCode.OK);
+  }
+
+  @Override
+  public void close() {
+    cluster.close();
+  }
+}
