@@ -232,6 +232,14 @@ final class LeaseEffects {
         run(table.onSessionEnded(it.session(), false, nowNs()));
         return Replies.failure(ErrorCode.SESSION_ENDED, "session " + it.session() + " has ended");
       }
+      case IO_ERROR -> {
+        // The client releases the lease, as after any request that has failed.
+        return Replies.failure(
+            ErrorCode.IO_ERROR,
+            "inode "
+                + it.inode()
+                + " may have segments in a replica set that is missing since a restore");
+      }
       default -> {
         // The lease stays: the client asks again with the same id.
         return Replies.failure(ErrorCode.BUSY, "no attributes yet: " + inode.code());

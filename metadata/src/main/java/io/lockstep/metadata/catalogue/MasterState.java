@@ -166,6 +166,8 @@ public final class MasterState {
       case ADD_SET -> SetOperations.add(state, operation.getAddSet());
       case PUBLISH_SET -> SetOperations.publish(state, operation.getPublishSet());
       case DROP_SET -> SetOperations.drop(state, operation.getDropSet());
+      case EXPECT_SETS -> MissingSets.expect(state, operation.getExpectSets());
+      case GIVE_UP_SETS -> MissingSets.giveUp(state, operation.getGiveUpSets());
       case ADOPT_SET -> SetOperations.adopt(state, operation.getAdoptSet());
       case RETIRE_VOLUME -> volumes.retire(state, operation.getRetireVolume());
       case REMOVE_VOLUME -> volumes.remove(state, operation.getRemoveVolume());
@@ -525,7 +527,7 @@ public final class MasterState {
       if (item.getTombstone()) {
         putDead(state, found.getSet(), item.getInode(), item.getToken());
       } else {
-        living.addItems(item);
+        living.addItems(MissingSets.found(volume, found.getSet(), item));
       }
     }
     boolean done =

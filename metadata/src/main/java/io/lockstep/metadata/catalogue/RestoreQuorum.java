@@ -4,7 +4,9 @@ import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 
@@ -14,10 +16,14 @@ import java.util.UUID;
  * Immutable.
  *
  * @param newest the newest configuration among the answers
- * @param answered the daemons that have told their configuration
+ * @param answered the daemons that have told their configuration, each with the last stamp at which
+ *     its replica was in step (P30)
  * @param gone the daemons that an operator has given up
  */
-public record RestoreQuorum(SetConfig newest, Set<UUID> answered, Set<UUID> gone) {
+public record RestoreQuorum(SetConfig newest, Map<UUID, Long> answered, Set<UUID> gone) {
+  /** By so many stamps, members may differ that were in step until the end. */
+  private static final long LAG_MAX = 2;
+
   /** Whether a member in step has answered. Without one, giving up the others does not help. */
   public boolean hasSource() {
     return newest.epoch() > 0 && newest.readers().stream().anyMatch(this::hasAnswered);
@@ -25,41 +31,56 @@ public record RestoreQuorum(SetConfig newest, Set<UUID> answered, Set<UUID> gone
 
   /** The daemons for which the set waits. */
   public List<UUID> awaited() {
-    List<UUID> silent = silent(hasSource() ? newest.members() : newest.readers());
+    // Any later write or heal would have needed a member in step to adopt a newer epoch.
+    boolean certain = newest.readers().stream().allMatch(this::isWitness);
     // Members out of step count, because they may have been healed. So do those that are gone,
     // because another silent member may have their writes.
-    boolean tooFewForAWrite = silent.size() < newest.minReplicas();
-    return hasSource() && (isCertain() || tooFewForAWrite)
-        ? List.of()
-        : silent.stream().filter(daemon -> !gone.contains(daemon)).toList();
+    long unknown = newest.members().stream().filter(member -> !isWitness(member)).count();
+    if (hasSource() && (certain || unknown < newest.minReplicas())) {
+      return List.of();
+    }
+    return (hasSource() ? newest.members() : newest.readers())
+        .stream()
+            .filter(member -> !hasAnswered(member))
+            .map(Member::daemon)
+            .filter(daemon -> !gone.contains(daemon))
+            .toList();
   }
 
   /**
    * The members with which the set goes on. A member that was given up leaves, because it may be
    * newer than the set. No run of a daemon has incarnation 0.
+   *
+   * @param lastId the highest member id that the backup knows
+   * @param renumbers whether daemons know that a new id means a heal in full (P30). Only the lost
+   *     log could tell whether marks suffice.
    */
-  public List<Member> members() {
+  public List<Member> members(int lastId, boolean renumbers) {
+    int id = newest.members().stream().mapToInt(Member::id).reduce(lastId, Math::max);
     List<Member> next = new ArrayList<>();
     for (Member member : newest.members()) {
-      if (hasAnswered(member)) {
-        next.add(member.with(member.mode(), 0));
-      } else if (!gone.contains(member.daemon())) {
-        next.add(member.with(MemberMode.ERR, 0));
+      if (member.mode() == MemberMode.RW && isWitness(member)) {
+        next.add(member.with(MemberMode.RW, 0));
+      } else if (hasAnswered(member) || !gone.contains(member.daemon())) {
+        next.add(new Member(renumbers ? ++id : member.id(), member.daemon(), MemberMode.ERR, 0));
       }
     }
+    next.sort(Comparator.comparingInt(Member::id));
     return next;
   }
 
-  /** Any later write or heal would have needed a member in step to adopt a newer epoch. */
-  private boolean isCertain() {
-    return silent(newest.readers()).isEmpty();
+  /** A member in step whose stamp lags may have been rolled back together with the master. */
+  private boolean isWitness(Member member) {
+    long latest = newest.readers().stream().mapToLong(this::stamp).max().orElse(0);
+    return hasAnswered(member)
+        && (member.mode() != MemberMode.RW || latest - stamp(member) <= LAG_MAX);
   }
 
-  private List<UUID> silent(List<Member> members) {
-    return members.stream().filter(member -> !hasAnswered(member)).map(Member::daemon).toList();
+  private long stamp(Member member) {
+    return answered.getOrDefault(member.daemon(), 0L);
   }
 
   private boolean hasAnswered(Member member) {
-    return answered.contains(member.daemon());
+    return answered.containsKey(member.daemon());
   }
 }

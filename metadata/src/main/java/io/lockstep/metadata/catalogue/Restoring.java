@@ -99,8 +99,13 @@ public final class Restoring {
           state, volume, "the master was restored from a backup, so delete the new volume");
       markSnapshots(state, catalogue, volume.getVolume());
       // These may have been published and written since. They are adopted, and must not be deleted.
+      // Sets that were given up may have returned.
       Catalogue.put(
-          state, catalogue.volume(volume.getVolume()).toBuilder().clearUnpublished().build());
+          state,
+          catalogue.volume(volume.getVolume()).toBuilder()
+              .clearUnpublished()
+              .clearLostSets()
+              .build());
     }
     rescueTemporaryFiles(state, namespace);
     for (SetRecord set : catalogue.sets()) {

@@ -305,6 +305,7 @@ public final class VolumeOperations {
         .setState(volume.getState().name())
         .setOptions(volume.getOptions())
         .addAllBackups(volume.getBackupsList())
+        .setMissingSets(MissingSets.of(volume).size())
         .setCreatedMs(volume.getCreatedNs() / 1_000_000);
   }
 }

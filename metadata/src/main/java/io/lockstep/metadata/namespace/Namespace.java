@@ -427,6 +427,11 @@ public final class Namespace {
     transaction.put(KeyLayout.counter(), Keys.numbers(nextInode(transaction) + count));
   }
 
+  /** Whether a large file certainly has a segment with bytes at each place. */
+  public boolean hasAllSegments(KvReader state, Attributes file) {
+    return new SegmentRows(state).hasAll(file.getInode(), file.getLayout());
+  }
+
   /** The id that the next new inode gets. */
   public long nextInode(KvReader state) {
     return new Rows(state).nextInode();

@@ -6,11 +6,13 @@ import io.lockstep.core.Limits;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.wire.message.Cut;
+import io.lockstep.wire.message.FileLayout;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.FindSegments;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Segment;
 import io.lockstep.wire.message.SegmentsReply;
+import io.lockstep.wire.posix.Layouts;
 import io.lockstep.wire.posix.SegmentCuts;
 import java.util.ArrayList;
 import java.util.List;
@@ -90,6 +92,19 @@ final class SegmentRows {
           });
     }
     return found;
+  }
+
+  /** An empty segment does not count: a newer one may have taken its place. */
+  boolean hasAll(long file, FileLayout layout) {
+    long covered = layout.getHeadBytes();
+    for (Dentry entry : before(file, layout.getFloor(), Cutting.COUNTED_MAX)) {
+      Inode segment = rows.inode(entry.inode());
+      if (offset(entry.name()) != covered || segment == null || segment.size() == 0) {
+        return false;
+      }
+      covered = Layouts.piece(layout, covered).end();
+    }
+    return covered >= layout.getFloor();
   }
 
   Reply find(FindSegments asked) {

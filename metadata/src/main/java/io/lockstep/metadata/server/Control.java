@@ -47,6 +47,20 @@ final class Control {
     context.serve(responder::reply, ENDED, then -> route(request, responder.peer(), then));
   }
 
+  /** Runs {@code add} when the file may get its segment (P31), or else refuses the request. */
+  void beforeSegment(Request request, Responder responder, Runnable add) {
+    context.serve(
+        reply -> {
+          if (Replies.isOk(reply)) {
+            add.run();
+          } else {
+            responder.reply(reply);
+          }
+        },
+        ENDED,
+        then -> lead.setLists.beforeSegment(request.getAddSegment().getInode(), then));
+  }
+
   private void route(Request request, PeerIdentity peer, Consumer<Reply> then) {
     switch (request.getBodyCase()) {
       case RENEW_SESSION -> renew(request, peer, then);
@@ -72,6 +86,8 @@ final class Control {
       case CREATE_VOLUME ->
           lead.volumes.create(request.getCreateVolume(), timeoutNs(request), then);
       case CHANGE_VOLUME -> lead.placement.change(request.getChangeVolume(), then);
+      case GIVE_UP_SETS ->
+          context.log(LogOperation.newBuilder().setGiveUpSets(request.getGiveUpSets()), then);
       case SET_HEAL_RATE ->
           context.log(LogOperation.newBuilder().setSetHealRate(request.getSetHealRate()), then);
       case RAISE_LEVEL -> lead.upgrades.raise(request.getRaiseLevel().getLevel(), then);

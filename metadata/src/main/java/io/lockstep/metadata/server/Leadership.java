@@ -26,6 +26,7 @@ import io.lockstep.metadata.server.sets.Placement;
 import io.lockstep.metadata.server.sets.ReplicaOrders;
 import io.lockstep.metadata.server.sets.ReplicaSets;
 import io.lockstep.metadata.server.sets.RestoredSets;
+import io.lockstep.metadata.server.sets.SetLists;
 import io.lockstep.metadata.server.sets.SizeScrub;
 import io.lockstep.metadata.server.sets.Stamps;
 import io.lockstep.metadata.server.sets.Volumes;
@@ -72,6 +73,7 @@ final class Leadership {
   final MasterSettler settler;
   final RestoredSets restored;
   final ReplicaSets sets;
+  final SetLists setLists;
   final Placement placement;
   final Volumes volumes;
   final Growth growth;
@@ -112,6 +114,7 @@ final class Leadership {
     restored = new RestoredSets(context, namespace, settler::holdBackDirty, times.gatherNs());
     sets = new ReplicaSets(context, keeping, daemons, sessions, restored);
     settler.wire(sets);
+    setLists = new SetLists(context, daemons, sets);
     placement = new Placement(context, daemons, sets, rules.placement());
     volumes = new Volumes(context, daemons, placement);
     growth = new Growth(context, keeping, daemons, sessions, sets, volumes);
@@ -238,6 +241,7 @@ final class Leadership {
               .ifPresent(daemons::onRegistered);
       case RETIRE_DAEMON, CONFIGURE_DAEMON, FORGET_DAEMON -> daemons.onChanged(catalogue.daemons());
       case CHANGE_SET, FALL_BACK -> onSetChanged(reply.getSetConfigs().getSets(0));
+      case RAISE_LEVEL -> setLists.onLevelRaised();
       case PUBLISH_SET -> onSetAdded(catalogue.set(operation.getPublishSet().getSet()));
       case ADOPT_SET -> onSetAdded(catalogue.set(operation.getAdoptSet().getSet()));
       case PUBLISH_VOLUME -> addSets(catalogue, volume.getVolume());

@@ -67,6 +67,7 @@ final class MasterRequests {
           BodyCase.CONFIGURE_DAEMON,
           BodyCase.ACCEPT_OLD_COPIES,
           BodyCase.REBUILD_REPLICAS,
+          BodyCase.GIVE_UP_SETS,
           BodyCase.FORGET_DAEMON,
           BodyCase.LIST_MOVES,
           BodyCase.LIST_EVENTS,
@@ -79,7 +80,9 @@ final class MasterRequests {
 
   /** The feature level below which the request must not reach the log (P19). */
   static int neededLevel(Request request) {
-    if (request.getSetAttributes().hasFlags() || needsLargerLayouts(request)) {
+    if (request.getSetAttributes().hasFlags()
+        || request.hasGiveUpSets()
+        || needsLargerLayouts(request)) {
       return FeatureLevel.FOURTH;
     }
     return needsThirdLevel(request) ? FeatureLevel.THIRD : FeatureLevel.FIRST;

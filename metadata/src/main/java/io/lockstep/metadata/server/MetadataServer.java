@@ -365,7 +365,9 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       lead.growth
           .place(request.getAddSegment())
           .ifPresentOrElse(
-              set -> mutations.onRequest(request, set, responder),
+              set ->
+                  control.beforeSegment(
+                      request, responder, () -> mutations.onRequest(request, set, responder)),
               () -> responder.fail(ErrorCode.BUSY, "the volume is getting another replica set"));
     } else {
       control.serve(request, responder);

@@ -18,6 +18,7 @@ import io.lockstep.wire.message.ObjectContext;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.PendingMark;
 import io.lockstep.wire.message.RegisterDaemon;
+import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetConfigMessage;
@@ -104,10 +105,14 @@ final class FakeDaemon implements Peer {
         .build();
   }
 
+  /** What its heartbeats report. */
+  volatile List<ReplicaRow> rows = List.of();
+
   Request heartbeat() {
     return Request.newBuilder()
         .setDaemonHeartbeat(
             DaemonHeartbeat.newBuilder()
+                .addAllReplicas(rows)
                 .setDaemon(Convert.message(id))
                 .setIncarnation(incarnation)
                 .setCapacityBytes(1000)

@@ -10,6 +10,7 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.LocalPeer;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.message.AdoptConfig;
+import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetConfigMessage;
 import java.io.ByteArrayInputStream;
@@ -46,6 +47,7 @@ class RestoredSetsTest {
       master.daemons.get(1).clean(config.getSet(), 77, 5);
       for (FakeDaemon daemon : master.daemons) {
         Calls.await(daemon, adopt, MasterFixture.TIMES.memberCallNs());
+        daemon.rows = List.of(ReplicaRow.newBuilder().setSet(config.getSet()).build());
       }
       Awaitility.await()
           .atMost(60, TimeUnit.SECONDS)

@@ -96,7 +96,7 @@ final class AskedLease {
   /** Whether lockd may have granted the lease in spite of this error. */
   static boolean isDoubtful(ErrorCode code) {
     return switch (code) {
-      case TIMED_OUT, DISCONNECTED, LEASE_TIMEOUT, BUSY, CLOSING -> true;
+      case TIMED_OUT, DISCONNECTED, LEASE_TIMEOUT, BUSY, CLOSING, IO_ERROR -> true;
       default -> false;
     };
   }

@@ -55,7 +55,11 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "metadata",
     description = "The names, sizes and times of all files: backup and restore.",
-    subcommands = {MetadataCommand.BackupCommand.class, MetadataCommand.RestoreCommand.class},
+    subcommands = {
+      MetadataCommand.BackupCommand.class,
+      MetadataCommand.RestoreCommand.class,
+      MetadataLossCommand.class
+    },
     footer = {"", "Example: lockstep metadata backup names.backup"})
 final class MetadataCommand extends CommandGroup {
   private static final String STREAM = "-";

@@ -132,6 +132,7 @@ public final class Permissions {
           CONFIGURE_DAEMON,
           ACCEPT_OLD_COPIES,
           REBUILD_REPLICAS,
+          GIVE_UP_SETS,
           FORGET_DAEMON,
           LIST_MOVES,
           SET_REPAIR,

@@ -3,10 +3,13 @@ package io.lockstep.metadata.server.names;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.lockd.server.Master;
 import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.MissingSets;
+import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.server.context.QueryThreads;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.VolumeRecord;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -41,11 +44,10 @@ record LeasedAttributes(HeldSizes sizes, QueryThreads threads) {
           asked.exclusive && namespace.isKept(state, asked.inode)
               ? null
               : namespace.attributes(state, asked.inode);
-      if (file == null
-          || (file.hasLayout()
-              && !tailKnown
-              && isBeingRestored(new Catalogue(state), file.getVolume()))) {
-        asked.fail(file == null ? ErrorCode.STALE_HANDLE : ErrorCode.SET_CLOSED);
+      ErrorCode refusal =
+          file == null ? ErrorCode.STALE_HANDLE : afterRestore(state, file, asked.exclusive);
+      if (!refusal.isOk()) {
+        asked.fail(refusal);
         return;
       }
       covering =
@@ -85,10 +87,27 @@ record LeasedAttributes(HeldSizes sizes, QueryThreads threads) {
         });
   }
 
-  /** Any such set may have segments that the map lacks, and that would read as holes. */
-  private static boolean isBeingRestored(Catalogue catalogue, long volume) {
-    return catalogue.volume(volume).getSetsList().stream()
-        .map(catalogue::set)
-        .anyMatch(set -> set.getConfig().getReopenedEpoch() < set.getRestoredEpoch());
+  /**
+   * P31: a set that a restore has not compared yet may have segments that the map lacks. Even a
+   * file without gaps may have some beyond its end, so it can only be read.
+   */
+  private ErrorCode afterRestore(KvReader state, Attributes file, boolean exclusive) {
+    if (!file.hasLayout()) {
+      return ErrorCode.OK;
+    }
+    Catalogue catalogue = new Catalogue(state);
+    VolumeRecord volume = catalogue.volume(file.getVolume());
+    boolean waits =
+        volume.getSetsList().stream()
+            .filter(set -> set == file.getSet() || !volume.getLostSetsList().contains(set))
+            .map(catalogue::set)
+            .anyMatch(set -> set.getConfig().getReopenedEpoch() < set.getRestoredEpoch());
+    if (waits) {
+      return ErrorCode.SET_CLOSED;
+    }
+    boolean usable =
+        MissingSets.of(volume).isEmpty()
+            || (!exclusive && sizes.namespace().hasAllSegments(state, file));
+    return usable ? ErrorCode.OK : ErrorCode.IO_ERROR;
   }
 }

@@ -409,7 +409,11 @@ public final class ReplicaSets {
     Request request =
         Request.newBuilder()
             .setAdoptConfig(
-                AdoptConfig.newBuilder().setConfig(message(config)).setHeal(adopt.heal()))
+                AdoptConfig.newBuilder()
+                    .setConfig(
+                        message(config).toBuilder()
+                            .addAllVolumeSets(SetLists.of(ports, config.set())))
+                    .setHeal(adopt.heal()))
             .build();
     ports.ask(
         member.daemon(),

@@ -8,6 +8,8 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.MissingSets;
+import io.lockstep.metadata.catalogue.PlacementOperations;
 import io.lockstep.metadata.catalogue.RestoreQuorum;
 import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.catalogue.SetOperations;
@@ -19,6 +21,7 @@ import io.lockstep.wire.message.AdoptSet;
 import io.lockstep.wire.message.AwaitedDaemon;
 import io.lockstep.wire.message.ChangeSet;
 import io.lockstep.wire.message.DaemonRecord;
+import io.lockstep.wire.message.ExpectSets;
 import io.lockstep.wire.message.ListMarks;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.ReplicaRow;
@@ -29,6 +32,7 @@ import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.VolumeRecord;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -65,12 +69,13 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
 
   private record Found(long set, UUID daemon) {}
 
-  private record Report(long epoch, long heardNs) {}
+  private record Report(long epoch, long inStepStamp, long heardNs) {}
 
   private final MasterContext ports;
   private final RestoredObjects objects;
   private final ReplicaSets.SettleAll settler;
   private final long gatherNs;
+  private final long beganNs;
 
   /** The replicas that heartbeats have shown, and that are being looked into. */
   private final Set<Found> examining = new HashSet<>();
@@ -96,6 +101,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
   public RestoredSets(
       MasterContext ports, Namespace namespace, ReplicaSets.SettleAll settler, long gatherNs) {
     this.gatherNs = gatherNs;
+    this.beganNs = ports.nowNs();
     this.ports = ports;
     this.objects = new RestoredObjects(ports, namespace, settler);
     this.settler = settler;
@@ -140,8 +146,9 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
         .computeIfAbsent(replica.getSet(), set -> new HashMap<>())
         .merge(
             daemon,
-            new Report(replica.getEpoch(), ports.nowNs()),
-            (old, now) -> new Report(Math.max(old.epoch(), now.epoch()), now.heardNs()));
+            new Report(replica.getEpoch(), replica.getInStepStamp(), ports.nowNs()),
+            (old, now) ->
+                new Report(Math.max(old.epoch(), now.epoch()), now.inStepStamp(), now.heardNs()));
     givenUp.remove(daemon);
     // The first set of a volume is in use from epoch 1 on.
     boolean used = replica.getEpoch() >= SetOperations.PUBLISHED_EPOCH || isWaiting(found.set());
@@ -236,13 +243,30 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
               found = own.epoch() > found.epoch() ? own : found;
             }
           }
-          if (!daemons(newest.members()).containsAll(daemons(found.members()))) {
+          Set<Long> unknown = unknownSets(record, replies.values());
+          if (!unknown.isEmpty()) {
+            // Members have a list only if the cluster has been at feature level 4.
+            ExpectSets.Builder expect =
+                ExpectSets.newBuilder().setVolume(record.getVolume()).addAllSets(unknown);
+            ports.log(LogOperation.newBuilder().setExpectSets(expect), reply -> then.accept(false));
+          } else if (!daemons(newest.members()).containsAll(daemons(found.members()))) {
             RareBranch.RESTORE_FOLLOWS_MOVED_SET.reach();
             findNewest(record, restored, found, answered, then);
           } else {
             takeOver(record, restored, found, answered, then);
           }
         });
+  }
+
+  /** The sets of the volume that these answers name, and the log does not. */
+  private Set<Long> unknownSets(SetRecord record, Collection<Reply> replies) {
+    VolumeRecord volume = ports.catalogue(catalogue -> catalogue.volume(record.getVolume()));
+    Set<Long> unknown = new TreeSet<>();
+    if (volume != null) {
+      replies.forEach(reply -> unknown.addAll(reply.getConfig().getVolumeSetsList()));
+      unknown.removeAll(MissingSets.named(volume));
+    }
+    return unknown;
   }
 
   private static SetConfig configIn(Reply reply) {
@@ -295,7 +319,17 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
     }
     Set<UUID> gone =
         daemons(newest.members()).stream().filter(this::isGone).collect(Collectors.toSet());
-    RestoreQuorum quorum = new RestoreQuorum(newest, answered, gone);
+    Map<UUID, Report> heard = reports.getOrDefault(set, Map.of());
+    if (!heard.keySet().containsAll(answered) && ports.nowNs() - beganNs < gatherNs) {
+      // Its first heartbeat is on the way. Later, such a daemon counts as silent.
+      then.accept(false);
+      return;
+    }
+    Map<UUID, Long> stamps =
+        answered.stream()
+            .filter(heard::containsKey)
+            .collect(Collectors.toMap(id -> id, id -> heard.get(id).inStepStamp()));
+    RestoreQuorum quorum = new RestoreQuorum(newest, stamps, gone);
     Set<UUID> missed = new TreeSet<>(quorum.awaited());
     missed.addAll(daemonsAbove(set, newest.epoch()));
     awaited.put(set, missed.stream().map(daemon -> row(set, daemon, quorum)).toList());
@@ -313,8 +347,12 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
     long epoch = Math.max(record.getRestoredEpoch(), newest.epoch() + Restoring.PER_SECOND);
     List<Member> found =
         newest.members().stream().map(member -> member.with(member.mode(), 0)).toList();
-    LogOperation.Builder takeOver = change(record, newest, epoch, quorum.members());
-    if (found.equals(quorum.members())) {
+    // A stamp shows that the cluster has reached that level, even if the backup has not.
+    boolean renumbers =
+        ports.level() >= FeatureLevel.FOURTH || Collections.max(stamps.values()) > 0;
+    List<Member> members = quorum.members(PlacementOperations.lastMember(now), renumbers);
+    LogOperation.Builder takeOver = change(record, newest, epoch, members);
+    if (found.equals(members)) {
       ports.log(takeOver, reply -> then.accept(false));
     } else {
       // The log must see all members once: it infers the number of replicas (P25), and notes who

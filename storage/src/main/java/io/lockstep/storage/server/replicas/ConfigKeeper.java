@@ -20,6 +20,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.BiConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -115,10 +116,19 @@ public final class ConfigKeeper {
     EpochBarrier.run(context, disk -> {}, () -> onDone.accept(ErrorCode.OK, ""));
   }
 
-  private void adoptNow(Replica replica, SetConfigMessage message) throws Outcome, IOException {
+  /** The newer of two configurations, with the sets of the volume that either names (P31). */
+  private static SetConfigMessage merged(SetConfigMessage own, SetConfigMessage sent) {
+    Set<Long> sets = new TreeSet<>(own.getVolumeSetsList());
+    sets.addAll(sent.getVolumeSetsList());
+    SetConfigMessage newer = Long.compareUnsigned(sent.getEpoch(), own.getEpoch()) < 0 ? own : sent;
+    return newer.toBuilder().clearVolumeSets().addAllVolumeSets(sets).build();
+  }
+
+  private void adoptNow(Replica replica, SetConfigMessage sent) throws Outcome, IOException {
     Replica.View own = replica.view();
+    SetConfigMessage message = merged(own.message(), sent);
     int order = Long.compareUnsigned(message.getEpoch(), own.epoch());
-    if (order < 0 || message.equals(own.message())) {
+    if (message.equals(own.message())) {
       return;
     }
     Replica.View adopted =

@@ -337,7 +337,8 @@ public final class Registration {
       return;
     }
     adoptLevel(reply.getDaemonHeartbeat().getLevel());
-    stamps.onStamp(reply.getDaemonHeartbeat().getStamp());
+    stamps.onStamp(
+        reply.getDaemonHeartbeat().getStamp(), reply.getDaemonHeartbeat().getEpochsList());
     master.onMasters(reply.getDaemonHeartbeat().getMastersList());
     onRevoked.accept(reply.getDaemonHeartbeat().getRevokedList());
     context.healRate().set(reply.getDaemonHeartbeat().getHealBytesPerSecond());

@@ -11,8 +11,12 @@ import io.lockstep.wire.message.DaemonMemory;
 import io.lockstep.wire.message.DirectoryAge;
 import io.lockstep.wire.message.LogStamp;
 import io.lockstep.wire.message.RegisterDaemonReply;
+import io.lockstep.wire.message.SetEpoch;
 import io.lockstep.wire.message.StoredStamp;
 import java.io.IOException;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -66,14 +70,14 @@ public final class StampKeeper {
   }
 
   /** Takes the stamp from the answer to a heartbeat, which never waits for the disk. */
-  void onStamp(LogStamp stamp) {
+  void onStamp(LogStamp stamp, List<SetEpoch> epochs) {
     if (stamp.getIndex() > heard.getIndex()) {
       heard = stamp;
     }
     if (!storing
         && heard.getNumber() > stored.getLog().getNumber()
         && context.data().level() >= FeatureLevel.FOURTH) {
-      StoredStamp next = withReplicas(heard);
+      StoredStamp next = withReplicas(heard, epochs);
       storing = context.onIo(() -> store(next));
     }
   }
@@ -88,11 +92,21 @@ public final class StampKeeper {
     heard = next.getLog();
   }
 
-  private StoredStamp withReplicas(LogStamp stamp) {
+  private StoredStamp withReplicas(LogStamp stamp, List<SetEpoch> epochs) {
+    // A restored master knows no epoch of a set until it has compared the stamps of its members.
+    Set<Long> known =
+        epochs.stream()
+            .filter(each -> each.getEpoch() != 0)
+            .map(SetEpoch::getSet)
+            .collect(Collectors.toSet());
     StoredStamp.Builder next = StoredStamp.newBuilder().setLog(stamp);
     for (Replica replica : context.replicas().values()) {
       Replica.View view = replica.view();
-      boolean inStep = view.mode() == MemberMode.RW && view.config().open() && !replica.isLost();
+      boolean inStep =
+          known.contains(replica.set)
+              && view.mode() == MemberMode.RW
+              && view.config().open()
+              && !replica.isLost();
       next.putInStep(replica.set, inStep ? stamp.getNumber() : inStepAt(replica.set));
     }
     return next.build();

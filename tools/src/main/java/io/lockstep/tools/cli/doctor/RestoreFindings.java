@@ -30,9 +30,21 @@ final class RestoreFindings {
               .toList();
       if (!awaited.isEmpty()) {
         found.add(closed(volume, awaited, cluster));
+      } else if (volume.getMissingSets() > 0) {
+        found.add(incomplete(volume, cluster));
       }
     }
     return found;
+  }
+
+  private static Finding incomplete(VolumeRow volume, String cluster) {
+    return new Finding(
+        "volume " + volume.getName(),
+        "lacks " + volume.getMissingSets() + " of its replica sets, so large files fail with EIO",
+        "the master was restored from a backup, and no running storage daemon has the sets that were added after it",
+        "start all storage daemons, also those that are newer than the backup; if their disks are lost for good, let the missing parts read as zeros: lockstep metadata accept-loss "
+            + volume.getName()
+            + cluster);
   }
 
   private static Finding closed(VolumeRow volume, List<AwaitedDaemon> awaited, String cluster) {

@@ -1,0 +1,79 @@
+package io.lockstep.metadata.catalogue;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.AdoptObjects;
+import io.lockstep.wire.message.ExpectSets;
+import io.lockstep.wire.message.GiveUpSets;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.VolumeRecord;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+
+/**
+ * Keeps track of the replica sets that a restored volume still lacks (P31). They may hold segments,
+ * which would read as holes. Internal. Immutable.
+ */
+public final class MissingSets {
+  private MissingSets() {}
+
+  /** The sets that are newer than the backup, and were neither found nor given up. */
+  public static Set<Long> of(VolumeRecord volume) {
+    Set<Long> missing = new TreeSet<>(volume.getExpectedSetsList());
+    volume.getSetsList().forEach(missing::remove);
+    volume.getLostSetsList().forEach(missing::remove);
+    return missing;
+  }
+
+  /** All sets that the volume is known to have had. */
+  public static Set<Long> named(VolumeRecord volume) {
+    Set<Long> named = new TreeSet<>(volume.getSetsList());
+    named.addAll(volume.getExpectedSetsList());
+    return named;
+  }
+
+  static Reply expect(KvTransaction state, ExpectSets expected) {
+    VolumeRecord volume = new Catalogue(state).volume(expected.getVolume());
+    if (volume != null) {
+      Set<Long> more = new TreeSet<>(expected.getSetsList());
+      more.removeAll(named(volume));
+      Catalogue.put(state, volume.toBuilder().addAllExpectedSets(more).build());
+    }
+    return Replies.OK;
+  }
+
+  /** Also gives up the known sets that still wait for their members. */
+  static Reply giveUp(KvTransaction state, GiveUpSets order) {
+    Catalogue catalogue = new Catalogue(state);
+    VolumeRecord volume = catalogue.volume(order.getName());
+    if (volume == null || volume.getState() != VolumeRecord.State.LIVE) {
+      return Replies.failure(
+          ErrorCode.NOT_FOUND, "there is no volume named '" + order.getName() + "'");
+    }
+    Set<Long> lost = of(volume);
+    lost.addAll(volume.getLostSetsList());
+    volume.getSetsList().stream()
+        .filter(set -> catalogue.set(set).getConfig().getEpoch() == 0)
+        .forEach(lost::add);
+    if (lost.isEmpty()) {
+      return Replies.failure(
+          ErrorCode.CONFLICT,
+          "volume '" + order.getName() + "' misses no replica set, so there is no loss to accept");
+    }
+    Catalogue.put(state, volume.toBuilder().clearLostSets().addAllLostSets(lost).build());
+    return Replies.OK;
+  }
+
+  /**
+   * A segment of a set that was given up loses its label, and so goes to {@code lost+found}:
+   * programs have used its file without it.
+   */
+  static AdoptObjects.Item found(VolumeRecord volume, long set, AdoptObjects.Item item) {
+    List<Long> lost = volume.getLostSetsList();
+    return lost.contains(set) && !lost.contains(item.getLabel().getFileSet())
+        ? item.toBuilder().clearLabel().build()
+        : item;
+  }
+}

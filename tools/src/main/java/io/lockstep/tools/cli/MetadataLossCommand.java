@@ -1,0 +1,48 @@
+package io.lockstep.tools.cli;
+
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Times;
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.options.ClusterOptions;
+import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.wire.message.GiveUpSets;
+import io.lockstep.wire.message.Request;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code lockstep metadata accept-loss}. Confined to the main thread. */
+@Command(
+    name = "accept-loss",
+    description = {
+      "Lets the large files of a restored volume go on without the replica sets that are away.",
+      "The parts that those sets have got since the backup read as zeros. If a set returns, they appear in lost+found."
+    },
+    mixinStandardHelpOptions = true,
+    footer = {"", "Example: lockstep metadata accept-loss demo"})
+final class MetadataLossCommand implements Callable<Integer> {
+  @Spec private CommandSpec spec;
+  @Mixin private ClusterOptions cluster;
+
+  @Parameters(paramLabel = "VOLUME", description = "its name in: lockstep volume list")
+  private String volume;
+
+  @Override
+  public Integer call() throws UserError, Outcome {
+    try (AdminConnection connection = cluster.connectToDestroy()) {
+      connection.requireLevel(FeatureLevel.FOURTH, "accepting the loss of replica sets");
+      connection.ask(
+          Request.newBuilder().setGiveUpSets(GiveUpSets.newBuilder().setName(volume)).build(),
+          Times.DEFAULT.operationNs());
+    }
+    spec.commandLine()
+        .getErr()
+        .println(
+            "the large files of volume '" + volume + "' no longer wait for the sets that are away");
+    return 0;
+  }
+}
