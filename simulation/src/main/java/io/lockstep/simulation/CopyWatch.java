@@ -251,7 +251,9 @@ final class CopyWatch {
 
   /** Whether a copy in step knows of nothing that the other has missed (P2). */
   private boolean vouches(DiskCopy copy, ObjectMarks marks, DiskCopy other) {
-    return member(copy).mode() == MemberMode.RW
+    // At epoch 0, a restored master does not know yet who is in step.
+    return config(copy).epoch() > 0
+        && member(copy).mode() == MemberMode.RW
         && !marks.hasPendingFor(member(other).id())
         && wasInStep(other);
   }

@@ -13,6 +13,7 @@ import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.simulation.disk.Damage;
 import io.lockstep.storage.server.StorageReport;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.CloneSnapshot;
 import io.lockstep.wire.message.CreateSnapshot;
@@ -49,7 +50,9 @@ final class Drills {
     /** The volume equals a snapshot, or is unchanged if the revert has failed. */
     REVERT,
     /** The master goes back to a backup, and each file keeps its newest bytes. */
-    RESTORE
+    RESTORE,
+    /** As an exception, programs go on: see {@link BusyRestores}. */
+    BUSY_RESTORES
   }
 
   /** What a drill needs from its simulation. */
@@ -86,6 +89,7 @@ final class Drills {
       case CLONE -> cloneSnapshot();
       case REVERT -> revert();
       case RESTORE -> restore();
+      case BUSY_RESTORES -> restoreUnderLoad();
     }
   }
 
@@ -242,6 +246,15 @@ final class Drills {
     damaged.ifPresent(this::scrub);
     stage.rest();
     readVolume().requireFilesOf(before, "after a restore");
+  }
+
+  private void restoreUnderLoad() {
+    int least = 1 + random.nextInt(masters.volume().getMinReplicas());
+    order(
+        Request.newBuilder()
+            .setChangeVolume(
+                ChangeVolume.newBuilder().setName(Cluster.VOLUME).setMinReplicas(least)));
+    new BusyRestores(cluster, random).run(stage);
   }
 
   private void awaitCopies() {

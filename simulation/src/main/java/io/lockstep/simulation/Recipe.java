@@ -37,6 +37,11 @@ record Recipe(
 
   static final int WATCHED_EVERY = 7;
 
+  /** From this seed on, every thirteenth has restores under load. */
+  static final long FIRST_RESTORING = 1_000_000;
+
+  private static final int RESTORING_EVERY = 13;
+
   /** What the applications do. */
   enum Work {
     BURSTS,
@@ -73,6 +78,9 @@ record Recipe(
     if (seed >= FIRST_WATCHED && seed % WATCHED_EVERY == 0) {
       return watched(seed, random);
     }
+    if (seed >= FIRST_RESTORING && seed % RESTORING_EVERY == 0) {
+      return restoring(seed, random);
+    }
     Work work =
         switch (random.nextInt(12)) {
           case 0 -> Work.TREES;
@@ -102,6 +110,24 @@ record Recipe(
         features,
         faults,
         agenda(random, features, faults));
+  }
+
+  /** The drill brings its own work and faults, so little comes before it. */
+  private static Recipe restoring(long seed, SplittableRandom random) {
+    Set<Feature> features = some(random, EnumSet.of(Feature.SETS, Feature.SEGMENTS), 2);
+    int replicas = pick(random, List.of(1, 1, 2, 2, 3));
+    Simulation.Shape shape =
+        new Simulation.Shape(
+            pick(random, List.of(1, 1, 1, 1, 3)), replicas + random.nextInt(3), 2, replicas);
+    return new Recipe(
+        seed,
+        shape,
+        FeatureLevel.HIGHEST,
+        Work.BURSTS,
+        1,
+        features,
+        Set.of(),
+        new Simulation.Agenda(1, 1, false, Set.of(), Set.of(Drill.BUSY_RESTORES)));
   }
 
   /** Two in five of these seeds have a healthy cluster, in which the model excuses nothing. */
@@ -271,6 +297,9 @@ record Recipe(
     }
     if (rollsDisksBack()) {
       simulation.withDiskRollbacks();
+    }
+    if (agenda.drills().contains(Drill.BUSY_RESTORES)) {
+      variants.with(variants.timing().withStamps());
     }
     return switch (work) {
       case BURSTS -> simulation.withBurstWork();

@@ -59,7 +59,8 @@ class HuntTest {
     assertThat(RareBranch.CUT_REST_DROPPED.count()).isGreaterThan(rests);
     assertThat(fixedSeeds())
         .flatMap(seed -> Recipe.of(seed).agenda().drills())
-        .contains(Drills.Drill.values());
+        // RestoreHuntTest runs the remaining one.
+        .containsAll(EnumSet.complementOf(EnumSet.of(Drills.Drill.BUSY_RESTORES)));
     assertThat(fixedSeeds())
         .flatMap(seed -> Recipe.of(seed).features())
         .contains(Recipe.Feature.values());

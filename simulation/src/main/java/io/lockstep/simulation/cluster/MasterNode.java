@@ -70,8 +70,16 @@ public final class MasterNode {
   }
 
   void restore(long index, Restoring restoring) {
+    restore(log.upTo(index), restoring);
+  }
+
+  ModelRaft.Disk backUp() {
+    return log.upTo(running.appliedIndex());
+  }
+
+  void restore(ModelRaft.Disk backup, Restoring restoring) {
     host.crash();
-    log.restore(index, restoring);
+    log.restore(backup, restoring);
     start();
   }
 

@@ -155,6 +155,21 @@ public final class MasterNodes {
     configsIndex = 0;
   }
 
+  /** Takes a backup from the leader. Each run of the result restores all masters from it. */
+  public Runnable backUp() {
+    ModelRaft.Disk backup = leader().backUp();
+    SimHost clock = leader().host();
+    long takenNs = clock.wallTimeNs();
+    return () -> {
+      Restoring restoring = new Restoring(takenNs, clock.wallTimeNs());
+      // Real masters would join the restored one, and copy its state.
+      nodes.forEach(node -> node.restore(backup, restoring));
+      newest = null;
+      lastSeen.clear();
+      configsIndex = 0;
+    };
+  }
+
   /** The number of states that somebody still reads (I9). */
   public int pinned() {
     int open = 0;

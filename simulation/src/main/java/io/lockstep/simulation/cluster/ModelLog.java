@@ -61,6 +61,7 @@ final class ModelLog implements ReplicatedLog {
   private final Map<Long, Handler> handlers = new HashMap<>();
 
   private long applied;
+  private long appliedIndex;
   private boolean begun;
   private boolean closed;
   private long lastNs;
@@ -157,6 +158,7 @@ final class ModelLog implements ReplicatedLog {
     public void onCommitted(long index) {
       while (applied < index) {
         applied++;
+        appliedIndex = disk.indexAt(applied);
         byte[] bytes = disk.entry(applied).bytes();
         if (disk.restores.containsKey(applied)) {
           try (KvStore.Batch batch = store.begin()) {
@@ -196,10 +198,10 @@ final class ModelLog implements ReplicatedLog {
   private List<Reply> execute(LogEntry entry) {
     List<Reply> replies;
     try (KvStore.Batch batch = store.begin()) {
-      replies = events.apply(batch, entry, applied);
+      replies = events.apply(batch, entry, appliedIndex);
       batch.commit();
     }
-    events.onApplied(entry, replies, applied);
+    events.onApplied(entry, replies, appliedIndex);
     return replies;
   }
 
@@ -218,7 +220,7 @@ final class ModelLog implements ReplicatedLog {
 
   @Override
   public long appliedIndex() {
-    return applied;
+    return appliedIndex;
   }
 
   @Override

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /**
@@ -59,12 +60,39 @@ final class ModelRaft {
     private String votedFor = "";
 
     /** By the index of the empty entry at which the state was restored from a backup. */
-    final Map<Long, Restoring> restores = new HashMap<>();
+    final Map<Long, Restoring> restores = new TreeMap<>();
 
-    /** Forgets the entries after this one. */
-    void restore(long index, Restoring restoring) {
-      entries.subList((int) index, entries.size()).clear();
-      add(new Entry(termAt(index), new byte[0]));
+    /** The index that the master sees for an entry. It jumps at each restore. */
+    long indexAt(long entry) {
+      long skipped = 0;
+      for (Map.Entry<Long, Restoring> restore : restores.entrySet()) {
+        long at = restore.getKey();
+        if (at <= entry) {
+          skipped = restore.getValue().raised(at + skipped) - at;
+        }
+      }
+      return entry + skipped;
+    }
+
+    /** A new disk with the entries up to this {@link #indexAt index}. */
+    Disk upTo(long index) {
+      Disk copy = new Disk();
+      while (copy.last() < last() && indexAt(copy.last() + 1) <= index) {
+        copy.add(entry(copy.last() + 1));
+      }
+      copy.restores.putAll(restores);
+      copy.restores.keySet().removeIf(at -> at > copy.last());
+      return copy;
+    }
+
+    /** Replaces all entries by those of a backup. */
+    void restore(Disk backup, Restoring restoring) {
+      entries.clear();
+      entries.addAll(backup.entries);
+      restores.clear();
+      restores.putAll(backup.restores);
+      term = Math.max(term, termAt(last()));
+      add(new Entry(termAt(last()), new byte[0]));
       restores.put(last(), restoring);
     }
 
