@@ -158,10 +158,15 @@ class OldDiskTest {
   @Test
   void replicaIsRebuiltOnRequestUnlessItIsTheLast() {
     try (RollbackCase it = new RollbackCase(2)) {
-      it.write("file", "right");
-      it.pass(8);
       for (int round = 0; round < 2; round++) {
-        assertThat(it.storage(1).disk().flipBit()).isTrue();
+        it.write("file", "wrong");
+        it.pass(8);
+        SimDisk.Image copy = it.copy(1);
+        it.write("file", "right");
+        it.pass(8);
+        it.startUnnoticedFrom(1, copy);
+        it.awaitWhole();
+        assertThat(it.objects(1, "replicas")).containsExactly("wrong");
 
         assertThat(Replies.code(it.rebuild(1))).isEqualTo(ErrorCode.OK);
         assertThat(Replies.code(it.rebuild(2))).isEqualTo(ErrorCode.NOT_ENOUGH_REPLICAS);

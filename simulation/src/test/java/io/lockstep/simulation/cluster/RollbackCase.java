@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.DurableFiles;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.Files;
@@ -19,7 +20,9 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** A simulated cluster with stamps, a replica on each daemon, and one mount that writes texts. */
@@ -46,6 +49,24 @@ final class RollbackCase implements AutoCloseable {
     SimDisk.Image latest = storage(number).rollBack(copy);
     storage(number).start();
     return latest;
+  }
+
+  /** The disk keeps the files that tell its age. */
+  void startUnnoticedFrom(int number, SimDisk.Image copy) {
+    SimDisk disk = storage(number).disk();
+    Map<Path, byte[]> kept =
+        Stream.of("stamp", "incarnation")
+            .map(disk.root()::resolve)
+            .collect(Collectors.toMap(file -> file, file -> disk.peek(file, 4096)));
+    storage(number).rollBack(copy);
+    try {
+      for (Map.Entry<Path, byte[]> file : kept.entrySet()) {
+        DurableFiles.replace(file.getKey(), file.getValue());
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    storage(number).start();
   }
 
   void pass(int seconds) {

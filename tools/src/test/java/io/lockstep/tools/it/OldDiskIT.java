@@ -104,12 +104,12 @@ class OldDiskIT {
 
       cluster.eventually(
           "advice", 30, () -> cluster.ask("doctor").out().contains("volume accept-old v"));
-      System.out.println(cluster.ask("doctor").out());
+
       TestCluster.Said dry = cluster.ask("volume", "accept-old", "v");
       assertThat(dry.exitCode()).isOne();
       assertThat(dry.out()).contains("would go on from storage-1");
       assertThat(cluster.ask("volume", "accept-old", "v", "--force").exitCode()).isZero();
-      awaitEqual(cluster);
+      cluster.eventually("a clean replica", 90, cluster::isClean);
       Path reader = cluster.mount("reader", "v");
       assertAll(reader, "changed", "old");
       assertAll(reader, "made", "");
