@@ -8,6 +8,7 @@ import io.lockstep.simulation.cluster.StorageNode;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /**
@@ -30,19 +31,22 @@ final class FallenSets {
     return cluster.masters().appliedIndex() != seenIndex;
   }
 
-  /** Returns whether a set has fallen since the last call. */
-  boolean look() {
+  /** Returns the sets that have fallen since the last call. */
+  Set<Long> look() {
     seenIndex = cluster.masters().appliedIndex();
     Set<Long> now =
         cluster.masters().configs().stream()
             .filter(set -> cluster.inStep(set).isEmpty())
             .map(SetConfig::set)
             .collect(Collectors.toSet());
-    boolean fell = !fallen.containsAll(now);
+    Set<Long> fell = new TreeSet<>(now);
+    fell.removeAll(fallen);
     fallen = now;
     for (SetConfig set : cluster.masters().configs()) {
       SetConfig before = seen.put(set.set(), set);
-      fell |= before != null && reopensWithoutHung(before, set);
+      if (before != null && reopensWithoutHung(before, set)) {
+        fell.add(set.set());
+      }
     }
     return fell;
   }

@@ -1,9 +1,11 @@
 package io.lockstep.simulation;
 
+import io.lockstep.core.SetConfig;
 import io.lockstep.simulation.check.History;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MasterNode;
 import io.lockstep.simulation.cluster.MountNode;
+import io.lockstep.simulation.cluster.SetBlackout;
 import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.SimNetwork;
@@ -16,6 +18,8 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
 
 /**
  * Injects random faults while the applications work, and ends all of them afterwards. Confined to
@@ -24,6 +28,7 @@ import java.util.Set;
 final class Faults implements AimedFaults.Outages {
   private static final long SECOND_NS = 1_000_000_000L;
   static final long LOOK_NS = SECOND_NS / 20;
+  private static final String NOBODY_STANDS = "no member in step is left running";
 
   /** A slow disk moves so many bytes in the time of a sync. */
   private static final int BYTES_PER_SYNC = 256 << 10;
@@ -146,9 +151,8 @@ final class Faults implements AimedFaults.Outages {
   }
 
   private void noteFallenSets() {
-    if (fallen.look()) {
-      onNobodyStands();
-    }
+    excuse(fallen.look(), NOBODY_STANDS);
+    excuse(unreadable.givenUp(), "the last copies in step were unreadable");
   }
 
   /** A set may fall and reopen between two looks, or over a pause that outlasts the faults. */
@@ -161,10 +165,6 @@ final class Faults implements AimedFaults.Outages {
   private void lookAtTheSet() {
     if (cluster.masters().isLeading() && cluster.masters().config() != null) {
       noteFallenSets();
-      if (unreadable.wereGivenUp()) {
-        time.note("world", "the last copies in step were unreadable");
-        history.blackout(time.nowNs());
-      }
     }
     time.at(
         time.nowNs() + LOOK_NS,
@@ -176,9 +176,12 @@ final class Faults implements AimedFaults.Outages {
         });
   }
 
-  private void onNobodyStands() {
-    time.note("world", "no member in step is left running");
-    history.blackout(time.nowNs());
+  /** The files in these sets may lose what is not durable. */
+  private void excuse(Set<Long> sets, String why) {
+    if (!sets.isEmpty()) {
+      time.note("world", why + " in the sets " + sets);
+      history.blackout(new SetBlackout(cluster.masters(), sets), time.nowNs());
+    }
   }
 
   /**
@@ -189,9 +192,7 @@ final class Faults implements AimedFaults.Outages {
     if (stopped || !storm.keepsDown(node)) {
       restartLater(node);
     }
-    if (standing(node) == 0) {
-      onNobodyStands();
-    }
+    excuse(fallingWith(node), NOBODY_STANDS);
   }
 
   private void plan() {
@@ -284,17 +285,17 @@ final class Faults implements AimedFaults.Outages {
     }
   }
 
-  /** The fewest running members in step that a set of this daemon has without it. */
-  private long standing(StorageNode without) {
+  /** The sets of this daemon that have no other running member in step. */
+  private Set<Long> fallingWith(StorageNode node) {
     return cluster.masters().configs().stream()
-        .filter(set -> set.memberOn(without.id()) != null)
-        .mapToLong(set -> cluster.inStep(set).stream().filter(node -> node != without).count())
-        .min()
-        .orElse(Long.MAX_VALUE);
+        .filter(set -> set.memberOn(node.id()) != null)
+        .filter(set -> cluster.inStep(set).stream().allMatch(each -> each == node))
+        .map(SetConfig::set)
+        .collect(Collectors.toCollection(TreeSet::new));
   }
 
   private boolean isSpared(StorageNode node) {
-    return !kinds.contains(Fault.LAST_MEMBER) && standing(node) == 0;
+    return !kinds.contains(Fault.LAST_MEMBER) && !fallingWith(node).isEmpty();
   }
 
   private void kill(SimHost host) {

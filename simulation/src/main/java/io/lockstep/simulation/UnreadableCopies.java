@@ -7,6 +7,8 @@ import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.StorageNode;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.UUID;
 
 /**
@@ -32,13 +34,15 @@ final class UnreadableCopies {
     this.cluster = cluster;
   }
 
-  /** Whether that has happened since the last call. */
-  boolean wereGivenUp() {
-    boolean givenUp = false;
+  /** Returns the sets in which that has happened since the last call. */
+  Set<Long> givenUp() {
+    Set<Long> givenUp = new TreeSet<>();
     for (SetConfig set : cluster.masters().configs()) {
       noteAbsent(set);
       Long reopened = stuck.remove(set.set());
-      givenUp |= reopened != null && reopened < set.reopenedEpoch();
+      if (reopened != null && reopened < set.reopenedEpoch()) {
+        givenUp.add(set.set());
+      }
       if (set.open()
           && !set.isWritable()
           && cluster.inStep(set).stream().allMatch(node -> hasIoErrors(set, node))) {

@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Member;
 import io.lockstep.core.SetConfig;
+import io.lockstep.simulation.check.FileModel;
 import io.lockstep.simulation.check.History;
+import io.lockstep.simulation.check.Violation;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.simulation.cluster.StorageNode;
@@ -42,6 +44,30 @@ class FallenSetTest {
 
       assertThat(cluster.time().nowNs() - beganNs).isLessThan(Faults.LOOK_NS);
       assertThat(notes).anyMatch(note -> note.contains("no member in step is left running"));
+    }
+  }
+
+  @Test
+  void fallExcusesOnlyTheFilesInThatSet() {
+    try (Cluster cluster = new Cluster(1, 2, 1, Variants.production().withTinySets())) {
+      cluster.start(1);
+      History history = new History();
+      Random random = new Random(1);
+      Workload workload = new Workload(random, history, 0);
+      workload.spreadFiles();
+      workload.prepare(cluster);
+      new Faults(cluster, random, history, workload, Set.of()).start(List.of());
+      List<FileModel> files =
+          List.of(history.newFile(CellWork.name(0)), history.newFile(CellWork.name(1)));
+      for (FileModel file : files) {
+        file.begin(FileModel.Kind.WRITE, 0, 1);
+        file.onFlushed();
+      }
+
+      cluster.members(cluster.masters().config()).get(0).kill(true);
+      files.forEach(file -> file.onRead(new byte[0]));
+
+      assertThat(history.violations()).map(Violation::object).containsExactly(CellWork.name(1));
     }
   }
 

@@ -153,6 +153,10 @@ public final class FileModel {
     covered.clear();
   }
 
+  boolean hasUnconfirmed() {
+    return !unconfirmed.isEmpty();
+  }
+
   void onBlackout() {
     unconfirmed.forEach(change -> change.sawBlackout = true);
   }

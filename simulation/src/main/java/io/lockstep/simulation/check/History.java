@@ -6,6 +6,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 
 /**
  * Records what applications did and saw, and checks it against what they were promised. A file
@@ -42,6 +43,7 @@ public final class History {
   private final List<Violation> torn = new ArrayList<>();
   private final AppendHistory appends = new AppendHistory(this::open);
   private final List<FileModel> models = new ArrayList<>();
+  private final List<Consumer<Blackout>> blackoutListeners = new ArrayList<>();
   private int blackouts;
   private final NameHistory names = new NameHistory();
   private final LockHistory locks = new LockHistory();
@@ -188,12 +190,25 @@ public final class History {
 
   /** No replica in step was left running: every change that is not durable may be lost. */
   public void blackout(long nowNs) {
+    blackout(Blackout.TOTAL, nowNs);
+  }
+
+  /** The same for some files only. */
+  public void blackout(Blackout blackout, long nowNs) {
     blackouts++;
-    models.forEach(FileModel::onBlackout);
-    open.values()
-        .forEach(
-            files ->
-                files.values().forEach(all -> all.forEach(change -> change.onBlackout(nowNs))));
+    models.stream()
+        .filter(model -> model.hasUnconfirmed() && blackout.hits(model.name()))
+        .forEach(FileModel::onBlackout);
+    open.values().stream()
+        .flatMap(files -> files.entrySet().stream())
+        .filter(file -> blackout.hits(file.getKey()))
+        .forEach(file -> file.getValue().forEach(change -> change.onBlackout(nowNs)));
+    blackoutListeners.forEach(listener -> listener.accept(blackout));
+  }
+
+  /** Tells a model outside of this history about each blackout. */
+  public void listen(Consumer<Blackout> listener) {
+    blackoutListeners.add(listener);
   }
 
   /** How often {@link #blackout} was called. */

@@ -61,13 +61,13 @@ final class ModelledCall {
   /** Moves the times that the holder of a file's lease keeps. */
   ModelledCall modifies(Node file, @Nullable Timestamp mtime) {
     claims.add(file.content);
-    BooleanSupplier risk = program.stage.risks.ofTimes(program.mount);
+    BooleanSupplier risk = program.stage.risks.ofTimes(program.mount, file);
     List.of(file.atime, file.mtime, file.ctime).forEach(time -> risks.put(time, risk));
     return touches(file).setsTime(file.mtime, mtime);
   }
 
   ModelledCall writes(Node file, Content after) {
-    risks.put(file.content, program.stage.risks.ofBytes(program.mount));
+    risks.put(file.content, program.stage.risks.ofBytes(program.mount, file));
     return modifies(file, null).sets(file.content, after);
   }
 

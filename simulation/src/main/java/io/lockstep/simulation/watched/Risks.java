@@ -1,12 +1,15 @@
 package io.lockstep.simulation.watched;
 
 import io.lockstep.core.SetConfig;
+import io.lockstep.simulation.check.Blackout;
 import io.lockstep.simulation.check.History;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MountNode;
+import io.lockstep.simulation.cluster.SetBlackout;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
@@ -16,20 +19,22 @@ import java.util.function.LongSupplier;
  */
 final class Risks {
   private final Cluster cluster;
-  private final History history;
   private final boolean healthy;
 
   /** By mount: after how many events it was dead, or without its leases. */
   private final Map<MountNode, Long> lapses = new HashMap<>();
 
-  private long reopenings;
+  /** By written file: how often one of its sets has fallen or reopened. */
+  private final Map<Node, Long> falls = new HashMap<>();
+
+  private final Map<Long, Long> reopenedEpochs = new HashMap<>();
   private long recoveries;
   private long appliedIndex;
 
   Risks(Cluster cluster, History history, boolean healthy) {
     this.cluster = cluster;
-    this.history = history;
     this.healthy = healthy;
+    history.listen(this::onBlackout);
   }
 
   boolean isHealthy() {
@@ -45,12 +50,23 @@ final class Risks {
     if (cluster.masters().isLeading() && cluster.masters().appliedIndex() != appliedIndex) {
       appliedIndex = cluster.masters().appliedIndex();
       List<SetConfig> sets = cluster.masters().configs();
-      reopenings = Math.max(reopenings, sets.stream().mapToLong(SetConfig::reopenedEpoch).sum());
+      sets.forEach(this::noteReopening);
       recoveries =
           Math.max(
               recoveries,
               cluster.masters().reign() + sets.stream().mapToLong(SetConfig::epoch).sum());
     }
+  }
+
+  private void noteReopening(SetConfig set) {
+    Long before = reopenedEpochs.put(set.set(), set.reopenedEpoch());
+    if (before != null && before < set.reopenedEpoch()) {
+      onBlackout(new SetBlackout(cluster.masters(), Set.of(set.set())));
+    }
+  }
+
+  private void onBlackout(Blackout blackout) {
+    falls.replaceAll((file, count) -> blackout.hits(file.inode) ? count + 1 : count);
   }
 
   /** For the metadata that this mount writes behind from now on. */
@@ -61,15 +77,16 @@ final class Risks {
   /**
    * For its unsynced bytes. A mount may accept writes until it hears that its lease was cleared.
    */
-  BooleanSupplier ofBytes(MountNode writer) {
+  BooleanSupplier ofBytes(MountNode writer, Node file) {
+    falls.putIfAbsent(file, 0L);
     return either(
         either(ofNames(writer), cluster::hasClearedLeases),
-        fromNow(() -> reopenings + history.blackouts() + writer.losses()));
+        fromNow(() -> falls.get(file) + writer.losses()));
   }
 
   /** For the times of its writes, even synced ones: settling takes them from a member (I15). */
-  BooleanSupplier ofTimes(MountNode writer) {
-    return either(ofBytes(writer), fromNow(() -> recoveries));
+  BooleanSupplier ofTimes(MountNode writer, Node file) {
+    return either(ofBytes(writer, file), fromNow(() -> recoveries));
   }
 
   private BooleanSupplier fromNow(LongSupplier faults) {
