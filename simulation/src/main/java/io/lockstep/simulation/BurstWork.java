@@ -138,13 +138,13 @@ final class BurstWork implements Application.Work {
    */
   private void inspectWithRoom(FileModel file) throws Outcome {
     try {
-      burst(file).inspect();
+      new ModelledFile(app, file).inspect();
     } catch (Outcome e) {
       if (e.code() != ErrorCode.NO_SPACE) {
         throw e;
       }
       app.sleep(TimeUnit.SECONDS.toNanos(3));
-      burst(file).inspect();
+      new ModelledFile(app, file).inspect();
     }
   }
 
@@ -152,10 +152,6 @@ final class BurstWork implements Application.Work {
     FileModel file = app.history.newFile(String.format(Locale.ROOT, "burst%03d", board.all.size()));
     board.all.add(file);
     return file;
-  }
-
-  private Burst burst(FileModel file) {
-    return new Burst(app, file, board);
   }
 
   /** Prefers the files that were changed last, with which a recovery may be busy. */
@@ -173,7 +169,7 @@ final class BurstWork implements Application.Work {
     if (isOver.getAsBoolean()) {
       return;
     }
-    Burst burst = burst(file);
+    Burst burst = new Burst(app, file, board);
     try {
       burst.change();
     } catch (Outcome e) {
@@ -206,7 +202,7 @@ final class BurstWork implements Application.Work {
       Quiet next = Collections.min(due, Comparator.comparingLong(Quiet::readAt));
       board.quiet.remove(next);
       try {
-        burst(next.file()).inspect();
+        new ModelledFile(app, next.file()).inspect();
       } catch (Outcome e) {
         app.fail("read of " + next.file().name(), e);
       } finally {

@@ -6,6 +6,7 @@ import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.simulation.check.FileChange.Promise;
 import io.lockstep.simulation.check.History;
+import io.lockstep.simulation.check.SnapshotImage;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -86,6 +87,22 @@ final class CellWork implements Application.Work {
         }
         close(file);
       }
+    }
+  }
+
+  static void judge(SnapshotImage image, History history) {
+    for (int number = 0; number < FILES; number++) {
+      judge(image, name(number), Cells.COUNT, history, name(number));
+    }
+  }
+
+  /** Tells the history what a snapshot has in the file that the history knows as {@code file}. */
+  static void judge(SnapshotImage image, String path, int cells, History history, String file) {
+    byte[] bytes = Arrays.copyOf(image.bytes(path), cells * Cells.BYTES);
+    for (int cell = 0; cell < cells; cell++) {
+      int value = Cells.value(bytes, cell, cell);
+      image.require(value >= 0, path, "has a torn cell");
+      history.read(image.reader(), file, cell, value, image.cutNs(), image.cutNs());
     }
   }
 

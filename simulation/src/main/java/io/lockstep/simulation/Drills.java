@@ -52,7 +52,11 @@ final class Drills {
     /** The master goes back to a backup, and each file keeps its newest bytes. */
     RESTORE,
     /** As an exception, programs go on: see {@link BusyRestores}. */
-    BUSY_RESTORES
+    BUSY_RESTORES;
+
+    boolean makesSnapshots() {
+      return this == ROT || this == CLONE || this == REVERT;
+    }
   }
 
   /** What a drill needs from its simulation. */

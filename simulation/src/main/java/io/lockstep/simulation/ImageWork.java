@@ -5,6 +5,8 @@ import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
+import io.lockstep.simulation.check.FileChange;
+import io.lockstep.simulation.check.FileChange.Promise;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
@@ -48,14 +50,16 @@ final class ImageWork implements Application.Work {
     }
   }
 
-  private void truncate(long size) throws Outcome {
+  private void truncate(int size) throws Outcome {
     app.note(name + ": cuts to " + size);
+    FileChange change = app.history.image(name).beginTruncation(app.client, size, app.time.nowNs());
     app.vfs()
         .setAttributes(
             Application.CALLER, file.attributes().getInode(), new AttributeChange().size(size));
+    app.history.end(change, Promise.RECEIVED, app.time.nowNs());
   }
 
-  private void write(long offset) throws Outcome {
+  private void write(int offset) throws Outcome {
     byte[] bytes = new byte[1 + app.chance.nextInt(WRITE_BYTES_MAX)];
     app.chance.nextBytes(bytes);
     app.note(
@@ -65,9 +69,11 @@ final class ImageWork implements Application.Work {
             + " bytes from block "
             + offset / Limits.BLOCK_BYTES
             + " on");
-    app.vfs()
-        .files()
-        .write(file.handle(), offset, ByteBuffer.wrap(bytes), app.chance.nextInt(8) == 0);
+    boolean sync = app.chance.nextInt(8) == 0;
+    FileChange change =
+        app.history.image(name).beginWrite(app.client, offset, bytes, app.time.nowNs());
+    app.vfs().files().write(file.handle(), offset, ByteBuffer.wrap(bytes), sync);
+    app.history.end(change, sync ? Promise.DURABLE : Promise.RECEIVED, app.time.nowNs());
   }
 
   @Override

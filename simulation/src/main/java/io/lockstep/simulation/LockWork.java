@@ -8,9 +8,12 @@ import io.lockstep.fs.vfs.Files;
 import io.lockstep.simulation.check.LockHistory;
 import io.lockstep.simulation.check.LockHistory.Fence;
 import io.lockstep.simulation.check.LockHistory.Hold;
+import io.lockstep.simulation.check.NameHistory;
 import io.lockstep.simulation.check.NameHistory.Result;
+import io.lockstep.simulation.check.SnapshotImage;
 import io.lockstep.wire.message.LockAction;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -73,6 +76,11 @@ final class LockWork implements Application.Work {
     if (handle != 0) {
       release();
     }
+  }
+
+  static void judge(SnapshotImage image, NameHistory names) {
+    int number = ByteBuffer.wrap(Arrays.copyOf(image.bytes(NAME), Integer.BYTES)).getInt();
+    names.look(image.reader(), NAME, "number " + number, true, image.cutNs(), image.cutNs());
   }
 
   private void open() {

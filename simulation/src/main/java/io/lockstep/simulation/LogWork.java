@@ -5,6 +5,8 @@ import io.lockstep.fs.vfs.Files;
 import io.lockstep.simulation.check.AppendHistory;
 import io.lockstep.simulation.check.AppendHistory.Seen;
 import io.lockstep.simulation.check.FileChange.Promise;
+import io.lockstep.simulation.check.History;
+import io.lockstep.simulation.check.SnapshotImage;
 import java.nio.ByteBuffer;
 
 /**
@@ -61,6 +63,18 @@ final class LogWork implements Application.Work {
       read();
       close();
     }
+  }
+
+  static void judge(SnapshotImage image, History history) {
+    byte[] bytes = image.bytes(NAME);
+    history
+        .appends()
+        .read(
+            image.reader(),
+            NAME,
+            Records.scan(bytes, bytes.length, true),
+            image.cutNs(),
+            image.cutNs());
   }
 
   private void open() {

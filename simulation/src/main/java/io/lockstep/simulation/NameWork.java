@@ -8,6 +8,7 @@ import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.simulation.check.NameHistory;
 import io.lockstep.simulation.check.NameHistory.Result;
 import io.lockstep.simulation.check.RegisterHistory;
+import io.lockstep.simulation.check.SnapshotImage;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;
 import java.nio.ByteBuffer;
@@ -27,6 +28,18 @@ final class NameWork implements Application.Work {
     private final List<List<String>> places = new ArrayList<>();
     private int moves;
     private int races;
+
+    void judge(SnapshotImage image, NameHistory names) {
+      for (int token = 0; token < places.size(); token++) {
+        List<String> found = places.get(token).stream().filter(image::has).toList();
+        image.require(found.size() == 1, "token" + token, "has the names " + found);
+        names.look(
+            image.reader(), "token" + token, found.get(0), true, image.cutNs(), image.cutNs());
+      }
+      byte[] target = image.bytes(TARGET);
+      names.read(
+          image.reader(), TARGET, wholeFile(target, target.length), image.cutNs(), image.cutNs());
+    }
   }
 
   private static final String TARGET = "target";
@@ -233,6 +246,14 @@ final class NameWork implements Application.Work {
     }
   }
 
+  /** The number of the file that has these bytes; 0 if they are not one whole file. */
+  private static int wholeFile(byte[] bytes, int count) {
+    int value = count == WHOLE_RECORDS * Records.BYTES ? Records.value(bytes, 0) : 0;
+    return value > 0 && ByteBuffer.wrap(bytes, 0, count).equals(Records.fill(value, WHOLE_RECORDS))
+        ? value
+        : 0;
+  }
+
   private void readTarget() {
     long startNs = app.time.nowNs();
     long handle;
@@ -246,11 +267,7 @@ final class NameWork implements Application.Work {
     try {
       ByteBuffer bytes = ByteBuffer.allocate((WHOLE_RECORDS + 1) * Records.BYTES);
       int count = app.vfs().files().read(handle, 0, bytes);
-      int value = Records.value(bytes.array(), 0);
-      for (int i = 1; i < WHOLE_RECORDS; i++) {
-        value = Records.value(bytes.array(), i) == value ? value : 0;
-      }
-      value = count == WHOLE_RECORDS * Records.BYTES ? Math.max(0, value) : 0;
+      int value = wholeFile(bytes.array(), count);
       names.read(app.client, TARGET, value, startNs, app.time.nowNs());
       app.note("the target is file " + value + (value == 0 ? ", " + count + " bytes" : ""));
       app.vfs().files().release(handle);

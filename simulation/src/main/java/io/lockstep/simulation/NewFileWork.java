@@ -3,6 +3,7 @@ package io.lockstep.simulation;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
+import io.lockstep.simulation.check.SnapshotImage;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,6 +17,17 @@ final class NewFileWork implements Application.Work {
   static final class Board {
     private final List<Integer> synced = new ArrayList<>();
     private int last;
+
+    SnapshotImage.Expectation atCut() {
+      List<Integer> kept = List.copyOf(synced);
+      return image -> {
+        for (int number : kept) {
+          ByteBuffer found = ByteBuffer.wrap(image.bytes(name(number)));
+          image.require(
+              found.equals(Records.fill(number, 1)), name(number), "lacks its synced bytes");
+        }
+      };
+    }
   }
 
   /** The master learns of a full set, and adds one, in less than this. */

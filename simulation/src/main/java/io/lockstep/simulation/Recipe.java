@@ -42,6 +42,9 @@ record Recipe(
 
   private static final int RESTORING_EVERY = 13;
 
+  /** From this seed on, all snapshots are read whole. Tests rely on the runs of lower ones. */
+  static final long FIRST_MODELLED = 1_000_000;
+
   /** What the applications do. */
   enum Work {
     BURSTS,
@@ -283,6 +286,7 @@ record Recipe(
   Simulation simulation(Variants variants) {
     variants.withFirstLevel(level);
     Simulation simulation = new Simulation(seed, operations, variants, faults, shape).with(agenda);
+    simulation.withSnapshotModel(seed >= FIRST_MODELLED);
     for (Feature feature : features) {
       switch (feature) {
         case NAMES_BEHIND -> variants.withNamesBehind();

@@ -10,6 +10,7 @@ import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.simulation.check.FileChange.Promise;
 import io.lockstep.simulation.check.History;
 import io.lockstep.simulation.check.RegisterHistory;
+import io.lockstep.simulation.check.SnapshotImage;
 import io.lockstep.simulation.cluster.ModelKernel;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
@@ -43,6 +44,13 @@ final class ScanWork implements Application.Work {
     private final List<Long> directories = new ArrayList<>();
     private long top;
     private int lastOwner;
+
+    void judge(SnapshotImage image, History history) {
+      for (int i = 0; i < files.size(); i++) {
+        CellWork.judge(
+            image, "top/d" + i / FILES + "/f" + i % FILES, 1, history, name(files.get(i)));
+      }
+    }
   }
 
   private static final Caller CALLER = Application.CALLER;

@@ -91,6 +91,7 @@ public final class Simulation {
   private Agenda agenda = Agenda.NONE;
   private boolean isHunted;
   private boolean snapshots;
+  private boolean modelsSnapshots;
   private boolean trees;
   private boolean images;
   private boolean scans;
@@ -237,6 +238,12 @@ public final class Simulation {
     return this;
   }
 
+  /** Whether all files of all snapshots are judged. */
+  Simulation withSnapshotModel(boolean on) {
+    modelsSnapshots = on;
+    return this;
+  }
+
   /** Only the calls of the applications are judged. */
   Simulation withoutCacheWatch() {
     watchesCaches = false;
@@ -282,6 +289,7 @@ public final class Simulation {
         safety();
         liveness();
       }
+      workload.checkSnapshots(cluster, cluster.mounts().get(0));
       violations.addAll(watch.violations());
       violations.addAll(history.violations());
       violations.addAll(delegations.violations());
@@ -329,6 +337,9 @@ public final class Simulation {
     cluster.time().note("world", "seed " + seed + " with " + kinds);
     cluster.start(replicas);
     workload = new Workload(new Random(random.nextLong()), history, operations);
+    if (modelsSnapshots) {
+      workload.modelSnapshots(cluster);
+    }
     if (snapshots) {
       workload.makeSnapshots(cluster);
     }
@@ -427,7 +438,15 @@ public final class Simulation {
     }
     DrillStage stage = new DrillStage();
     stage.replicate(replicas);
-    agenda.drills().forEach(new Drills(cluster, random, operator, stage)::run);
+    Drills drills = new Drills(cluster, random, operator, stage);
+    for (Drills.Drill drill : agenda.drills()) {
+      drills.run(drill);
+      if (modelsSnapshots && drill.makesSnapshots()) {
+        workload.checkSnapshots(cluster, cluster.mounts().get(0));
+        List<Violation> wrong = history.violations();
+        Check.that(wrong.isEmpty(), "after a drill: %s", wrong);
+      }
+    }
   }
 
   private final class DrillStage implements Drills.Stage {

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Makes snapshots while applications on all mounts pass on numbers (P16). Each number goes into one
@@ -28,6 +29,7 @@ final class SnapshotWork implements Application.Work {
   /** What all applications share. Confined to the thread of the simulation. */
   static final class Board {
     private final Cluster cluster;
+    private final @Nullable SnapshotWatch watch;
 
     /** The newest number that has arrived in each place. */
     private final int[] arrived = {1, 1, 1};
@@ -42,8 +44,9 @@ final class SnapshotWork implements Application.Work {
     /** What each snapshot had when it was first read. */
     private final Map<String, int[]> seen = new TreeMap<>();
 
-    Board(Cluster cluster) {
+    Board(Cluster cluster, @Nullable SnapshotWatch watch) {
       this.cluster = cluster;
+      this.watch = watch;
     }
 
     /** How many snapshots were made and read. */
@@ -268,9 +271,24 @@ final class SnapshotWork implements Application.Work {
     if (!board.seen.isEmpty()) {
       String name = board.seen.keySet().iterator().next();
       board.seen.remove(name);
+      if (!tryCheck(name)) {
+        return;
+      }
       DeleteSnapshot delete = DeleteSnapshot.newBuilder().setVolume("volume").setName(name).build();
       Reply reply = ask(Request.newBuilder().setDeleteSnapshot(delete).build());
       app.note("deletion of " + name + ": " + Replies.code(reply) + " " + reply.getMessage());
+    }
+  }
+
+  private boolean tryCheck(String name) {
+    try {
+      if (board.watch != null) {
+        board.watch.check(app.vfs(), name);
+      }
+      return true;
+    } catch (Outcome e) {
+      app.fail("check of " + name, e);
+      return false;
     }
   }
 

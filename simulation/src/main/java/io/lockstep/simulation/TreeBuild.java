@@ -1,5 +1,6 @@
 package io.lockstep.simulation;
 
+import io.lockstep.simulation.check.SnapshotImage;
 import io.lockstep.simulation.cluster.MountNode;
 import java.util.ArrayList;
 import java.util.List;
@@ -7,6 +8,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
@@ -79,7 +81,49 @@ final class TreeBuild {
 
   /** Whether {@code seen} is true after some number of steps from {@code least} to those begun. */
   boolean mayShow(int least, Predicate<Map<Integer, State>> seen) {
-    return IntStream.rangeClosed(least, begun).mapToObj(this::after).anyMatch(seen);
+    return mayShow(least, begun, seen);
+  }
+
+  boolean mayShow(int least, int most, Predicate<Map<Integer, State>> seen) {
+    return IntStream.rangeClosed(least, most).mapToObj(this::after).anyMatch(seen);
+  }
+
+  /** Notes what the directory may hold in a snapshot that is cut now. */
+  SnapshotImage.Expectation atCut() {
+    int durable = synced;
+    int returned = answered;
+    int most = begun;
+    return image -> {
+      Map<Integer, State> found = filesIn(image);
+      boolean right =
+          mayShow(
+              mayHaveLostNames() ? durable : returned,
+              most,
+              files ->
+                  mayHaveLostBytes() ? modes(files).equals(modes(found)) : files.equals(found));
+      image.require(right, name, "has " + found + " after " + returned + " steps");
+    };
+  }
+
+  private Map<Integer, State> filesIn(SnapshotImage image) {
+    Map<Integer, State> files = new TreeMap<>();
+    image
+        .entries()
+        .forEach(
+            (path, entry) -> {
+              if (path.contains("/" + name + "/")) {
+                int file = Integer.parseInt(path.substring(path.lastIndexOf('/') + 1));
+                boolean written =
+                    entry.bytes().asReadOnlyByteBuffer().equals(Records.fill(file, 1));
+                files.put(file, new State(entry.mode(), written));
+              }
+            });
+    return files;
+  }
+
+  private static Map<Integer, Integer> modes(Map<Integer, State> files) {
+    return files.keySet().stream()
+        .collect(Collectors.toMap(file -> file, file -> files.get(file).mode));
   }
 
   /** Whether its session has ended, so that what it has not synced may be lost. */

@@ -93,7 +93,7 @@ record TreeImage(Map<String, String> byPath, Map<Long, String> byInode) {
     }
   }
 
-  private static List<String> names(Vfs vfs, long directory) throws Outcome {
+  static List<String> names(Vfs vfs, long directory) throws Outcome {
     List<String> names = new ArrayList<>();
     long handle = vfs.directories().open(directory);
     vfs.directories()

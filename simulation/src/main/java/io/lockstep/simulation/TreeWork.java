@@ -7,6 +7,7 @@ import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.simulation.check.SnapshotImage;
 import io.lockstep.simulation.check.Violation;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
@@ -36,6 +37,10 @@ final class TreeWork implements Application.Work {
     private final List<TreeBuild> builds = new ArrayList<>();
     private final List<Doubt> doubts = new ArrayList<>();
     private int named;
+
+    List<SnapshotImage.Expectation> atCut() {
+      return builds.stream().map(TreeBuild::atCut).toList();
+    }
 
     List<Violation> violations() {
       return doubts.stream()

@@ -1,10 +1,12 @@
 package io.lockstep.simulation;
 
 import io.lockstep.simulation.check.History;
+import io.lockstep.simulation.check.SnapshotImage;
 import io.lockstep.simulation.check.Violation;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.simulation.watched.WatchedFiles;
+import io.lockstep.simulation.world.Fibers;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -30,6 +32,7 @@ final class Workload {
   private ScanWork.@Nullable Board scans;
   private BurstWork.@Nullable Board bursts;
   private @Nullable WatchedFiles watched;
+  private @Nullable SnapshotWatch snapshotWatch;
   private boolean images;
 
   /** Null = no application keeps making new files. */
@@ -45,9 +48,63 @@ final class Workload {
     this.progress = new Progress(operations);
   }
 
+  /** Has the models of all works judge each snapshot. Call this first. */
+  void modelSnapshots(Cluster cluster) {
+    snapshotWatch = new SnapshotWatch(cluster, this::atCut);
+    cluster.time().watch(snapshotWatch::afterEvent);
+  }
+
+  private List<SnapshotImage.Expectation> atCut() {
+    List<SnapshotImage.Expectation> all = new ArrayList<>();
+    all.add(history.atCut());
+    all.add(image -> CellWork.judge(image, history));
+    all.add(image -> LogWork.judge(image, history));
+    all.add(image -> LockWork.judge(image, history.names()));
+    all.add(image -> names.judge(image, history.names()));
+    if (scans != null) {
+      all.add(image -> scans.judge(image, history));
+    }
+    if (newFiles != null) {
+      all.add(newFiles.atCut());
+    }
+    if (trees != null) {
+      all.addAll(trees.atCut());
+    }
+    if (watched != null) {
+      all.addAll(watched.atCut());
+    }
+    return all;
+  }
+
+  /** Reads all snapshots, if they have a model. A mount that is down runs just for that. */
+  void checkSnapshots(Cluster cluster, MountNode mount) {
+    if (snapshotWatch == null) {
+      return;
+    }
+    boolean wasDown = !mount.host().isUp();
+    if (wasDown) {
+      mount.start();
+      cluster.await("a mount", 60, mount::isMounted);
+    }
+    Fibers.Fiber reader =
+        mount
+            .fibers()
+            .start(
+                mount.host(),
+                "snapshots",
+                () -> {
+                  snapshotWatch.checkAll(mount.vfs());
+                  if (wasDown) {
+                    mount.unmount();
+                  }
+                });
+    cluster.await(
+        "the snapshots to be read", 240, () -> wasDown ? !mount.host().isUp() : reader.isEnded());
+  }
+
   /** Lets one more application on each mount make snapshots. */
   void makeSnapshots(Cluster cluster) {
-    snapshots = new SnapshotWork.Board(cluster);
+    snapshots = new SnapshotWork.Board(cluster, snapshotWatch);
   }
 
   /** Puts the shared files into different replica sets, and lets each mount keep making files. */

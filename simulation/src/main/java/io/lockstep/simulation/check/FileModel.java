@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.StringJoiner;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -19,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  *   <li>Any other write may be there in part. Any other truncation has happened whole or not at
  *       all.
  *   <li>An fsync decides all earlier changes. The next read shows how, and that state stays.
+ *   <li>A snapshot has each change that had returned before its cut, unless that was lost by then.
  * </ul>
  *
  * <p>Confined to its owner.
@@ -49,12 +51,24 @@ public final class FileModel {
     int offset;
     Promise promise = Promise.ACCEPTED;
     boolean sawBlackout;
+    boolean returned;
 
     Change(Kind kind, int offset, int length, int value) {
       this.kind = kind;
       this.offset = offset;
       this.length = length;
       this.value = value;
+    }
+
+    /** Only a later flush or fsync shows that the mount had not lost this change at the cut. */
+    Supplier<Change> atCut() {
+      Change then = new Change(kind, offset, length, value);
+      then.sawBlackout = sawBlackout;
+      then.returned = returned;
+      return () -> {
+        then.promise = then.returned ? promise : Promise.ACCEPTED;
+        return then;
+      };
     }
 
     Stream<FileShape> results(FileShape before) {
@@ -128,6 +142,7 @@ public final class FileModel {
     }
     change.offset = offset;
     change.promise = promise;
+    change.returned = true;
     unconfirmed.add(change);
   }
 
@@ -170,18 +185,42 @@ public final class FileModel {
 
   /** The whole file was read. */
   public void onRead(byte[] found) {
-    List<String> objections =
-        possible().stream().map(shape -> shape.objection(found)).distinct().toList();
-    if (objections.stream().noneMatch(Objects::isNull)) {
-      violated("reads as " + describe(found) + ", but " + String.join(", or ", objections));
+    String objection = objection(possible(), found);
+    if (objection != null) {
+      violated(objection);
     } else if (unconfirmed.isEmpty()) {
       confirmed = List.of(FileShape.exactly(found));
     }
   }
 
+  /** Notes what the file may hold in a snapshot that is cut now. */
+  SnapshotImage.Expectation atCut() {
+    List<FileShape> before = confirmed;
+    List<Supplier<Change>> open = unconfirmed.stream().map(Change::atCut).toList();
+    return image -> {
+      String objection =
+          objection(possible(before, open.stream().map(Supplier::get).toList()), image.bytes(name));
+      if (objection != null) {
+        throw image.wrong(name, objection);
+      }
+    };
+  }
+
+  private static @Nullable String objection(List<FileShape> shapes, byte[] found) {
+    List<String> objections =
+        shapes.stream().map(shape -> shape.objection(found)).distinct().toList();
+    return objections.stream().anyMatch(Objects::isNull)
+        ? null
+        : "reads as " + describe(found) + ", but " + String.join(", or ", objections);
+  }
+
   private List<FileShape> possible() {
-    List<FileShape> shapes = confirmed;
-    for (Change change : unconfirmed) {
+    return possible(confirmed, unconfirmed);
+  }
+
+  private List<FileShape> possible(List<FileShape> before, List<Change> open) {
+    List<FileShape> shapes = before;
+    for (Change change : open) {
       shapes = shapes.stream().flatMap(change::results).distinct().toList();
       if (shapes.isEmpty()) {
         violated(

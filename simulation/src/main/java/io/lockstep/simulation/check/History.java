@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
  * Records what applications did and saw, and checks it against what they were promised. A file
@@ -43,6 +44,7 @@ public final class History {
   private final List<Violation> torn = new ArrayList<>();
   private final AppendHistory appends = new AppendHistory(this::open);
   private final List<FileModel> models = new ArrayList<>();
+  private final Map<String, ImageModel> images = new TreeMap<>();
   private final List<Consumer<Blackout>> blackoutListeners = new ArrayList<>();
   private int blackouts;
   private final NameHistory names = new NameHistory();
@@ -75,6 +77,27 @@ public final class History {
     FileModel model = new FileModel(name);
     models.add(model);
     return model;
+  }
+
+  /** The model of a file that gets scattered writes. */
+  public ImageModel image(String name) {
+    return images.computeIfAbsent(name, absent -> new ImageModel(name, this::open));
+  }
+
+  /** Notes what the files that have a model may hold in a snapshot that is cut now. */
+  public SnapshotImage.Expectation atCut() {
+    int known = models.size();
+    List<SnapshotImage.Expectation> files =
+        Stream.concat(
+                models.stream().map(FileModel::atCut),
+                images.values().stream().map(ImageModel::atCut))
+            .toList();
+    return image -> {
+      files.forEach(file -> file.judge(image));
+      for (FileModel later : models.subList(known, models.size())) {
+        image.require(!image.has(later.name()), later.name(), "exists before its creation");
+      }
+    };
   }
 
   // ---- recording

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.simulation.check.History;
+import io.lockstep.simulation.check.SnapshotImage;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.simulation.cluster.Variants;
@@ -47,6 +48,16 @@ public final class WatchedFiles {
         scenes.forEach(scene -> watch.look(scene.nodes, cluster.time().steps()));
       }
     }
+  }
+
+  /** Notes what the watched names may lead to in a snapshot that is cut now. */
+  public List<SnapshotImage.Expectation> atCut() {
+    return scenes.stream()
+        .filter(scene -> !scene.mayHaveLostNames())
+        .flatMap(scene -> scene.places.stream())
+        .filter(place -> place.target().isKnown())
+        .<SnapshotImage.Expectation>map(place -> PlaceAtCut.of(place, cluster.time().steps()))
+        .toList();
   }
 
   /** Runs one short program. Must run on a fiber of the mount. */
