@@ -197,6 +197,9 @@ final class InvariantWatch {
       this.request = request;
       this.responder = responder;
       checks.add(leases.onArrived(host));
+      if (request.getSetAttributes().hasToken()) {
+        checks.add(sizes.onArrived(request.getSetAttributes()));
+      }
       for (DaemonWatch watch : daemons.getOrDefault(host, List.of())) {
         checks.add(watch.onArrived(request, responder.peer().role()));
       }

@@ -25,11 +25,17 @@ final class ModelledFile {
   private final Application app;
   private final Files files;
   private final FileModel model;
+  private final boolean direct;
   private long inode;
   private long handle;
   private int size;
 
   ModelledFile(Application app, FileModel model) {
+    this(app, model, false);
+  }
+
+  ModelledFile(Application app, FileModel model, boolean direct) {
+    this.direct = direct;
     this.app = app;
     this.files = app.vfs().files();
     this.model = model;
@@ -53,7 +59,7 @@ final class ModelledFile {
             sync();
             read();
           }
-          model.onSize((int) app.vfs().attributes(inode).getSize());
+          stat();
         });
   }
 
@@ -64,10 +70,21 @@ final class ModelledFile {
             app.root(),
             Application.bytes(model.name()),
             0644,
-            OpenMode.READ_WRITE);
+            new OpenMode(true, true, false, false, direct));
     inode = opened.attributes().getInode();
     handle = opened.handle();
     size = (int) opened.attributes().getSize();
+    runAndRelease(calls);
+  }
+
+  /** Reads the file that has this number, whatever its name is now. */
+  void readInode(long number) throws Outcome {
+    inode = number;
+    handle = files.open(Application.CALLER, inode, OpenMode.READ);
+    runAndRelease(this::read);
+  }
+
+  private void runAndRelease(Calls calls) throws Outcome {
     try {
       calls.run();
     } finally {
@@ -99,7 +116,7 @@ final class ModelledFile {
     boolean sync = app.chance.nextInt(8) == 0;
     long where = kind == Kind.APPEND ? Files.APPEND : offset;
     int start = (int) app.write(handle, where, ByteBuffer.wrap(bytes), sync);
-    model.onDone(start, sync ? Promise.DURABLE : Promise.ACCEPTED);
+    model.onDone(start, sync ? Promise.DURABLE : direct ? Promise.RECEIVED : Promise.ACCEPTED);
     size = Math.max(size, start + length);
     note("wrote at " + start + (sync ? " with O_SYNC" : ""));
   }
@@ -119,6 +136,10 @@ final class ModelledFile {
     model.onDone(offset, Promise.ACCEPTED);
     size = punch ? size : Math.max(size, offset + length);
     note("allocated");
+  }
+
+  void stat() throws Outcome {
+    model.onSize((int) app.vfs().attributes(inode).getSize());
   }
 
   void sync() throws Outcome {

@@ -92,6 +92,12 @@ final class Operator {
     repeat(chore);
   }
 
+  void orderNewSnapshot() {
+    CreateSnapshot.Builder create = anySnapshot();
+    askLeader(
+        Request.newBuilder().setCreateSnapshot(create.setName("new" + create.getRequestId())));
+  }
+
   /** None, or one that the applications may reach. */
   private ConfigureVolume.Builder anyQuota() {
     long bytes = random.nextBoolean() ? 0 : 1L << random.nextInt(16, 22);

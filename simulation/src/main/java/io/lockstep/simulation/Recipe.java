@@ -42,8 +42,13 @@ record Recipe(
 
   private static final int RESTORING_EVERY = 13;
 
-  /** From this seed on, all snapshots are read whole. Tests rely on the runs of lower ones. */
+  /**
+   * From this seed on, all snapshots are read whole, and about every tenth seed has large files.
+   * Tests rely on the runs of lower ones.
+   */
   static final long FIRST_MODELLED = 1_000_000;
+
+  private static final int LARGE_EVERY = 8;
 
   /** What the applications do. */
   enum Work {
@@ -52,7 +57,8 @@ record Recipe(
     TREES,
     SCANS,
     IMAGES,
-    WATCHED_FILES
+    WATCHED_FILES,
+    LARGE_FILES
   }
 
   /** What else goes on. */
@@ -83,6 +89,9 @@ record Recipe(
     }
     if (seed >= FIRST_RESTORING && seed % RESTORING_EVERY == 0) {
       return restoring(seed, random);
+    }
+    if (seed >= FIRST_MODELLED && seed % LARGE_EVERY == 0) {
+      return large(seed, random);
     }
     Work work =
         switch (random.nextInt(12)) {
@@ -154,6 +163,25 @@ record Recipe(
         features,
         faults,
         new Simulation.Agenda(faults.contains(Fault.STORM) ? 2 : 1, 1, false, Set.of(), Set.of()));
+  }
+
+  /** These seeds bring their own work and faults, which need a cluster that is mostly healthy. */
+  private static Recipe large(long seed, SplittableRandom random) {
+    Set<Fault> faults = some(random, EnumSet.of(Fault.SLOW_LINKS, Fault.DUPLICATION), 6);
+    Set<Feature> features = some(random, EnumSet.of(Feature.TIMEOUTS, Feature.SETS), 5);
+    features.add(Feature.SEGMENTS);
+    int replicas = pick(random, List.of(1, 1, 2, 3));
+    int daemons = replicas + (features.contains(Feature.SETS) ? 2 : 0);
+    return new Recipe(
+        seed,
+        new Simulation.Shape(
+            random.nextInt(8) == 0 ? 3 : 1, daemons, random.nextInt(2, 4), replicas),
+        random.nextInt(3) == 0 ? FeatureLevel.THIRD : FeatureLevel.HIGHEST,
+        Work.LARGE_FILES,
+        0,
+        features,
+        faults,
+        new Simulation.Agenda(6, 1, false, Set.of(), Set.of()));
   }
 
   private static EnumSet<Feature> features(SplittableRandom random, Work work, Set<Fault> faults) {
@@ -312,6 +340,7 @@ record Recipe(
       case SCANS -> simulation.withScans();
       case IMAGES -> simulation.withImages();
       case WATCHED_FILES -> simulation.withWatchedFiles();
+      case LARGE_FILES -> simulation.withLargeFiles();
     };
   }
 

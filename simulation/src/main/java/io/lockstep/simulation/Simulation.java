@@ -101,6 +101,7 @@ public final class Simulation {
   private List<AimedFaults.Plot> plots = List.of(AimedFaults.Plot.values());
   private int replicas;
   private Workload workload;
+  private @Nullable LargeFiles large;
   private Faults faults;
   private DiskChurn churn;
   private ReplicaChurn recounts;
@@ -244,6 +245,15 @@ public final class Simulation {
     return this;
   }
 
+  /** Faults are aimed at the steps that change the layouts of files. */
+  Simulation withLargeFiles() {
+    // A new segment may wait for a new set.
+    boolean healthy = kinds.isEmpty() && !variants.hasTinySets();
+    large = new LargeFiles(cluster, new Random(random.nextLong()), history, healthy);
+    variants.withPeers((role, peers) -> large.watching(peers));
+    return this;
+  }
+
   /** Only the calls of the applications are judged. */
   Simulation withoutCacheWatch() {
     watchesCaches = false;
@@ -289,7 +299,7 @@ public final class Simulation {
         safety();
         liveness();
       }
-      workload.checkSnapshots(cluster, cluster.mounts().get(0));
+      workload.checkSnapshots(cluster);
       violations.addAll(watch.violations());
       violations.addAll(history.violations());
       violations.addAll(delegations.violations());
@@ -302,6 +312,10 @@ public final class Simulation {
       }
       if (problems.isEmpty() && !agenda.drills().isEmpty()) {
         drill();
+      }
+      if (problems.isEmpty() && large != null && cluster.masters().nodes().size() == 1) {
+        large.restore(workload, new DrillStage());
+        history.violations().forEach(violation -> problems.add("after a restore: " + violation));
       }
       watch.violations().forEach(violation -> problems.add(violation.toString()));
     } catch (RuntimeException | Error e) {
@@ -319,7 +333,7 @@ public final class Simulation {
         cluster.time().steps(),
         workload == null ? 0 : workload.progress().ended(),
         workload == null ? 0 : workload.progress().failed(),
-        faultsHappened(),
+        faultsHappened() + (large == null ? 0 : large.strikes()),
         cluster.time().nowNs());
   }
 
@@ -364,6 +378,9 @@ public final class Simulation {
         files.watchCaches();
       }
     }
+    if (large != null) {
+      workload.reshape(large);
+    }
     if (images) {
       workload.writeImages();
     }
@@ -402,6 +419,9 @@ public final class Simulation {
     cluster.mounts().forEach(workload::begin);
     faults.start(plots);
     agenda.chores().forEach(operator::repeat);
+    if (large != null) {
+      large.runRound(workload, faults, operator);
+    }
     long endNs = cluster.time().nowNs() + (isHunted ? ROUND_NS : SAFETY_NS);
     while ((faults.isStormy() || (!workload.progress().isDone() && cluster.time().nowNs() < endNs))
         && cluster.time().step()) {}
@@ -442,7 +462,7 @@ public final class Simulation {
     for (Drills.Drill drill : agenda.drills()) {
       drills.run(drill);
       if (modelsSnapshots && drill.makesSnapshots()) {
-        workload.checkSnapshots(cluster, cluster.mounts().get(0));
+        workload.checkSnapshots(cluster);
         List<Violation> wrong = history.violations();
         Check.that(wrong.isEmpty(), "after a drill: %s", wrong);
       }

@@ -7,14 +7,18 @@ import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.wire.Convert;
+import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ClearDirty;
 import io.lockstep.wire.message.ObjectContext;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.posix.Layouts;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,6 +40,21 @@ final class SizeWatch {
 
   void onChange(ObjectContext context) {
     writers.add(Convert.token(context.getToken()));
+  }
+
+  /** Returns the check that a change does not count if a newer token was logged before it came. */
+  Consumer<Reply> onArrived(SetAttributes change) {
+    Attributes before = attributes(change.getInode());
+    boolean isLate =
+        before != null
+            && Convert.token(change.getToken()).isOlderThan(Convert.token(before.getSizeToken()));
+    return reply -> {
+      Attributes after = isLate && Replies.isOk(reply) ? attributes(change.getInode()) : null;
+      if (after != null && after.getSizeToken().equals(change.getToken())) {
+        report(
+            change.getInode(), "the log took a late change of " + Convert.token(change.getToken()));
+      }
+    };
   }
 
   /** A file without marks has the length of its objects. */

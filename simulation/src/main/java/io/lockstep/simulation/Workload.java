@@ -6,7 +6,6 @@ import io.lockstep.simulation.check.Violation;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.simulation.watched.WatchedFiles;
-import io.lockstep.simulation.world.Fibers;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -33,6 +32,7 @@ final class Workload {
   private BurstWork.@Nullable Board bursts;
   private @Nullable WatchedFiles watched;
   private @Nullable SnapshotWatch snapshotWatch;
+  private @Nullable LargeFiles large;
   private boolean images;
 
   /** Null = no application keeps making new files. */
@@ -76,30 +76,32 @@ final class Workload {
     return all;
   }
 
-  /** Reads all snapshots, if they have a model. A mount that is down runs just for that. */
-  void checkSnapshots(Cluster cluster, MountNode mount) {
-    if (snapshotWatch == null) {
-      return;
+  /** Reads all snapshots, if they have a model. */
+  void checkSnapshots(Cluster cluster) {
+    if (snapshotWatch != null) {
+      runToEnd(cluster, "the snapshots to be read", app -> snapshotWatch.checkAll(app.vfs()));
     }
+  }
+
+  /** Runs a task on the first mount. If that is down, it runs just for the task. */
+  void runToEnd(Cluster cluster, String what, Task task) {
+    MountNode mount = cluster.mounts().get(0);
     boolean wasDown = !mount.host().isUp();
     if (wasDown) {
       mount.start();
       cluster.await("a mount", 60, mount::isMounted);
     }
-    Fibers.Fiber reader =
-        mount
-            .fibers()
-            .start(
-                mount.host(),
-                "snapshots",
-                () -> {
-                  snapshotWatch.checkAll(mount.vfs());
-                  if (wasDown) {
-                    mount.unmount();
-                  }
-                });
-    cluster.await(
-        "the snapshots to be read", 240, () -> wasDown ? !mount.host().isUp() : reader.isEnded());
+    boolean[] done = new boolean[1];
+    start(
+        mount,
+        app -> {
+          task.run(app);
+          if (wasDown) {
+            mount.unmount();
+          }
+          done[0] = true;
+        });
+    cluster.await(what, 240, () -> done[0] && !(wasDown && mount.host().isUp()));
   }
 
   /** Lets one more application on each mount make snapshots. */
@@ -138,6 +140,10 @@ final class Workload {
 
   void editFiles(WatchedFiles files) {
     watched = files;
+  }
+
+  void reshape(LargeFiles files) {
+    large = files;
   }
 
   void writeImages() {
@@ -205,6 +211,9 @@ final class Workload {
           new CellWork(app).readAll();
           new LogWork(app).readAll();
           new NameWork(app, names).readAll();
+          if (large != null) {
+            large.readNew(app);
+          }
           if (bursts != null) {
             new BurstWork(app, bursts).readAll();
           }
@@ -271,11 +280,11 @@ final class Workload {
     return ++applications;
   }
 
-  private interface Task {
+  interface Task {
     void run(Application application);
   }
 
-  private void start(MountNode mount, Task task) {
+  void start(MountNode mount, Task task) {
     String name = mount.host().name() + "#" + mount.run() + "." + ++applications;
     Random chance = new Random(random.nextLong());
     Application application = new Application(progress, history, mount, name, chance);

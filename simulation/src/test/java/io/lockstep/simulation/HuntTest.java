@@ -32,7 +32,10 @@ class HuntTest {
 
   @Test
   void twoHundredSeedsMakeEveryChoice() {
-    List<Recipe> recipes = LongStream.range(0, 200).mapToObj(Recipe::of).toList();
+    List<Recipe> recipes =
+        LongStream.range(Recipe.FIRST_MODELLED, Recipe.FIRST_MODELLED + 200)
+            .mapToObj(Recipe::of)
+            .toList();
 
     assertThat(recipes).map(Recipe::work).contains(Recipe.Work.values());
     assertThat(recipes).flatMap(Recipe::features).contains(Recipe.Feature.values());

@@ -60,6 +60,13 @@ public final class FileModel {
       this.value = value;
     }
 
+    private boolean surelyPassesTail(FileShape before, int start, int end, int pieceBytes) {
+      return (kind == Kind.WRITE || kind == Kind.APPEND)
+          && pieceBytes > 0
+          && end - start == length
+          && (end - 1) / pieceBytes > (before.sizeMax() - 1) / pieceBytes;
+    }
+
     /** Only a later flush or fsync shows that the mount had not lost this change at the cut. */
     Supplier<Change> atCut() {
       Change then = new Change(kind, offset, length, value);
@@ -71,7 +78,7 @@ public final class FileModel {
       };
     }
 
-    Stream<FileShape> results(FileShape before) {
+    Stream<FileShape> results(FileShape before, int pieceBytes) {
       boolean surely = promise == Promise.DURABLE || (promise == Promise.RECEIVED && !sawBlackout);
       int start = offset == UNKNOWN ? before.sizeMin() : offset;
       int end = (offset == UNKNOWN ? before.sizeMax() : offset) + length;
@@ -79,6 +86,11 @@ public final class FileModel {
         return before.mayHaveSize(start)
             ? Stream.of(before.resized(end).filled(start, end, value, true))
             : Stream.empty();
+      }
+      if (!surely && surelyPassesTail(before, start, end, pieceBytes)) {
+        FileShape hidden = before.filled(start, end, value, false);
+        FileShape grown = before.resized(end).filled(start, end, value, false);
+        return Stream.of(hidden, grown.filled(Math.max(start, before.sizeMax()), end, value, true));
       }
       return switch (kind) {
         case WRITE, APPEND ->
@@ -99,7 +111,9 @@ public final class FileModel {
   private final List<Change> covered = new ArrayList<>();
 
   private List<FileShape> confirmed = List.of(FileShape.EMPTY);
+  private final List<Change> all = new ArrayList<>();
   private int changes;
+  private int pieceBytes;
   private @Nullable Violation violation;
 
   FileModel(String name) {
@@ -108,6 +122,14 @@ public final class FileModel {
 
   public String name() {
     return name;
+  }
+
+  /**
+   * All pieces have this size. A write into a new one grows the file wholly or not at all (P26).
+   */
+  public FileModel withPieces(int bytes) {
+    pieceBytes = bytes;
+    return this;
   }
 
   /** How many changes have begun. A file takes 63. */
@@ -131,6 +153,7 @@ public final class FileModel {
     Change change = new Change(kind, kind == Kind.APPEND ? UNKNOWN : offset, length, changes);
     unconfirmed.add(change);
     covered.add(change);
+    all.add(change);
     return (byte) changes;
   }
 
@@ -174,6 +197,12 @@ public final class FileModel {
 
   void onBlackout() {
     unconfirmed.forEach(change -> change.sawBlackout = true);
+  }
+
+  /** A metadata restore may decide a failed change anew, so earlier reads no longer count. */
+  public void onRestored() {
+    confirmed = possible(List.of(FileShape.EMPTY), all);
+    unconfirmed.clear();
   }
 
   /** A call has shown the size. */
@@ -221,7 +250,8 @@ public final class FileModel {
   private List<FileShape> possible(List<FileShape> before, List<Change> open) {
     List<FileShape> shapes = before;
     for (Change change : open) {
-      shapes = shapes.stream().flatMap(change::results).distinct().toList();
+      shapes =
+          shapes.stream().flatMap(shape -> change.results(shape, pieceBytes)).distinct().toList();
       if (shapes.isEmpty()) {
         violated(
             "append " + change.value + " went to " + change.offset + ", which was not the end");

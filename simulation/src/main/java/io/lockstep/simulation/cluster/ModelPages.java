@@ -1,8 +1,13 @@
 package io.lockstep.simulation.cluster;
 
+import io.lockstep.core.Range;
+import io.lockstep.replication.pages.WaitingRequests;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * A model of the pages that Linux keeps of one mount's files. They stay until the mount drops them
@@ -22,7 +27,34 @@ public final class ModelPages {
 
   private final Map<Long, Integer> descriptors = new HashMap<>();
 
+  private record Lock(long inode, Range pages, CompletableFuture<Void> ended) {}
+
+  private final List<Lock> locks = new ArrayList<>();
+
   ModelPages() {}
+
+  /** Keeps the pages of a read locked, until the caller runs the result. */
+  public Runnable lock(long inode, Range range) {
+    Lock lock = new Lock(inode, range, new CompletableFuture<>());
+    locks.add(lock);
+    return () -> {
+      locks.remove(lock);
+      lock.ended.complete(null);
+    };
+  }
+
+  /**
+   * A drop that the mount asks for. It waits for each locked page that the mount does not spare.
+   */
+  void dropOnNotice(long inode, WaitingRequests spared, Runnable dropped) {
+    drop(inode);
+    CompletableFuture<?>[] awaited =
+        locks.stream()
+            .filter(lock -> lock.inode == inode && !spared.reads().contains(lock.pages))
+            .map(Lock::ended)
+            .toArray(CompletableFuture<?>[]::new);
+    CompletableFuture<?> unused = CompletableFuture.allOf(awaited).thenRun(dropped);
+  }
 
   public void onOpened(long inode, boolean keepsPages) {
     descriptors.merge(inode, 1, Integer::sum);

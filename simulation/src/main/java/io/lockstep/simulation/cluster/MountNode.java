@@ -209,11 +209,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
         client =
             new MountClient(master, opened, variants.timing.mounts(), variants.behind, new Rules());
         pages = new ModelPages();
-        cacheDropper(
-            (inode, waiting, dropped) -> {
-              pages.drop(inode);
-              dropped.run();
-            });
+        cacheDropper(pages::dropOnNotice);
         vfs = client.serve(client.options(root.applyAsLong(opened.getRoot()), true));
       } catch (Outcome e) {
         fibers.sleep(PAUSE_NS);

@@ -140,6 +140,11 @@ public final class VirtualTime {
     return running;
   }
 
+  /** The host whose event runs now, or null. */
+  public SimHost runningHost() {
+    return lastHost;
+  }
+
   /** Whether the latest event may have changed this host: it was its own, or that of no host. */
   public boolean mayHaveChanged(SimHost host) {
     return lastHost == null || lastHost == host;

@@ -21,6 +21,11 @@ public enum SegmentMutant {
           """
           passTimes(segment.attributes(), file);
           file.change().setSizeToken(segment.attributes().getSizeToken());""")),
+  TAKES_OLD_TOKEN(
+      Patch.of(
+          "io.lockstep.metadata.namespace.Segments",
+          "Convert.token(asked.getToken()).isOlderThan(file.sizeToken())",
+          "false")),
   HIDES_CHANGES,
   IGNORES_TAIL,
   COUNTS_ONLY_BYTES,

@@ -84,7 +84,7 @@ class SegmentRacesTest {
       case NO_TRIM -> cutBytesNeverReturn();
       case CUTS_BEFORE_LABEL -> restoreKeepsABrokenOffTruncation();
       case DROPS_WITH_BYTES -> restoreShowsNoDroppedSegmentInAHole();
-      case UNMARKED_LAYOUT -> lateTruncationIsFenced();
+      case UNMARKED_LAYOUT, TAKES_OLD_TOKEN -> lateTruncationIsFenced();
       case RELEASES_FILE_FIRST, RELEASES_UNSYNCED -> fsyncCoversTheWritesOfAnotherMount();
       case CLOSES_UNSYNCED -> fsyncCoversADeadMount(true, 12_000);
       case SETTLES_HEAD_ALONE -> fsyncCoversADeadMount(false, 2000);

@@ -1,0 +1,156 @@
+package io.lockstep.simulation;
+
+import io.lockstep.core.Outcome;
+import io.lockstep.metadata.catalogue.Restoring;
+import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.simulation.check.FileModel;
+import io.lockstep.simulation.check.History;
+import io.lockstep.simulation.cluster.Cluster;
+import io.lockstep.simulation.cluster.MasterNodes;
+import io.lockstep.simulation.world.SimHost;
+import io.lockstep.wire.PeerDirectory;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Random;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The files of a seed that aims its faults at the steps which change layouts (P26). Each {@link
+ * LayoutRound} has new files. With one master, the seed ends with a metadata restore, which must
+ * put all of them together again, also those whose last call was broken off. Confined to the thread
+ * of the simulation and its fibers.
+ */
+final class LargeFiles {
+
+  private final Cluster cluster;
+  private final Random random;
+  private final History history;
+  private final boolean makesSnapshots;
+  private final List<FileModel> unread = new ArrayList<>();
+  private final Map<Long, FileModel> byInode = new TreeMap<>();
+  private boolean healthy;
+  private int strikes;
+  private long firstIndex;
+  private @Nullable LayoutRound round;
+
+  /**
+   * @param healthy whether the first round may be one without any fault
+   */
+  LargeFiles(Cluster cluster, Random random, History history, boolean healthy) {
+    this.cluster = cluster;
+    this.random = random;
+    this.history = history;
+    this.healthy = healthy && random.nextBoolean();
+    this.makesSnapshots = random.nextBoolean();
+  }
+
+  int strikes() {
+    return strikes;
+  }
+
+  /** Shows each request of a process to the round, which may delay it. */
+  PeerDirectory watching(PeerDirectory peers) {
+    return address ->
+        (request, payload, timeoutNs, onReply) -> {
+          SimHost from = cluster.time().runningHost();
+          long delayNs = round == null || from == null ? 0 : round.onSend(from, request);
+          Runnable send = () -> peers.peer(address).call(request, payload, timeoutNs, onReply);
+          if (delayNs == 0) {
+            send.run();
+          } else {
+            cluster
+                .time()
+                .note(
+                    from.name(),
+                    "its " + request.getBodyCase() + " is " + delayNs / 1_000_000 + " ms late");
+            from.after(delayNs, "late", send);
+          }
+        };
+  }
+
+  void runRound(Workload workload, Faults faults, Operator operator) {
+    if (byInode.isEmpty()) {
+      firstIndex = cluster.masters().appliedIndex();
+    }
+    for (int i = 0; i < LayoutRound.FILES; i++) {
+      String name = String.format(Locale.ROOT, "large%03d", byInode.size() + i);
+      unread.add(history.newFile(name).withPieces(LayoutWork.PIECE_BYTES));
+    }
+    round =
+        new LayoutRound(
+            cluster,
+            random,
+            workload,
+            new LayoutStrike(cluster, random, faults, operator),
+            nextTarget());
+    round.run(unread, makesSnapshots && (healthy || random.nextBoolean()));
+    strikes += round.isStruck() ? 1 : 0;
+    round = null;
+    healthy = false;
+  }
+
+  private LayoutRound.Target nextTarget() {
+    if (healthy) {
+      return LayoutRound.Target.NONE;
+    }
+    return random.nextInt(3) == 0 ? LayoutRound.Target.CHANGE_OF_HANDS : LayoutRound.Target.STEP;
+  }
+
+  /** Reads the files of the last round, after its faults have ended. */
+  void readNew(Application app) {
+    for (FileModel model : unread) {
+      ModelledFile file = new ModelledFile(app, model);
+      try {
+        file.whileOpen(
+            () -> {
+              file.sync();
+              file.read();
+            });
+      } catch (Outcome e) {
+        throw unreadable(model, e);
+      }
+      byInode.put(file.inode(), model);
+    }
+    unread.clear();
+  }
+
+  /** Begins and ends with a cluster at rest. */
+  void restore(Workload workload, Drills.Stage stage) {
+
+    MasterNodes masters = cluster.masters();
+    List<Long> sets = masters.volume().getSetsList();
+    long backup = random.nextLong(firstIndex, masters.appliedIndex());
+    cluster.time().note("operator", "restores the backup of entry " + backup);
+    masters.restore(backup, new Restoring(0, cluster.time().nowNs()));
+    cluster.await(
+        "all sets to be found",
+        240,
+        () -> masters.isLeading() && masters.volume().getSetsList().containsAll(sets));
+    stage.rest();
+    workload.runToEnd(
+        cluster,
+        "the restored files to be read",
+        app -> byInode.forEach((inode, model) -> readRestored(app, inode, model)));
+  }
+
+  private void readRestored(Application app, long inode, FileModel model) {
+    model.onRestored();
+    if (cluster.masters().read(state -> new Namespace().attributes(state, inode)) == null) {
+      model.onRead(new byte[0]);
+      return;
+    }
+    try {
+      new ModelledFile(app, model).readInode(inode);
+    } catch (Outcome e) {
+      throw unreadable(model, e);
+    }
+  }
+
+  private static AssertionError unreadable(FileModel model, Outcome cause) {
+    return new AssertionError(
+        model.name() + " cannot be read, though nothing is wrong any more", cause);
+  }
+}
