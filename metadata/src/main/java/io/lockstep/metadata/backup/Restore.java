@@ -2,6 +2,7 @@ package io.lockstep.metadata.backup;
 
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Times;
 import io.lockstep.metadata.catalogue.Identities;
 import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.namespace.Namespace;
@@ -23,6 +24,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongConsumer;
 import java.util.zip.CRC32C;
 
@@ -41,6 +43,8 @@ public final class Restore {
 
   private final Source source;
   private BackupHeader header;
+  private long seenIndex;
+  private long readyNs = System.nanoTime();
   private final List<String> revoked = new ArrayList<>();
   private Optional<List<IdentityRecord>> identities = Optional.empty();
 
@@ -82,6 +86,16 @@ public final class Restore {
   /** When the backup was taken. */
   public Instant taken() {
     return Instant.ofEpochSecond(0, header.getTakenNs());
+  }
+
+  /** Has all numbers begin above this entry of the log, whatever the clock says. */
+  public void beginAbove(long index) {
+    seenIndex = index;
+  }
+
+  /** Has the restore last until no mount relies on a lease of the lost master any more (P13). */
+  public void outlastLeases() {
+    readyNs += Times.DEFAULT.leaseLifeNs();
   }
 
   /** Has {@link #run} revoke this name, so that the restored master never lets it in. */
@@ -146,7 +160,7 @@ public final class Restore {
               + ": set the clock first");
     }
     long nowNs = TimeUnit.SECONDS.toNanos(now.getEpochSecond()) + now.getNano();
-    Restoring restoring = new Restoring(header.getTakenNs(), nowNs);
+    Restoring restoring = new Restoring(header.getTakenNs(), nowNs, seenIndex);
     RestoredState.write(
         state,
         store,
@@ -160,6 +174,9 @@ public final class Restore {
           }
         });
     DurableFiles.deleteTree(store);
+    while (readyNs - System.nanoTime() > 0) {
+      LockSupport.parkNanos(readyNs - System.nanoTime());
+    }
   }
 
   private static void unpack(InputStream in, BackupHeader header, Path store, LongConsumer progress)

@@ -34,6 +34,9 @@ public final class Restoring {
   /** A clock beyond this time is wrong, and would use up the inode numbers. */
   public static final long SECONDS_MAX = 4_000_000_000L;
 
+  /** All numbers begin alike, but one entry of the log may use many inodes. */
+  private static final long AHEAD_OF_INDEX_MAX = 1L << 36;
+
   private static final long SECOND_NS = 1_000_000_000L;
 
   /** By how much the clocks of two machines may differ. */
@@ -48,9 +51,17 @@ public final class Restoring {
    * @param nowNs when it is restored; not before {@code takenNs}
    */
   public Restoring(long takenNs, long nowNs) {
+    this(takenNs, nowNs, 0);
+  }
+
+  /**
+   * @param seenIndex an entry of the log that a daemon remembers, and that the clock may not have
+   *     reached
+   */
+  public Restoring(long takenNs, long nowNs, long seenIndex) {
     this.takenNs = takenNs;
     this.nowNs = nowNs;
-    this.floor = numbersIn(nowNs);
+    this.floor = Math.max(numbersIn(nowNs), seenIndex == 0 ? 0 : seenIndex + AHEAD_OF_INDEX_MAX);
   }
 
   /** The number with which the restored master goes on, for this one of the backup. */

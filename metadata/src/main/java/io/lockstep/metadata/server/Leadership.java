@@ -111,7 +111,8 @@ final class Leadership {
     daemons = new Daemons(times.heardNs(), lasting.foreign());
     context = lasting.context().forLead(daemons::address);
     settler = new MasterSettler(context, namespace, lockd, rules.sizes(), times.heardNs());
-    restored = new RestoredSets(context, namespace, settler::holdBackDirty, times.gatherNs());
+    restored =
+        new RestoredSets(context, namespace, lockd, settler::holdBackDirty, times.gatherNs());
     sets = new ReplicaSets(context, keeping, daemons, sessions, restored);
     settler.wire(sets);
     setLists = new SetLists(context, daemons, sets);

@@ -96,6 +96,17 @@ class RestoreTest {
     assertThat(first).isBetween(TimeUnit.DAYS.toSeconds(3 * 365) << 20, 1L << 48);
   }
 
+  @Test
+  void numbersCanBeginAboveThoseOfAWrongClock() throws IOException {
+    restore(backup, false, NOW.plusSeconds(TimeUnit.DAYS.toSeconds(365)));
+    long ahead = nextInode();
+    data = directory.resolve("again");
+    Restore again = Restore.open(new ByteArrayInputStream(backup));
+    again.beginAbove(ahead);
+    again.run(data, false, NOW, bytes -> {});
+    assertThat(nextInode()).isGreaterThan(ahead + 1_000_000_000);
+  }
+
   private long nextInode() throws IOException {
     try (var entries = Files.list(data.resolve("state"));
         RocksKvStore store = RocksKvStore.open(entries.findFirst().orElseThrow());

@@ -2,11 +2,14 @@ package io.lockstep.simulation.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.patch.Patch;
+import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AddSegment;
 import io.lockstep.wire.message.Attributes;
@@ -21,6 +24,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -153,6 +157,27 @@ class CutsTest implements AutoCloseable {
     assertThat(pieces()).isEqualTo("xx.a......b.");
     it.restore(backups.get(moment));
     assertThat(pieces()).isEqualTo("xx.a......b.");
+    long volume = it.cluster.masters().volume().getVolume();
+    long charged =
+        it.cluster.masters().read(state -> new Namespace().charged(state, volume)).bytes();
+    assertThat(charged).isEqualTo(it.first.stat().getAllocated() + foundBytes());
+  }
+
+  /** What the snapshot has kept is in lost+found, where it can be deleted. */
+  private long foundBytes() {
+    AtomicLong bytes = new AtomicLong();
+    it.first.run(
+        file -> {
+          Vfs vfs = file.mount.vfs();
+          if (BehindCase.list(file.mount, vfs.options().root()).contains("lost+found")) {
+            long found =
+                vfs.lookup(vfs.options().root(), ByteString.copyFromUtf8("lost+found")).getInode();
+            for (String name : BehindCase.list(file.mount, found)) {
+              bytes.addAndGet(Convert.allocated(vfs.lookup(found, ByteString.copyFromUtf8(name))));
+            }
+          }
+        });
+    return bytes.get();
   }
 
   @Test

@@ -6,6 +6,7 @@ import io.lockstep.core.Shell;
 import io.lockstep.core.SystemClock;
 import io.lockstep.metadata.backup.Backup;
 import io.lockstep.metadata.backup.Restore;
+import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.metadata.store.Replacement;
 import io.lockstep.tools.UserError;
@@ -192,6 +193,13 @@ final class MetadataCommand extends CommandGroup {
         description = "a client or machine that was revoked after the backup, and must stay out")
     private List<String> revoked = new ArrayList<>();
 
+    @Option(
+        names = "--above",
+        paramLabel = "ENTRY",
+        description =
+            "begin above this entry of the log, if an earlier restore had a clock that was ahead")
+    private long above;
+
     @Override
     public Integer call() throws IOException, UserError {
       // The master of a machine has the name of that machine.
@@ -213,7 +221,7 @@ final class MetadataCommand extends CommandGroup {
               ? System.in
               : new BufferedInputStream(Files.newInputStream(Path.of(file)))) {
         Restore restore = Restore.open(in);
-        revoked.forEach(restore::revoke);
+        prepare(restore);
         long cluster;
         try (Progress progress = new Progress("restore", restore.sizeBytes())) {
           cluster = restore.run(data, master, newCluster, Instant.now(), progress);
@@ -221,6 +229,18 @@ final class MetadataCommand extends CommandGroup {
         report(restore, cluster, around);
       }
       return 0;
+    }
+
+    private void prepare(Restore restore) throws UserError {
+      if (above < 0 || above > Restoring.SECONDS_MAX * Restoring.PER_SECOND) {
+        throw UserError.misuse(
+            "--above is %d, expected the entry that the master's log names", above);
+      }
+      revoked.forEach(restore::revoke);
+      restore.beginAbove(above);
+      if (!newCluster) {
+        restore.outlastLeases();
+      }
     }
 
     private void restoreDirectory(Path source, String master, ClusterDirectory around)
@@ -246,7 +266,7 @@ final class MetadataCommand extends CommandGroup {
                         "lockstep: warning: the log is damaged; entries from "
                             + index
                             + " on are left out"));
-        revoked.forEach(restore::revoke);
+        prepare(restore);
         if (inPlace) {
           Path aside = restore.replace(stopped, Instant.now());
           command.commandLine().getOut().println("what this master had is now in " + aside);

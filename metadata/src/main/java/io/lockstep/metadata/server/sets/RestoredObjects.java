@@ -4,6 +4,8 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Member;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.coverage.RareBranch;
+import io.lockstep.lockd.server.Lockd;
+import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.wire.Convert;
@@ -20,10 +22,13 @@ import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetRecord;
+import io.lockstep.wire.message.VolumeRecord;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import org.slf4j.Logger;
@@ -49,9 +54,12 @@ final class RestoredObjects {
 
   private final MasterContext ports;
   private final Namespace namespace;
+  private final Lockd lockd;
   private final ReplicaSets.SettleAll settler;
 
-  RestoredObjects(MasterContext ports, Namespace namespace, ReplicaSets.SettleAll settler) {
+  RestoredObjects(
+      MasterContext ports, Namespace namespace, Lockd lockd, ReplicaSets.SettleAll settler) {
+    this.lockd = lockd;
     this.ports = ports;
     this.namespace = namespace;
     this.settler = settler;
@@ -178,6 +186,7 @@ final class RestoredObjects {
       ports.log(
           LogOperation.newBuilder().setAdoptObjects(adopt),
           logged -> {
+            recallNames(adopt);
             if (Replies.isOk(logged)) {
               onCompared(last);
             } else if (Replies.code(logged) == ErrorCode.BUSY) {
@@ -186,6 +195,29 @@ final class RestoredObjects {
               then.accept(false);
             }
           });
+    }
+
+    /** Running mounts may have cached the backup's sizes, or that there is no lost+found (P14). */
+    private void recallNames(AdoptObjects adopted) {
+      Set<Long> directories =
+          ports.read(
+              state -> {
+                Set<Long> changed = new TreeSet<>();
+                VolumeRecord volume = new Catalogue(state).volume(record.getVolume());
+                if (volume != null) {
+                  changed.add(volume.getRoot());
+                }
+                for (AdoptObjects.Item item : adopted.getItemsList()) {
+                  changed.addAll(namespace.covering(state, item.getInode()));
+                  if (item.hasLabel()) {
+                    changed.addAll(namespace.covering(state, item.getLabel().getFile()));
+                  }
+                }
+                return changed;
+              });
+      if (directories != null) {
+        lockd.recallNames(0, directories, ports.times().operationNs(), code -> {});
+      }
     }
 
     private static long last(ListMarksReply page) {

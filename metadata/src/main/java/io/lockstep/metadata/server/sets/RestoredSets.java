@@ -7,6 +7,7 @@ import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.coverage.RareBranch;
+import io.lockstep.lockd.server.Lockd;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.MissingSets;
 import io.lockstep.metadata.catalogue.PlacementOperations;
@@ -99,11 +100,15 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
    * @param gatherNs how long the members that the backup names have to answer
    */
   public RestoredSets(
-      MasterContext ports, Namespace namespace, ReplicaSets.SettleAll settler, long gatherNs) {
+      MasterContext ports,
+      Namespace namespace,
+      Lockd lockd,
+      ReplicaSets.SettleAll settler,
+      long gatherNs) {
     this.gatherNs = gatherNs;
     this.beganNs = ports.nowNs();
     this.ports = ports;
-    this.objects = new RestoredObjects(ports, namespace, settler);
+    this.objects = new RestoredObjects(ports, namespace, lockd, settler);
     this.settler = settler;
     ports.after(PRUNE_NS, this::prune);
   }
@@ -320,11 +325,6 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
     Set<UUID> gone =
         daemons(newest.members()).stream().filter(this::isGone).collect(Collectors.toSet());
     Map<UUID, Report> heard = reports.getOrDefault(set, Map.of());
-    if (!heard.keySet().containsAll(answered) && ports.nowNs() - beganNs < gatherNs) {
-      // Its first heartbeat is on the way. Later, such a daemon counts as silent.
-      then.accept(false);
-      return;
-    }
     Map<UUID, Long> stamps =
         answered.stream()
             .filter(heard::containsKey)
@@ -339,6 +339,13 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
           "restored set {} waits for the replicas on {}",
           set,
           awaited.get(set).stream().map(AwaitedDaemon::getName).toList());
+      then.accept(false);
+      return;
+    }
+
+    if (!stamps.keySet().containsAll(daemons(newest.readers()))
+        && ports.nowNs() - beganNs < gatherNs) {
+      // A member that is only a moment late would be healed in full.
       then.accept(false);
       return;
     }
