@@ -2,6 +2,7 @@
 
 flags.py table LOCAL A B   each call ends as in LOCAL, which is on ext4
 flags.py open A B START    descriptors and mappings from before the flag, at this offset of a file
+flags.py stores A B        a mapping has more stores than the kernel can write back during a recall
 """
 
 import contextlib
@@ -191,23 +192,29 @@ def descriptors(setter, user, start, flag):
     os.unlink(user)
 
 
-def mapping(setter, user, start, flag):
-    size = 16 * PAGE
+def store_again(pages):
+    pages[:1] = b"s"
+    return outcome(pages.flush)
+
+
+def mapping(setter, user, start, flag, size=16 * PAGE):
     with opened(setter, os.O_RDWR | os.O_CREAT) as fd:
         os.ftruncate(fd, start + size)
     with opened(user, os.O_RDWR) as fd, mmap.mmap(fd, size, offset=start) as pages:
         pages[:] = b"s" * size
-        if setter != user:
-            pages.flush()
         chattr(setter, flag)
         pages.flush()
+        deadline = time.monotonic() + 20
+        while setter != user and not store_again(pages):
+            assert time.monotonic() < deadline, "the flag does not hold for the mapping"
         pages[:2] = b"no"
         assert outcome(pages.flush) in ("EPERM", "EIO")
         deadline = time.monotonic() + 20
         while pages[:2] == b"no" and time.monotonic() < deadline:
             time.sleep(0.01)
         for path in user, setter:
-            expect(read(path, start).count(b"s"), size, f"stores in {path}")
+            kept = sum(read(path, start + at).count(b"s") for at in range(0, size, 1 << 20))
+            expect(kept, size, f"stores in {path}")
     chattr(setter, 0)
     os.unlink(user)
 
@@ -219,6 +226,12 @@ def open_files(a, b, start):
             descriptors(f"{a}/file", f"{user}/file", int(start), flag)
     mapping(f"{a}/mapped", f"{a}/mapped", int(start), APPEND)
     mapping(f"{a}/mapped", f"{b}/mapped", int(start), IMMUTABLE)
+    mapping(f"{a}/mapped", f"{b}/mapped", int(start), APPEND, PAGE)
 
 
-{"table": table, "open": open_files}[sys.argv[1]](*sys.argv[2:])
+def many_stores(a, b):
+    os.mkdir(a)
+    mapping(f"{a}/mapped", f"{b}/mapped", 0, IMMUTABLE, 64 << 20)
+
+
+{"table": table, "open": open_files, "stores": many_stores}[sys.argv[1]](*sys.argv[2:])

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import jnr.ffi.LastError;
 import jnr.ffi.Pointer;
 import jnr.ffi.Runtime;
@@ -358,6 +359,10 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
    */
   void dropCache(long inode, WaitingRequests waiting, Runnable dropped) {
     kernelCache.drop(caches.node(inode), waiting, dropped);
+  }
+
+  void fetchStores(long inode, Consumer<Boolean> fetched) {
+    kernelCache.fetchStores(caches.node(inode), fetched);
   }
 
   boolean awaitInitialized(long timeoutNs) throws InterruptedException {

@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -186,6 +187,11 @@ public final class Mount implements CacheDropper, AutoCloseable {
     } else {
       session.dropCache(inode, waiting, dropped);
     }
+  }
+
+  @Override
+  public void fetchStores(long inode, Consumer<Boolean> fetched) {
+    session.fetchStores(inode, fetched);
   }
 
   @Override

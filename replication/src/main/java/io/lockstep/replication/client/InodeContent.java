@@ -147,7 +147,12 @@ final class InodeContent implements FileContent {
   @Override
   public long writeMapped(long offset, ByteBuffer source, boolean sync, Descriptor descriptor)
       throws Outcome {
-    return accept(offset, source, sync, descriptor, /* mapped= */ true);
+    file.pages().stores().onWriteBackBegun();
+    try {
+      return accept(offset, source, sync, descriptor, /* mapped= */ true);
+    } finally {
+      file.pages().stores().onWriteBackEnded();
+    }
   }
 
   private long accept(
@@ -168,14 +173,14 @@ final class InodeContent implements FileContent {
         offset < 0 ? null : file.pages().writes().begin(offset, source.remaining());
     try {
       if (mapped) {
-        return writeAll(offset, source, sync, /* charged= */ true, begun);
+        return writeAll(offset, source, sync, /* charged= */ true, mapped, begun);
       }
       awaitRenewal(offset, source.remaining());
       boolean inHead = pieces.fitsHead(offset, source.remaining());
       if (inHead) {
         head.charge(offset, source.remaining());
       }
-      return writeAll(offset, source, sync, inHead, begun);
+      return writeAll(offset, source, sync, inHead, mapped, begun);
     } finally {
       if (underWay != null) {
         file.pages().writes().end(underWay);
@@ -213,7 +218,12 @@ final class InodeContent implements FileContent {
   }
 
   private long writeAll(
-      long at, ByteBuffer source, boolean sync, boolean charged, Descriptor.Begun begun)
+      long at,
+      ByteBuffer source,
+      boolean sync,
+      boolean charged,
+      boolean mapped,
+      Descriptor.Begun begun)
       throws Outcome {
     Descriptor descriptor = begun.descriptor();
 
@@ -225,7 +235,7 @@ final class InodeContent implements FileContent {
       int length = part.remaining();
       // The later parts of an append follow its first one. If another writer appends meanwhile,
       // they are not at the end of the file. One part is always whole.
-      long put = pieces.write(offset, part, sync, charged, begun);
+      long put = pieces.write(offset, part, sync, charged, mapped, begun);
       first = first < 0 ? put : first;
       offset = put + length;
       descriptor.wrote(offset, length);

@@ -79,6 +79,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   private final WholeFiles wholeFiles;
   private final LeasePushes pushes;
   private final ConcurrentHashMap<Long, Entry> entries = new ConcurrentHashMap<>();
+  private final CacheDropper openFiles = new PagesOfOpenFiles();
   private volatile CacheDropper dropper = CacheDropper.NONE;
   private volatile LongConsumer attributesListener = inode -> {};
   private volatile LongConsumer changeListener = inode -> {};
@@ -307,11 +308,19 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     return entry != null && entry.users > 0;
   }
 
-  private void dropPages(long inode, WaitingRequests waiting, Runnable dropped) {
-    if (engine.hooks.coherence().leavesPages(isOpen(inode))) {
-      dropped.run();
-    } else {
-      dropper.drop(inode, waiting, dropped);
+  private final class PagesOfOpenFiles implements CacheDropper {
+    @Override
+    public void drop(long inode, WaitingRequests waiting, Runnable dropped) {
+      if (engine.hooks.coherence().leavesPages(isOpen(inode))) {
+        dropped.run();
+      } else {
+        dropper.drop(inode, waiting, dropped);
+      }
+    }
+
+    @Override
+    public void fetchStores(long inode, Consumer<Boolean> fetched) {
+      dropper.fetchStores(inode, fetched);
     }
   }
 
@@ -322,8 +331,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
 
   private InodeContent create(FileId file, boolean segment) {
     ObjectContent object =
-        engine.open(
-            file, segment ? CacheDropper.NONE : this::dropPages, quota, rides.base(file.inode()));
+        engine.open(file, segment ? CacheDropper.NONE : openFiles, quota, rides.base(file.inode()));
     if (segment) {
       object.file().lease().becomeSegment();
     } else {

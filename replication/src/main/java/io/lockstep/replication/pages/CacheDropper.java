@@ -1,5 +1,7 @@
 package io.lockstep.replication.pages;
 
+import java.util.function.Consumer;
+
 /** Makes the kernel drop its pages of a file before the mount releases the lease (P12). */
 public interface CacheDropper {
   /** No kernel caches. */
@@ -15,4 +17,14 @@ public interface CacheDropper {
    *     would be a deadlock
    */
   void drop(long inode, WaitingRequests waiting, Runnable dropped);
+
+  /**
+   * Has the kernel write back all that programs have stored through mappings of the file, however
+   * many leases that takes. Must not block either.
+   *
+   * @param fetched runs once, on any thread; false = the kernel may still hold stores back
+   */
+  default void fetchStores(long inode, Consumer<Boolean> fetched) {
+    drop(inode, WaitingRequests.NONE, () -> fetched.accept(true));
+  }
 }

@@ -33,6 +33,7 @@ public final class KernelCache {
   static final int PROBES_MAX = 64;
 
   private static final int QUEUE_MAX = 4096;
+  private static final long WRITE_BACK_NS = TimeUnit.SECONDS.toNanos(1);
   private static final long STOP_TIMEOUT_NS = TimeUnit.SECONDS.toNanos(4);
 
   /** The calls into the kernel. */
@@ -195,7 +196,7 @@ public final class KernelCache {
     return kernel.writesBackBeforeBypass();
   }
 
-  /** See {@link Invalidation#awaitWriteBack}. Called on a FUSE thread. */
+  /** See {@link Invalidation#awaitWriteBack}. No agent may call it. */
   public WriteBack awaitWriteBack(long node, long timeoutNs) {
     return kernel.awaitWriteBack(node, timeoutNs);
   }
@@ -222,6 +223,15 @@ public final class KernelCache {
     CountDownLatch dropped = new CountDownLatch(1);
     return drop(node, WaitingRequests.NONE, dropped::countDown)
         && isOpenedInTime(dropped, timeoutNs);
+  }
+
+  /** See {@link CacheDropper#fetchStores}. */
+  public void fetchStores(long node, Consumer<Boolean> fetched) {
+    Runnable dropped =
+        () -> fetched.accept(stopped || awaitWriteBack(node, WRITE_BACK_NS) == WriteBack.DONE);
+    if (!drop(node, WaitingRequests.NONE, dropped)) {
+      fetched.accept(false);
+    }
   }
 
   private static boolean isOpenedInTime(CountDownLatch latch, long timeoutNs) {

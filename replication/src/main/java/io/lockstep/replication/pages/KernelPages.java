@@ -24,6 +24,7 @@ public final class KernelPages {
   private final long inode;
   private final CacheDropper caches;
   private final KeptPages kept;
+  private final EarlierStores stores;
   private final Waiters waiters = new Waiters();
   private final WritesUnderWay writes = new WritesUnderWay();
 
@@ -48,6 +49,12 @@ public final class KernelPages {
     this.inode = inode;
     this.caches = caches;
     this.kept = new KeptPages(rules);
+    this.stores = new EarlierStores(session, inode, caches);
+  }
+
+  /** By any thread. */
+  public EarlierStores stores() {
+    return stores;
   }
 
   /** By any thread. */
@@ -118,6 +125,7 @@ public final class KernelPages {
    */
   public void drop(Runnable then) {
     lastDrops++;
+    stores.onLeaseEnded();
     Runnable done =
         () -> {
           lastDrops--;
@@ -125,7 +133,10 @@ public final class KernelPages {
         };
     drop(
         rules.keepsLeaseNs(session.times()),
-        done,
+        () -> {
+          stores.onDropped();
+          done.run();
+        },
         () -> {
           session.counters().add(Counters.Phase.LATE_DROPS);
           LOG.warn("the kernel still keeps pages of inode {} that others may write now", inode);

@@ -47,7 +47,7 @@ record FileParts(
         head,
         table,
         layout,
-        new HeldFlags(layout),
+        new HeldFlags(layout, file.pages().stores()),
         map,
         new Holds(file),
         new WrittenSegments(file),

@@ -1,6 +1,7 @@
 package io.lockstep.replication.segments;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.replication.pages.EarlierStores;
 import io.lockstep.replication.writes.Scope;
 import io.lockstep.wire.message.AllocateObject;
 import io.lockstep.wire.message.Attributes;
@@ -14,14 +15,20 @@ import java.util.function.BooleanSupplier;
  */
 final class HeldFlags {
   private final HeldLayout layout;
+  private final EarlierStores stores;
   private volatile InodeFlags flags = InodeFlags.NONE;
 
-  HeldFlags(HeldLayout layout) {
+  HeldFlags(HeldLayout layout, EarlierStores stores) {
     this.layout = layout;
+    this.stores = stores;
   }
 
   void take(Attributes attributes) {
-    flags = InodeFlags.of(attributes);
+    InodeFlags next = InodeFlags.of(attributes);
+    if (flags.allowChange() && !next.allowChange()) {
+      stores.onProtected();
+    }
+    flags = next;
   }
 
   InodeFlags get() {
@@ -29,8 +36,11 @@ final class HeldFlags {
   }
 
   /** An offset of -1 appends. */
-  Guard forWrite(long offset) {
-    return new Guard(() -> offset < 0 || offset >= layout.size());
+  Guard forWrite(long offset, boolean mapped) {
+    return new Guard(
+        () ->
+            (mapped && stores.mayArrive())
+                || flags.allowWrite(offset < 0 || offset >= layout.size()));
   }
 
   Guard forTruncation() {
@@ -38,20 +48,20 @@ final class HeldFlags {
   }
 
   Guard forAllocation(AllocateObject what) {
-    return new Guard(() -> !what.getPunchHole() && !what.getZeroRange());
+    return new Guard(() -> flags.allowWrite(!what.getPunchHole() && !what.getZeroRange()));
   }
 
   /** Judges one call. As a scope, it admits what both the flags and {@link HeldLayout} do. */
   final class Guard implements Scope {
-    private final BooleanSupplier keepsBytes;
+    private final BooleanSupplier despiteFlags;
     private volatile boolean refused;
 
-    private Guard(BooleanSupplier keepsBytes) {
-      this.keepsBytes = keepsBytes;
+    private Guard(BooleanSupplier despiteFlags) {
+      this.despiteFlags = despiteFlags;
     }
 
     private boolean admits() {
-      if (!flags.allowChange() && !flags.allowWrite(keepsBytes.getAsBoolean())) {
+      if (!flags.allowChange() && !despiteFlags.getAsBoolean()) {
         refused = true;
       }
       return !refused;

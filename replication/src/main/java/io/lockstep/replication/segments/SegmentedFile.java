@@ -149,11 +149,17 @@ public final class SegmentedFile {
    * Writes at most one payload, and returns where.
    *
    * @param charged whether the quota has nothing more to say
+   * @param mapped whether the kernel writes back pages of a mapping
    */
   public long write(
-      long offset, ByteBuffer bytes, boolean sync, boolean charged, Descriptor.Begun begun)
+      long offset,
+      ByteBuffer bytes,
+      boolean sync,
+      boolean charged,
+      boolean mapped,
+      Descriptor.Begun begun)
       throws Outcome {
-    HeldFlags.Guard guard = parts.flags().forWrite(offset);
+    HeldFlags.Guard guard = parts.flags().forWrite(offset, mapped);
     try {
       if (!layout.isLogged() || fitsHead(offset, bytes.remaining())) {
         return head.write(offset, bytes.slice(), sync, begun.within(guard));
@@ -164,7 +170,7 @@ public final class SegmentedFile {
     if (!bytes.hasRemaining()) {
       return offset < 0 ? size() : offset;
     }
-    return new SegmentedWrite(parts, offset, bytes, sync, charged, begun).run();
+    return new SegmentedWrite(parts, offset, bytes, sync, charged, begun).run(guard);
   }
 
   /** Executes a request with a size. */
@@ -219,6 +225,25 @@ public final class SegmentedFile {
   /** Executes a request with flags, after all writes that any mount has accepted. */
   public Attributes setFlags(SetAttributes request) throws Outcome {
     boolean protects = request.getFlags() != 0;
+    Attributes after = logFlags(request, protects);
+    if (protects) {
+      letEarlierStoresIn();
+    }
+    return after;
+  }
+
+  /** Lets the mounts go first that wait to write back their mappings, and then recalls them. */
+  private void letEarlierStoresIn() {
+    FileLease lease = head.file().lease();
+    try {
+      parts.await(done -> lease.letGo(() -> done.accept(ErrorCode.OK)));
+      head.perform(new AwaitLease(lease, parts.session().operationDeadlineNs()));
+    } catch (Outcome ignored) {
+      // The flags are set, so the call must not fail. The stores arrive without this wait, too.
+    }
+  }
+
+  private Attributes logFlags(SetAttributes request, boolean protects) throws Outcome {
     return HeldCall.run(
         parts,
         Holds.Access.ALONE,

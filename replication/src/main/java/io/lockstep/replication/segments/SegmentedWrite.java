@@ -27,11 +27,11 @@ record SegmentedWrite(
   private static final long NOT_WRITTEN = -1;
 
   /** Returns the offset written at. */
-  long run() throws Outcome {
+  long run(HeldFlags.Guard guard) throws Outcome {
     Range pages = offset < 0 ? Range.NONE : new Range(offset, offset + bytes.remaining());
     long at = HeldCall.run(file, Holds.Access.WRITE, pages, this::tryOneSegment);
     if (at == NOT_WRITTEN) {
-      at = HeldCall.run(file, Holds.Access.ALONE, pages, this::writeAlone);
+      at = HeldCall.run(file, Holds.Access.ALONE, pages, call -> writeAlone(call, guard));
     }
     FileWrites head = file.head().file();
     if (sync && head.buffer().timesNeedMaster()) {
@@ -65,8 +65,8 @@ record SegmentedWrite(
     }
   }
 
-  private long writeAlone(HeldCall call) throws Outcome {
-    file.flags().forWrite(offset).check();
+  private long writeAlone(HeldCall call, HeldFlags.Guard guard) throws Outcome {
+    guard.check();
     Reshape reshape = Reshape.begin(call, begun);
     long at = offset < 0 ? file.layout().size() : offset;
     if (at > file.layout().sizeMax() - bytes.remaining()) {

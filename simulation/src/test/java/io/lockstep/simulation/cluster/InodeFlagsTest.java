@@ -12,6 +12,8 @@ import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.Timestamp;
 import io.lockstep.wire.posix.InodeFlags;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -57,6 +59,42 @@ class InodeFlagsTest {
       assertThat(scene.second.content(start)).isEqualTo("Ab++c");
       assertThat(scene.second.stat().hasLayout()).isEqualTo(start > 0);
     }
+  }
+
+  @ParameterizedTest
+  @ValueSource(longs = {0, 3 << 20})
+  void storesAreTakenUntilTheKernelHasWrittenBackThoseFromBeforeTheFlag(long start) {
+    try (SizeCase scene = new SizeCase(1, 1, Variants.production().withSegments(1 << 20))) {
+      scene.pass(2);
+      scene.first.run(program -> program.write(start, "abc").fsync());
+      List<Runnable> drops = new ArrayList<>();
+      scene.first.mount.cacheDropper((inode, waiting, dropped) -> drops.add(dropped));
+      scene.second.run(program -> program.set(flags(InodeFlags.IMMUTABLE)));
+
+      scene.first.run(store(start));
+      assertRefused(scene.first, program -> program.write(start, "X"));
+      scene.first.run(store(start + 1));
+      scene.first.mount.cacheDropper((inode, waiting, dropped) -> dropped.run());
+      drops.forEach(Runnable::run);
+      assertRefused(scene.first, store(start + 2));
+      assertThat(scene.second.content(start)).isEqualTo("SSc");
+    }
+  }
+
+  private static SizeCase.Steps store(long offset) {
+    return program ->
+        program
+            .files()
+            .write(program.handle(), offset, ByteBuffer.wrap(new byte[] {'S'}), false, true);
+  }
+
+  @Test
+  void refusalOfEarlierStoresIsCaught() {
+    Patch.of("io.lockstep.replication.segments.HeldFlags", "stores.onProtected();", "")
+        .assertCaughtBy(
+            () ->
+                new InodeFlagsTest()
+                    .storesAreTakenUntilTheKernelHasWrittenBackThoseFromBeforeTheFlag(0));
   }
 
   @Test

@@ -47,6 +47,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -148,7 +149,7 @@ public final class MountProcess {
     MountClient client = new MountClient(session, opened, flags.client(), behind, parts);
     closeAtEnd(client, state, lifetime);
     ReplicationClient files = client.files();
-    files.cacheDropper(this::drop);
+    files.cacheDropper(new Kernel());
     long root =
         inherited == null ? MountRoot.find(settings.source(), session, opened) : handover.root();
     VfsOptions options =
@@ -342,9 +343,21 @@ public final class MountProcess {
     }
   }
 
-  private void drop(long inode, WaitingRequests waiting, Runnable dropped) {
-    Mount mounted = mount;
-    CacheDropper dropper = mounted == null ? CacheDropper.NONE : mounted;
-    dropper.drop(inode, waiting, dropped);
+  /** The kernel, which caches nothing until the mount exists. Immutable. */
+  private final class Kernel implements CacheDropper {
+    @Override
+    public void drop(long inode, WaitingRequests waiting, Runnable dropped) {
+      dropper().drop(inode, waiting, dropped);
+    }
+
+    @Override
+    public void fetchStores(long inode, Consumer<Boolean> fetched) {
+      dropper().fetchStores(inode, fetched);
+    }
+
+    private CacheDropper dropper() {
+      Mount mounted = mount;
+      return mounted == null ? CacheDropper.NONE : mounted;
+    }
   }
 }

@@ -87,6 +87,12 @@ class LinuxFeaturesIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
+  void flagKeepsMoreStoresThanARecallWaitsFor() throws Exception {
+    run("python3 flags.py stores \"$PWD\"/{a,b}/flags-stores");
+  }
+
+  @Test
   void flagsNeedTheirCapabilityAndStayInSnapshots() throws Exception {
     run(
         """
