@@ -2,7 +2,6 @@ package io.lockstep.simulation;
 
 import io.lockstep.core.Check;
 import io.lockstep.core.FeatureLevel;
-import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.namespace.Cloning;
@@ -11,7 +10,6 @@ import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MasterNodes;
 import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.simulation.disk.Damage;
-import io.lockstep.storage.server.StorageReport;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.CloneRecord;
@@ -23,6 +21,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RevertRecord;
 import io.lockstep.wire.message.RevertSnapshot;
 import io.lockstep.wire.message.SnapshotRecord;
+import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeSnapshotsRecord;
 import java.util.List;
 import java.util.Optional;
@@ -52,7 +51,9 @@ final class Drills {
     /** The master goes back to a backup, and each file keeps its newest bytes. */
     RESTORE,
     /** As an exception, programs go on: see {@link BusyRestores}. */
-    BUSY_RESTORES;
+    BUSY_RESTORES,
+    /** All disks of a set but one may damage files. Then replicas go, and no byte with them. */
+    REDUCE;
 
     boolean makesSnapshots() {
       return this == ROT || this == CLONE || this == REVERT;
@@ -92,6 +93,7 @@ final class Drills {
       case ROT -> rot();
       case CLONE -> cloneSnapshot();
       case REVERT -> revert();
+      case REDUCE -> reduce();
       case RESTORE -> restore();
       case BUSY_RESTORES -> restoreUnderLoad();
     }
@@ -140,20 +142,30 @@ final class Drills {
     return node;
   }
 
-  /** A daemon repairs files only from members that it knows to be in step. */
   private void scrub(StorageNode node) {
-    cluster.await(
-        "the daemon to adopt its epochs",
-        END_SECONDS,
-        () -> masters.configs().stream().noneMatch(set -> isBehind(node, set)));
     new Convergence(cluster).scrub(node);
   }
 
-  private static boolean isBehind(StorageNode node, SetConfig set) {
-    return set.memberOn(node.id()) != null
-        && node.daemon().report().replicas().stream()
-            .map(StorageReport.OfReplica::row)
-            .noneMatch(row -> row.getSet() == set.set() && row.getEpoch() == set.epoch());
+  /** The first scrubs restore the checksums that the crashes of earlier drills have voided. */
+  private void reduce() {
+    TreeImage before = readVolume();
+    cluster.storages().stream().filter(node -> node.host().isUp()).forEach(this::scrub);
+    int replicas = masters.volume().getReplicas();
+    for (int whole = replicas; whole > 1; whole--) {
+      damageDisk();
+    }
+    int fewer = random.nextBoolean() ? 1 : replicas - 1;
+    for (VolumeRecord volume : masters.catalogue(Catalogue::volumes)) {
+      if (!volume.getName().equals(Cluster.VOLUME)) {
+        order(
+            Request.newBuilder()
+                .setChangeVolume(
+                    ChangeVolume.newBuilder().setName(volume.getName()).setReplicas(fewer)));
+      }
+    }
+    stage.replicate(fewer);
+    readVolume().requireSameAs(before, "P23 with fewer replicas");
+    stage.rest();
   }
 
   private boolean hasSpareDaemon() {

@@ -282,7 +282,7 @@ record Recipe(
         case SCRUBS -> chores.add(Chore.SCRUB);
         case DRAINS -> chores.add(Chore.DRAIN);
         case CLEARED_LEASES -> chores.add(Chore.CLEAR_LEASES);
-        case ROT -> drills.add(Drill.ROT);
+        case ROT -> Collections.addAll(drills, Drill.ROT, Drill.REDUCE);
         case NAMES_BEHIND, TIMEOUTS, SNAPSHOTS, SETS, MOVES, REPLICA_COUNTS -> {}
       }
     }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.coverage.RareBranch;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.simulation.cluster.Variants;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
@@ -105,6 +106,25 @@ class HuntTest {
   @Tag("soak")
   void seedsThatHaveMisledACheckerPass(long seed) {
     assertThat(run(seed).problems()).isEmpty();
+  }
+
+  @Test
+  @Tag("soak")
+  void drillFindsAReductionWithoutAScrub() {
+    reductionsPass();
+    Patch.of("io.lockstep.metadata.placement.Departures", "unproven.isEmpty()", "true")
+        .assertCaughtBy(HuntTest::reductionsPass);
+  }
+
+  private static void reductionsPass() {
+    for (long seed = 1; seed < 60; seed++) {
+      if (Recipe.of(seed).agenda().drills().contains(Drills.Drill.REDUCE)) {
+        System.out.println("fewer replicas: seed " + seed);
+        List<String> problems = run(seed).problems();
+        problems.forEach(System.out::println);
+        assertThat(problems).isEmpty();
+      }
+    }
   }
 
   @Test

@@ -120,6 +120,9 @@ public class PlacementRules {
 
     /** These members leave the set. */
     record Leave(List<Member> members) implements Step {}
+
+    /** Members leave when a scrub has shown that these, which stay, are whole. */
+    record Scrub(List<Member> awaited) implements Step {}
   }
 
   /** Decides where a set gets one more member, and where it keeps one. */

@@ -27,9 +27,30 @@ public record Disk(
    * @param lost its directory is gone or damaged
    * @param stalled its heal keeps failing
    * @param incomplete it lacks objects that it could not heal (I14)
+   * @param scrubbed what its scrubs have found
    */
-  public record Replica(long epoch, long bytes, boolean lost, boolean stalled, boolean incomplete) {
+  public record Replica(
+      long epoch,
+      long bytes,
+      boolean lost,
+      boolean stalled,
+      boolean incomplete,
+      Scrubbed scrubbed) {
     static final Replica NONE = new Replica(0, 0, false, false, false);
+
+    public Replica(long epoch, long bytes, boolean lost, boolean stalled, boolean incomplete) {
+      this(epoch, bytes, lost, stalled, incomplete, Scrubbed.UNKNOWN);
+    }
+  }
+
+  /** What scrubs say of a replica. */
+  public enum Scrubbed {
+    /** No recent scrub vouches for it. */
+    UNKNOWN,
+    /** It has blocks that it could not repair. */
+    DAMAGED,
+    /** A scrub has left it whole since members of its set began to wait for that. */
+    WHOLE
   }
 
   /** The same disk, with its daemon in another state. */

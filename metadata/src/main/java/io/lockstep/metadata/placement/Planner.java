@@ -21,7 +21,7 @@ import java.util.stream.Collectors;
  * Decides which repairs and moves run now (P23): repairs before moves, and first those of the sets
  * with the fewest copies. {@link PlacementRules} decide the steps of each one.
  *
- * <p>Nothing here is logged, and no replica's safety depends on it. A new leader finishes the
+ * <p>Nothing here is logged, and forgetting it endangers no replica. A new leader finishes the
  * repairs that it finds. It takes an unfinished move for a member too many, and plans anew.
  *
  * <p>Confined to the master agent.
@@ -44,6 +44,7 @@ public final class Planner {
 
   private final PlacementRules rules;
   private final Failures failures = new Failures();
+  private final Departures departures = new Departures();
 
   /** The moves under way, by set. */
   private Map<Long, Route> moves = Map.of();
@@ -75,6 +76,7 @@ public final class Planner {
       searchNs = queued.isEmpty() && round.routes.isEmpty() ? nowNs + SEARCH_PAUSE_NS : nowNs;
     }
     moves = round.routes;
+    departures.onPlanned(round.changes, joining.keySet());
     long queuedBytes = queued.stream().mapToLong(move -> layout.bytes(move.set())).sum();
     return new Plan(List.copyOf(round.changes), heldBecause, queued.size(), queuedBytes);
   }
@@ -273,7 +275,7 @@ public final class Planner {
           return PlacementRules.KEEP;
         }
       }
-      return leave;
+      return departures.permit(layout, set, leave);
     }
 
     private Step target(PlacedSet set, List<Place> taken) {

@@ -9,9 +9,11 @@ import io.lockstep.metadata.catalogue.PlacementRules;
 import java.util.ArrayList;
 import java.util.DoubleSummaryStatistics;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
@@ -40,12 +42,23 @@ final class ModelCluster {
     boolean suspect;
     boolean failed;
     boolean incomplete;
+    boolean damaged;
+
+    /** The sets that it has scrubbed for members that want to leave. */
+    final Set<Long> proven = new HashSet<>();
+
     PlacementRules.Retired retired;
 
     Node(int number, String machine, long size) {
       this.id = new UUID(0, number);
       this.machine = machine;
       this.size = size;
+    }
+
+    Disk.Scrubbed scrubbed(long set) {
+      return damaged
+          ? Disk.Scrubbed.DAMAGED
+          : proven.contains(set) ? Disk.Scrubbed.WHOLE : Disk.Scrubbed.UNKNOWN;
     }
 
     long used() {
@@ -65,6 +78,7 @@ final class ModelCluster {
   boolean paused;
   boolean pinned;
   long copiedBytes;
+  int scrubs;
   int ticks;
   Plan plan;
 
@@ -177,10 +191,14 @@ final class ModelCluster {
       sets.get(set).add(member);
       node(member).replicas.put(set, 0L);
       joins.add(set);
+    } else if (step instanceof PlacementRules.Step.Scrub) {
+      scrubs++;
+      sets.get(set).forEach(member -> node(member).proven.add(set));
     } else if (step instanceof PlacementRules.Step.Leave leave) {
+      nodes.forEach(node -> node.proven.remove(set));
       sets.get(set).removeAll(leave.members());
       leave.members().forEach(member -> node(member).replicas.remove(set));
-      assertThat(copies(set)).as("copies of set %d", set).isEqualTo(wanted);
+      assertThat(copies(set)).as("copies of set %d", set).isGreaterThanOrEqualTo(wanted);
     }
   }
 
@@ -219,7 +237,9 @@ final class ModelCluster {
     Map<Long, Disk.Replica> replicas = new HashMap<>();
     node.replicas.forEach(
         (set, size) ->
-            replicas.put(set, new Disk.Replica(1, size, node.lost, false, node.incomplete)));
+            replicas.put(
+                set,
+                new Disk.Replica(1, size, node.lost, false, node.incomplete, node.scrubbed(set))));
     long used = node.used();
     PlacementRules.Place place =
         new PlacementRules.Place(

@@ -39,6 +39,7 @@ final class ReplicaRows {
       Replica replica = context.replicas().get(record.set());
       if (replica != null) {
         fill(row.setCounting(census.isCounting()), replica);
+        row.setProven(replica.proof.holds(replica.view().config(), context.nowNs()));
         if (replica.view().mode() != MemberMode.RW) {
           replica.stalls.rows(context.nowNs()).forEach(row::setHealStall);
         }

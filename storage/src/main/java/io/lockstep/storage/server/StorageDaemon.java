@@ -53,7 +53,6 @@ import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.AdoptConfig;
 import io.lockstep.wire.message.CallBack;
 import io.lockstep.wire.message.ReplicaRow;
-import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
 import java.io.IOException;
@@ -425,11 +424,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
           control(
               payload,
               responder,
-              () ->
-                  responder.reply(
-                      Reply.newBuilder()
-                          .setScrubReplicas(scrubber.answer(request.getScrubReplicas()))
-                          .build()));
+              () -> scrubber.serve(request.getScrubReplicas(), configs, responder::reply));
       case LIST_ACTIVITY ->
           control(payload, responder, () -> responder.reply(ReplicaRows.activity(context)));
       case LIST_QUARANTINE -> {

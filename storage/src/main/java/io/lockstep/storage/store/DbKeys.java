@@ -13,6 +13,7 @@ import java.util.List;
  * 'P' u64 set                                      u64 inode: up to it, a heal has compared all
  * 'Q' u64 set                                      u64 ms since 1970: the last complete scrub
  * 'K' u64 set                                      how far a scrub is (ScrubPosition); level 2
+ * 'Y' u64 set                                      u64: for whom that scrub is a ScrubProof; level 4
  * 'O' u64 set  u64 inode                           marks (MarksFormat)
  * 'M' u64 set  u64 inode                           there are marks: the index of 'O'
  * 'S' u64 set  u64 inode  u32 layer  u32 group     checksums (BlockSums)
@@ -38,6 +39,7 @@ final class DbKeys {
   static final byte COMPARED = 'P';
   static final byte SCRUBBED = 'Q';
   static final byte SCRUBBING = 'K';
+  static final byte PROVING = 'Y';
   static final byte MARKS = 'O';
   static final byte MARKED = 'M';
   static final byte SUMS = 'S';

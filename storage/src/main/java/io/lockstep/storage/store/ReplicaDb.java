@@ -213,6 +213,7 @@ public final class ReplicaDb implements AutoCloseable {
       batch.rows().delete(DbKeys.ofSet(DbKeys.CONFIG, set));
       batch.rows().delete(DbKeys.ofSet(DbKeys.COMPARED, set));
       batch.rows().delete(DbKeys.ofSet(DbKeys.SCRUBBED, set));
+      batch.rows().delete(DbKeys.ofSet(DbKeys.PROVING, set));
       batch.rows().delete(DbKeys.ofSet(DbKeys.SCRUBBING, set));
       write(batch, true);
     }
@@ -278,6 +279,7 @@ public final class ReplicaDb implements AutoCloseable {
   public void putScrubbed(long set, long wallTimeMs) throws IOException {
     try (DbBatch batch = batch()) {
       batch.rows().delete(DbKeys.ofSet(DbKeys.SCRUBBING, set));
+      batch.rows().delete(DbKeys.ofSet(DbKeys.PROVING, set));
       write(batch, false);
     }
     putNumber(DbKeys.SCRUBBED, set, wallTimeMs);
@@ -289,6 +291,16 @@ public final class ReplicaDb implements AutoCloseable {
       batch.rows().put(DbKeys.ofSet(DbKeys.SCRUBBING, set), position.encode());
       write(batch, false);
     }
+  }
+
+  /** Stores for which members the present scrub proves that the replica is whole (P23). */
+  public void putProving(long set, long members) throws IOException {
+    putNumber(DbKeys.PROVING, set, members);
+  }
+
+  /** What {@link #putProving} has stored since the last {@link #putScrubbed}, or 0. */
+  public long proving(long set) throws IOException, Outcome {
+    return number(DbKeys.PROVING, set);
   }
 
   /** Where the next scrub begins. */

@@ -195,6 +195,25 @@ class DamageTest {
   }
 
   @Test
+  void scrubFirstFetchesTheEpochAtWhichItsSourceIsBack() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 2).start()) {
+      byte[] bytes = loseFileWhileTheSourceIsOut(cluster);
+      cluster.become(2, MemberMode.RW);
+      assertThat(scrubbed(cluster, 1).getLostBlocks()).isZero();
+      assertThat(file(cluster, 1, FIRST)).hasBinaryContent(bytes);
+    }
+  }
+
+  private byte[] loseFileWhileTheSourceIsOut(TestCluster cluster) throws Exception {
+    byte[] bytes = write(cluster, FIRST, 1);
+    cluster.become(2, MemberMode.ERR);
+    cluster.adopt(false, 1);
+    Files.delete(file(cluster, 1, FIRST));
+    assertThat(scrubbed(cluster, 1).getLostBlocks()).isOne();
+    return bytes;
+  }
+
+  @Test
   void sameBlockWrongEverywhereIsReportedAndNotSpread() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 2).start()) {
       byte[] bytes = write(cluster, 100, 1);

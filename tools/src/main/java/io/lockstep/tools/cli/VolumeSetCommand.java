@@ -140,6 +140,13 @@ final class VolumeSetCommand implements Callable<Integer> {
           "the new replicas are copied in the background; to see how far they are: lockstep heal status"
               + cluster.words());
     }
+    if (row.getSetsList().stream().anyMatch(set -> set.getMembersCount() > row.getReplicas())) {
+      err.println(
+          "the surplus replicas are deleted when a scrub has found the others whole;"
+              + " to run it at full speed: lockstep scrub "
+              + row.getName()
+              + cluster.words());
+    }
     if (row.getReplicas() == 1) {
       err.println("warning: with one replica, the files on a lost disk are lost");
     } else if (row.getMinReplicas() == row.getReplicas()) {

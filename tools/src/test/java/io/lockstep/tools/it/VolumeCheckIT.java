@@ -74,6 +74,34 @@ class VolumeCheckIT extends ClusterCase {
     named(member, "file2", -1);
     repairedFromTheOthers(big);
     sameDamageEverywhereFailsTheRepair();
+    lastReplicaHasAllThatAnyHad();
+  }
+
+  /** One block is wrong everywhere already, and each disk gets another wrong one. */
+  private void lastReplicaHasAllThatAnyHad() throws Exception {
+    byte[] right = Files.readAllBytes(object(1, SIZES[0]));
+    for (int storage = 1; storage <= 3; storage++) {
+      flip(object(storage, SIZES[0]), storage * 50_000L);
+    }
+    assertThat(cluster.ask("volume", "set", VOLUME, "--replicas=1").err())
+        .contains("when a scrub has found the others whole");
+    cluster.eventually(
+        "the damage holds the replicas",
+        30,
+        () -> cluster.ask("heal", "status").err().contains("that it could not repair"));
+    assertThat(cluster.ask("doctor").out()).contains("keeps its surplus replicas", "file1");
+    assertThat(members()).hasSize(3);
+
+    flip(object(1, SIZES[1]), 7_000_000);
+    cluster.eventually("one replica is left", 90, () -> members().size() == 1);
+    Said scrub = cluster.ask("scrub", VOLUME);
+    assertThat(scrub.exitCode()).as(scrub.out() + scrub.err()).isZero();
+    int last = Integer.parseInt(members().get(0).path("name").asText().replace("storage-", ""));
+    assertThat(object(last, SIZES[0])).hasBinaryContent(right);
+  }
+
+  private JsonNode members() throws Exception {
+    return cluster.ask("heal", "status", "--output=json").json().path("members");
   }
 
   private void sameDamageEverywhereFailsTheRepair() throws Exception {

@@ -241,7 +241,8 @@ public final class Daemons {
                     daemon.allocatedBytes(set),
                     row.getState().equals("LOST"),
                     row.hasHealStall(),
-                    row.getMissingObjects() > 0)));
+                    row.getMissingObjects() > 0,
+                    scrubbed(row))));
     boolean fewInodes = daemon.freeInodes() < FEW_INODES * daemon.inodes.getTotal();
     boolean failed = daemon.failedNs != null && nowNs - daemon.failedNs < SUSPECT_NS;
     DownReason.Kind down = daemon.record.getDown().getKind();
@@ -251,6 +252,13 @@ public final class Daemons {
         failed || fewInodes,
         replicas,
         down == DownReason.Kind.DISK_FAILED || down == DownReason.Kind.DISK_HANGS);
+  }
+
+  private static Disk.Scrubbed scrubbed(ReplicaRow row) {
+    if (row.getScrub().getLostBlocks() > 0) {
+      return Disk.Scrubbed.DAMAGED;
+    }
+    return row.getProven() ? Disk.Scrubbed.WHOLE : Disk.Scrubbed.UNKNOWN;
   }
 
   private PlacementRules.Place place(Daemon daemon, long nowNs) {

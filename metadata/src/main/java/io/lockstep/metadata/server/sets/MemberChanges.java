@@ -15,6 +15,7 @@ import io.lockstep.wire.message.EnsureReplica;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.ReplicaLeft;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.ScrubReplicas;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -49,6 +50,9 @@ final class MemberChanges {
   /** Sets of which a replica is being made or deleted, but not for a join. */
   private final Set<Long> tidying = new HashSet<>();
 
+  /** Sets whose members were just asked for a scrub. */
+  private final Set<Long> scrubbing = new HashSet<>();
+
   /** By set, the daemons that were asked for a replica and may not have become members. */
   private final Map<Long, Set<UUID>> invited = new HashMap<>();
 
@@ -75,7 +79,26 @@ final class MemberChanges {
       rest.removeAll(leave.members());
       List<Integer> ids = leave.members().stream().map(Member::id).toList();
       board.changeMembers(config.set(), config.epoch(), rest, "members " + ids + " leave");
+    } else if (step instanceof Step.Scrub && scrubbing.add(config.set())) {
+      scrub(config);
     }
+  }
+
+  /**
+   * Asks all members in step, because the choice of those that stay may change during a long scrub.
+   * Heartbeats bring the result.
+   */
+  private void scrub(SetConfig config) {
+    Request request =
+        Request.newBuilder()
+            .setScrubReplicas(ScrubReplicas.newBuilder().setSet(config.set()).setProve(true))
+            .build();
+    for (Member member : config.readers()) {
+      if (isHeard(member.daemon())) {
+        ports.ask(member.daemon(), request, ports.times().memberCallNs(), reply -> {});
+      }
+    }
+    ports.after(PAUSE_NS, () -> scrubbing.remove(config.set()));
   }
 
   private void join(LoggedSet set, Place place) {

@@ -9,6 +9,7 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ListMovesReply;
 import io.lockstep.wire.message.MoveRow;
 import io.lockstep.wire.message.ReplicaRow;
+import io.lockstep.wire.message.ScrubRow;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -29,8 +30,12 @@ final class MoveRows {
   ListMovesReply.Builder of(Plan plan, Map<Long, LoggedSet> sets) {
     List<MoveRow> repairs = new ArrayList<>();
     List<MoveRow> balancing = new ArrayList<>();
+    List<MoveRow> surplus = new ArrayList<>();
     for (Plan.Change change : plan.changes()) {
       MoveRow.Builder row = row(change).setVolume(sets.get(change.set().id()).volume().getName());
+      if (change.step() instanceof Step.Scrub) {
+        surplus.add(row.build());
+      }
       for (UUID daemon : change.leaving()) {
         row.setDaemon(Convert.message(daemon)).setName(name(daemon));
         (change.balancing() ? balancing : repairs).add(row.build());
@@ -44,6 +49,7 @@ final class MoveRows {
     return ListMovesReply.newBuilder()
         .addAllMoves(repairs)
         .addAllBalancing(balancing)
+        .addAllSurplus(surplus)
         .setHeldBecause(plan.heldBecause())
         .setRepairsLeft(repairs.size())
         .setMovesLeft(balancing.size() + plan.queuedMoves())
@@ -61,6 +67,9 @@ final class MoveRows {
     long bytes = whole.stream().mapToLong(ReplicaRow::getBytes).max().orElse(0);
     MoveRow.Builder row =
         MoveRow.newBuilder().setSet(config.set()).setObjectsTotal(objects).setBytesTotal(bytes);
+    if (change.step() instanceof Step.Scrub scrub) {
+      return withScrub(row, config, scrub.awaited());
+    }
     if (change.step() instanceof Step.Keep keep) {
       row.setWaitsFor(keep.waitsFor());
     }
@@ -76,6 +85,25 @@ final class MoveRows {
         row.setSuccessor(name(member.daemon()))
             .setObjectsDone(Math.min(objects, replica.getHealDone()))
             .setBytesDone(Math.min(bytes, Math.max(replica.getBytes(), replica.getHealBytes())));
+      }
+    }
+    return row;
+  }
+
+  private MoveRow.Builder withScrub(MoveRow.Builder row, SetConfig config, List<Member> awaited) {
+    row.setObjectsDone(row.getObjectsTotal()).setBytesDone(row.getBytesTotal());
+    for (Member member : awaited) {
+      ReplicaRow replica = replica(config, member);
+      ScrubRow scrub = replica.getScrub();
+      row.setObjectsDone(
+              scrub.getRunning() ? Math.min(row.getObjectsDone(), scrub.getObjectsDone()) : 0)
+          .setBytesDone(
+              scrub.getRunning() ? Math.min(row.getBytesDone(), scrub.getBytesDone()) : 0);
+      if (!replica.hasProven()) {
+        row.setWaitsFor(
+            name(member.daemon()) + " has to be upgraded before it can vouch for its replica");
+      } else if (scrub.getLostBlocks() > 0) {
+        row.setWaitsFor(name(member.daemon()) + " has damaged blocks that it could not repair");
       }
     }
     return row;

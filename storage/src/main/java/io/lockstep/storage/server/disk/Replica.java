@@ -112,6 +112,9 @@ public final class Replica {
   /** Used by the control agent only. */
   public final ScrubState scrub;
 
+  /** Used by the control agent only. */
+  public final ScrubProof proof = new ScrubProof();
+
   /** The objects whose heal keeps failing. Used by the control agent only. */
   public final Stalls stalls = new Stalls();
 

@@ -33,6 +33,9 @@ public final class ScrubState {
 
   private int restores;
 
+  /** Repairs have asked the members that were in step at this epoch, or later. */
+  private long triedEpoch;
+
   ScrubState(long set) {
     this.row = ScrubRow.newBuilder().setSet(set);
   }
@@ -58,8 +61,18 @@ public final class ScrubState {
     row.setRebuilt(finishedMs == UNVERIFIED).setFinishedMs(Math.max(0, finishedMs));
   }
 
+  /** All blocks that are lost, or will be found so, get a repair at this epoch or a later one. */
+  public void onTrying(long epoch) {
+    triedEpoch = epoch;
+  }
+
+  /** Whether a member that no repair has asked may have a lost block. */
+  public boolean mayRepairMore(long epoch) {
+    return isDamaged() && epoch > triedEpoch;
+  }
+
   public void onQueued() {
-    row.setRunning(true);
+    row.setRunning(true).setObjectsDone(0).setBytesDone(0);
   }
 
   public void onBegun(ScrubPosition from) {

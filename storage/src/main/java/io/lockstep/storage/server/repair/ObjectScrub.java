@@ -51,7 +51,16 @@ final class ObjectScrub {
   }
 
   /** What a step found; the offset of the next step, or -1 at the end of the object. */
-  private record Found(boolean damaged, List<Long> wrong, long next) {}
+  private record Found(Copy copy, List<Long> wrong, long next) {}
+
+  private enum Copy {
+    /** Its blocks were compared, if it has any. */
+    READ,
+    /** Its file is missing or cut. */
+    DAMAGED,
+    /** It is lost or missing (I14), so settling has to repair it. */
+    UNTRUSTED
+  }
 
   private final DaemonContext context;
   private final Replica replica;
@@ -65,7 +74,8 @@ final class ObjectScrub {
   private boolean failed;
 
   /**
-   * @param then called at the end; false = something is wrong and could not be repaired
+   * @param then called at the end; false = something is wrong and could not be repaired, or a scrub
+   *     has left a part out
    */
   ObjectScrub(
       DaemonContext context, Replica replica, long inode, Pace pace, Consumer<Boolean> then) {
@@ -90,24 +100,27 @@ final class ObjectScrub {
   private void look(long offset) {
     // A member that is being healed gets everything from the others anyway.
     if (replica.isLost() || replica.view().mode() != MemberMode.RW) {
-      then.accept(!failed);
+      then.accept(oneStep && !failed);
       return;
     }
     ObjectTask.run(
         context,
         key,
         object -> {
-          if (object.marks().tombstone() || object.isLost() || !object.marks().present()) {
-            return new Found(false, List.of(), -1);
+          if (!object.marks().tombstone() && object.isLost()) {
+            return new Found(Copy.UNTRUSTED, List.of(), -1);
+          }
+          if (object.marks().tombstone() || !object.marks().present()) {
+            return new Found(Copy.READ, List.of(), -1);
           }
           object.refresh();
           List<Long> blocks = object.isDamaged() ? List.of() : object.scrub(offset, STEP_BLOCKS);
           // A lost layer shows only when it is read.
           if (object.isDamaged()) {
-            return new Found(true, List.of(), -1);
+            return new Found(Copy.DAMAGED, List.of(), -1);
           }
           long end = offset + STEP_BYTES;
-          return new Found(false, blocks, !oneStep && end < object.sizeBytes() ? end : -1);
+          return new Found(Copy.READ, blocks, !oneStep && end < object.sizeBytes() ? end : -1);
         },
         (found, code) -> {
           if (found == null) {
@@ -117,7 +130,9 @@ final class ObjectScrub {
             }
             replica.scrub.onProblem("object " + key + " cannot be read: " + code);
             then.accept(!failed);
-          } else if (found.damaged()) {
+          } else if (found.copy() == Copy.UNTRUSTED) {
+            then.accept(oneStep && !failed);
+          } else if (found.copy() == Copy.DAMAGED) {
             restoreFile();
           } else {
             replica.scrub.onWrong(key, found.wrong());

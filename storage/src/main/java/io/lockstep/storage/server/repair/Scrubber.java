@@ -3,14 +3,18 @@ package io.lockstep.storage.server.repair;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.SetConfig;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.storage.server.disk.ScrubProof;
 import io.lockstep.storage.server.disk.ScrubState;
 import io.lockstep.storage.server.objects.Listings;
+import io.lockstep.storage.server.replicas.ConfigKeeper;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.ScrubPosition;
 import io.lockstep.wire.message.ListMarksReply;
 import io.lockstep.wire.message.ObjectState;
+import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.ScrubReplicas;
 import io.lockstep.wire.message.ScrubReplicasReply;
 import io.lockstep.wire.message.ScrubRow;
@@ -22,6 +26,7 @@ import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -75,6 +80,12 @@ public final class Scrubber {
 
   private long unstoredBytes;
 
+  /** The members for which the running scrub is a {@link ScrubProof}. */
+  private long provesFor;
+
+  /** Whether the running scrub has left an object unread or wrong. */
+  private boolean flawed;
+
   public Scrubber(DaemonContext context, Listings listings) {
     this.context = context;
     this.listings = listings;
@@ -107,6 +118,9 @@ public final class Scrubber {
     }
     repairing = true;
     boolean wasDamaged = replica.scrub.isDamaged();
+    if (!wasDamaged && !replica.scrub.row().getRunning()) {
+      replica.scrub.onTrying(replica.view().epoch());
+    }
     new ObjectScrub(
             context,
             replica,
@@ -130,6 +144,17 @@ public final class Scrubber {
 
   // ---- scrubs
 
+  /** A daemon that has missed an epoch would refuse the scrub, or miss a source for its repairs. */
+  public void serve(ScrubReplicas request, ConfigKeeper configs, Consumer<Reply> then) {
+    Runnable reply =
+        () -> then.accept(Reply.newBuilder().setScrubReplicas(answer(request)).build());
+    if (request.getStart()) {
+      configs.catchUp(request.getSet(), reply);
+    } else {
+      reply.run();
+    }
+  }
+
   /** Begins a scrub if the request says so. Returns the state of all. */
   public ScrubReplicasReply answer(ScrubReplicas request) {
     ScrubReplicasReply.Builder reply = ScrubReplicasReply.newBuilder();
@@ -137,6 +162,8 @@ public final class Scrubber {
       if (request.getSet() == 0 || request.getSet() == replica.set) {
         if (request.getStart()) {
           enqueue(replica, true);
+        } else if (request.getProve()) {
+          prove(replica);
         }
         reply.addRows(replica.scrub.row());
       }
@@ -144,13 +171,27 @@ public final class Scrubber {
     return reply.build();
   }
 
-  /** Begins the scrubs that are due. A rebuilt replica is read back also without a schedule. */
+  /** A scrub that has begun before the first request does not count, and ends first. */
+  private void prove(Replica replica) {
+    replica.proof.onAsked(replica.view().config(), context.nowNs());
+    if (replica.proof.needsScrub(context.nowNs()) && !replica.scrub.row().getRunning()) {
+      enqueue(replica, false);
+    }
+  }
+
+  /**
+   * Begins the scrubs that are due. Also without a schedule, a rebuilt replica is read back, and a
+   * damaged one is tried again at a new epoch.
+   */
   public void tick() {
     long everyMs = TimeUnit.NANOSECONDS.toMillis(context.options().upkeep().scrubEveryNs());
     for (Replica replica : context.replicas().values()) {
       long agoMs = nowMs() - replica.scrub.finishedMs();
       ScrubRow row = replica.scrub.row();
-      boolean due = row.getRebuilt() || (everyMs > 0 && agoMs >= everyMs);
+      boolean due =
+          row.getRebuilt()
+              || replica.scrub.mayRepairMore(replica.view().epoch())
+              || (everyMs > 0 && agoMs >= everyMs);
       if (!row.getRunning() && (due || !position(replica).equals(ScrubPosition.START))) {
         enqueue(replica, false);
       }
@@ -185,10 +226,37 @@ public final class Scrubber {
       Replica replica = running.replica();
       stored = position(replica);
       unstoredBytes = 0;
+      flawed = false;
+      provesFor = maybeBeginProof(replica);
+      replica.scrub.onTrying(replica.view().epoch());
       replica.scrub.onBegun(stored);
       replica.scrub.onTotals(replica.objects.sum(), replica.bytes.sum());
       page(stored.inode() == 0 ? 0 : stored.inode() - 1);
     }
+  }
+
+  /** A proof goes on from the stored position only if it has stored that itself. */
+  private long maybeBeginProof(Replica replica) {
+    SetConfig config = replica.view().config();
+    long members = ScrubProof.members(config);
+    boolean wanted = replica.proof.isWanted(config, context.nowNs());
+    try {
+      if (!stored.equals(ScrubPosition.START) && context.db().proving(replica.set) == members) {
+        replica.proof.onAsked(config, context.nowNs());
+        return members;
+      }
+      if (wanted && context.data().level() >= FeatureLevel.FOURTH) {
+        context.db().putScrubPosition(replica.set, ScrubPosition.START);
+        context.db().putProving(replica.set, members);
+      }
+    } catch (IOException | Outcome e) {
+      warnNotStored(replica, e);
+    }
+    if (!wanted) {
+      return ScrubProof.NONE;
+    }
+    stored = ScrubPosition.START;
+    return members;
   }
 
   private ScrubPosition position(Replica replica) {
@@ -208,6 +276,7 @@ public final class Scrubber {
     boolean mayStore =
         context.data().level() >= FeatureLevel.SECOND
             && isInStep(replica)
+            && !flawed
             && !replica.scrub.isDamaged();
     if (mayStore && unstoredBytes >= POSITION_BYTES) {
       unstoredBytes = 0;
@@ -267,6 +336,7 @@ public final class Scrubber {
               repaired -> {
                 replica.scrub.onObject();
                 if (!repaired) {
+                  flawed = true;
                   maybeStoreDamage(replica);
                 }
                 long last = (object.getSize() - 1) % ObjectScrub.STEP_BYTES + 1;
@@ -299,6 +369,9 @@ public final class Scrubber {
     running = null;
     long nowMs = complete ? nowMs() : 0;
     replica.scrub.onEnded(nowMs);
+    if (complete) {
+      replica.proof.onScrubbed(provesFor, !flawed && !replica.scrub.isDamaged(), context.nowNs());
+    }
     if (complete && !replica.scrub.isDamaged()) {
       store(replica, nowMs);
     }
@@ -308,6 +381,7 @@ public final class Scrubber {
   /** Only memory knows which blocks are lost, so the next run of the daemon has to look again. */
   private void maybeStoreDamage(Replica replica) {
     if (replica.scrub.isDamaged()) {
+      replica.proof.onDamaged();
       store(replica, ScrubState.UNVERIFIED);
     }
   }
@@ -320,7 +394,7 @@ public final class Scrubber {
     }
   }
 
-  private static void warnNotStored(Replica replica, IOException e) {
+  private static void warnNotStored(Replica replica, Exception e) {
     LOG.warn("the scrub of set {} is not stored: {}", Long.toHexString(replica.set), e.toString());
   }
 }

@@ -183,6 +183,27 @@ public final class ConfigKeeper {
     }
   }
 
+  /**
+   * Asks the master for newer configurations, and adopts them. {@code then} runs afterwards, also
+   * if no master answers.
+   *
+   * @param set 0 = those of all replicas
+   */
+  public void catchUp(long set, Runnable then) {
+    GetSetConfigs.Builder sets =
+        GetSetConfigs.newBuilder()
+            .addAllSets(set == 0 ? context.replicas().keySet() : List.of(set));
+    master.ask(
+        Request.newBuilder().setGetSetConfigs(sets).build(),
+        reply -> {
+          reply
+              .getSetConfigs()
+              .getSetsList()
+              .forEach(config -> adopt(config, (code, message) -> {}));
+          then.run();
+        });
+  }
+
   private void fetch(long set) {
     if (fetching.add(set)) {
       ask(set, new RetryPause(REFETCH_NS, REFETCH_MAX_NS));

@@ -10,6 +10,7 @@ import io.lockstep.tools.cli.views.MasterViews;
 import io.lockstep.tools.cli.views.RepairViews;
 import io.lockstep.tools.cli.views.SizeFindings;
 import io.lockstep.tools.cli.views.StallFindings;
+import io.lockstep.tools.cli.views.SurplusViews;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.cluster.ClusterDirectory;
@@ -165,6 +166,7 @@ public final class Examination {
     RepairViews.pause(moves, cluster.words())
         .ifPresentOrElse(
             this::add, () -> Diagnosis.moves(status, moves.getMovesList()).forEach(this::add));
+    SurplusViews.findings(moves, cluster.words()).forEach(this::add);
     List<ReadyFile> mounts = MountRecord.ofCluster(ClusterDirectory.state(), status.getCluster());
     LocalDiagnosis.keepers(mounts).forEach(this::add);
     VersionGaps.of(status, view.masters()).forEach(this::add);

@@ -67,6 +67,7 @@ public final class RepairViews {
               all.getMovesLeft(),
               Words.bytes(all.getBytesLeft())));
     }
+    lines.addAll(SurplusViews.lines(all));
     if (!all.getHeldBecause().isEmpty()) {
       lines.add("no repair or move begins: " + all.getHeldBecause());
     }

@@ -1,0 +1,74 @@
+package io.lockstep.metadata.placement;
+
+import io.lockstep.core.Member;
+import io.lockstep.core.MemberMode;
+import io.lockstep.metadata.catalogue.PlacementRules;
+import io.lockstep.metadata.catalogue.PlacementRules.Step;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+
+/**
+ * Keeps members in their set while they may have the last good copy of a block (P23). A newcomer
+ * has verified each block that it got, so a move or a repair needs no more. Otherwise the members
+ * that stay must end a scrub first. A new leader knows no newcomers, and so asks for that scrub.
+ *
+ * <p>Confined to the master agent.
+ */
+final class Departures {
+  /** By set, the daemons that were chosen to join since it last had no member too many. */
+  private Map<Long, Set<UUID>> newcomers = Map.of();
+
+  /**
+   * @param joining the sets whose new member may not be in the log yet
+   */
+  void onPlanned(List<Plan.Change> changes, Set<Long> joining) {
+    Map<Long, Set<UUID>> next = new HashMap<>();
+    for (Plan.Change change : changes) {
+      PlacedSet set = change.set();
+      boolean goesOn = set.config().members().size() > set.replicas() || joining.contains(set.id());
+      Set<UUID> daemons = new HashSet<>(goesOn ? newcomers(set) : Set.of());
+      if (change.step() instanceof Step.Join join) {
+        daemons.add(join.place().daemon());
+      }
+      next.put(set.id(), daemons);
+    }
+    newcomers = next;
+  }
+
+  private Set<UUID> newcomers(PlacedSet set) {
+    return newcomers.getOrDefault(set.id(), Set.of());
+  }
+
+  /** Returns the part of this step that is safe now, or the scrub that it has to wait for. */
+  Step permit(Layout layout, PlacedSet set, Step.Leave leave) {
+    List<Member> staying =
+        set.config().members().stream()
+            .filter(member -> !leave.members().contains(member))
+            .toList();
+    List<Member> unproven =
+        staying.stream()
+            .filter(member -> layout.replica(set, member).scrubbed() != Disk.Scrubbed.WHOLE)
+            .toList();
+    if (unproven.isEmpty() || staying.stream().anyMatch(member -> isFresh(layout, set, member))) {
+      return leave;
+    }
+    List<Member> useless =
+        leave.members().stream().filter(member -> hasNothingToGive(layout, set, member)).toList();
+    return useless.isEmpty() ? new Step.Scrub(unproven) : new Step.Leave(useless);
+  }
+
+  private boolean isFresh(Layout layout, PlacedSet set, Member member) {
+    return newcomers(set).contains(member.daemon())
+        && layout.replica(set, member).scrubbed() != Disk.Scrubbed.DAMAGED;
+  }
+
+  /** Other members that are silent or out of step may still mend a block (I14). */
+  private boolean hasNothingToGive(Layout layout, PlacedSet set, Member member) {
+    return PlacementRules.isGone(member, layout.places())
+        || (member.mode() != MemberMode.RW && newcomers(set).contains(member.daemon()));
+  }
+}
