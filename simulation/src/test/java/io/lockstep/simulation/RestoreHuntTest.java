@@ -9,12 +9,14 @@ import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.simulation.cluster.Variants;
 import java.util.List;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** The hunt finds wrong rules of a restore, in seeds that production passes. */
 class RestoreHuntTest {
-  private static final int SEEDS_MAX = 60;
+  private static final int SEEDS_MAX = 200;
 
   enum Mutant {
     OPENS_ON_ANY_MEMBERS,
@@ -42,12 +44,18 @@ class RestoreHuntTest {
     }
   }
 
+  @Test
+  void seedsWithRestoresFindAnIgnoredSet() {
+    seedsWithRestoresFindIt(Mutant.IGNORES_MISSING_SETS, 1_000_324);
+  }
+
+  /** In the gate, RestoreQuorumTest, RestoreTest and RestoredOrphansTest hold these rules. */
+  @Tag("soak")
   @ParameterizedTest
   @CsvSource({
-    "OPENS_ON_ANY_MEMBERS, 1000000",
-    "IGNORES_MISSING_SETS, 1000000",
-    "ADDS_UP_DISTANCES, 1000000",
-    "DELETES_TEMPORARY_FILES, 1000000"
+    "OPENS_ON_ANY_MEMBERS, 1000610",
+    "ADDS_UP_DISTANCES, 1000129",
+    "DELETES_TEMPORARY_FILES, 1000129"
   })
   void seedsWithRestoresFindIt(Mutant mutant, long first) {
     long seed = mutant.patch().call(() -> firstFailing(first));

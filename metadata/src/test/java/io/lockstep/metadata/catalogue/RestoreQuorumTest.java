@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
+import io.lockstep.core.patch.Patch;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -13,10 +14,24 @@ import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class RestoreQuorumTest {
+  @Test
+  void openingOnAnyMembersIsCaught() {
+    Patch.of(RestoreQuorum.class, "unknown < newest.minReplicas()", "true")
+        .assertCaughtBy(() -> new RestoreQuorumTest().decides(1, "RW:9 RW:silent", "waits for 2"));
+  }
+
+  @Test
+  void trustInALaggingMemberIsCaught() {
+    Patch.of(RestoreQuorum.class, "latest - stamp(member) <= LAG_MAX", "true")
+        .assertCaughtBy(
+            () -> new RestoreQuorumTest().decides(2, "RW:3 RW:9 RW:silent", "waits for 3"));
+  }
+
   /** Each member is its mode, and then its stamp, "silent" or "gone". */
   @ParameterizedTest
   @CsvSource(

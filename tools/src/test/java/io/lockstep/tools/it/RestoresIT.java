@@ -166,7 +166,6 @@ class RestoresIT extends ClusterCase {
   private static void awaitAdvice(String words) {
     cluster.eventually(
         "doctor says: " + words, 60, () -> cluster.ask("doctor").out().contains(words));
-    System.out.println(cluster.ask("doctor").out());
   }
 
   private static void succeeds(String... words) {
