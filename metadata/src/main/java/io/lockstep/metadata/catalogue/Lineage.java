@@ -7,6 +7,7 @@ import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.wire.message.LineageRecord;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.LogPosition;
+import io.lockstep.wire.message.LogStamp;
 import java.util.Objects;
 
 /**
@@ -24,6 +25,19 @@ public final class Lineage {
   public static LineageRecord of(KvReader state) {
     return Objects.requireNonNullElse(
         Catalogue.read(LineageRecord.parser(), state.get(KEY)), LineageRecord.getDefaultInstance());
+  }
+
+  /** The position of a state that has executed this entry. */
+  public static LogPosition position(KvReader state, long applied) {
+    return LogPosition.newBuilder().setLineage(of(state)).setApplied(applied).build();
+  }
+
+  /** The position that a storage daemon remembers. */
+  public static LogPosition position(LogStamp seen) {
+    return LogPosition.newBuilder()
+        .setLineage(seen.getLineage())
+        .setApplied(seen.getIndex())
+        .build();
   }
 
   /** Whether this operation changes the lineage. A raise of the level begins it. */

@@ -55,6 +55,7 @@ public record StampTable(KvReader state) {
         seen.getNumber() >= restoredNumber() && new Catalogue(state).daemon(daemon) != null;
     return seen.getIndex() > index
         || seen.getNumber() > number()
+        || Lineage.haveForked(Lineage.position(state, index), Lineage.position(seen))
         || (confirmedHere && seen.getConfirmed() > remembered(daemon).getStamp());
   }
 

@@ -5,11 +5,14 @@ import io.lockstep.wire.message.LogPosition;
 import io.lockstep.wire.message.RaftMessage;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.protocol.TermIndex;
 
@@ -44,11 +47,29 @@ final class LogGuard {
     return executed.toBuilder().setLast(Math.max(last, executed.getApplied())).build();
   }
 
+  /** Why this master must not lead; empty if it may. */
+  String oldLog() {
+    LogPosition own = position();
+    return witnesses.isOld(own) ? OldLog.waiting(data, own.getLast()).getMessage() : "";
+  }
+
   /** Fails unless this master may ask for votes. */
-  void checkCandidate() throws OldLog {
-    if (witnesses.isOld(position())) {
-      throw OldLog.waiting(data, witnesses.seenIndex());
+  void checkCandidate() throws IOException {
+    String why = oldLog();
+    if (!why.isEmpty()) {
+      throw new IOException(why);
     }
+  }
+
+  /** Whether this log is old, and no other master with a vote could bring a newer one. */
+  boolean isOldForGood() {
+    RaftConfiguration group = division.getRaftConf();
+    return group.getPreviousPeers().isEmpty()
+        && group.getCurrentPeers().stream()
+            .map(RaftPeer::getId)
+            .toList()
+            .equals(List.of(division.getId()))
+        && witnesses.isOld(position());
   }
 
   /** Fails unless Ratis may see this message. Older versions do not send their position. */

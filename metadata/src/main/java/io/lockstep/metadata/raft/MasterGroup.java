@@ -121,6 +121,11 @@ public final class MasterGroup implements RequestHandler {
     return leader == null ? "" : addressOf(leader.toString());
   }
 
+  /** See {@link ReplicatedLog#oldLog}. A master that hears a leader is catching up. */
+  String oldLog() {
+    return started && !transport.hearsLeader() ? transport.guard().oldLog() : "";
+  }
+
   /** The addresses of all masters; empty if this one is alone. */
   List<String> addresses() {
     Membership all = membership();
@@ -401,6 +406,7 @@ public final class MasterGroup implements RequestHandler {
         ListMastersReply.newBuilder()
             .setCluster(cluster)
             .setSelf(self())
+            .setOldLog(oldLog())
             .setApplied(division.getInfo().getLastAppliedIndex())
             .setLogStart(division.getRaftLog().getStartIndex());
     for (Master master : membership().masters()) {

@@ -21,6 +21,7 @@ import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.protocol.ClientId;
@@ -65,7 +66,7 @@ public final class MasterRaft implements ReplicatedLog {
   private final ReplicatedState state;
   private final RaftServer server;
   private final MasterGroup masters;
-  private final Witnesses witnesses = new Witnesses();
+  private final Witnesses witnesses;
   private final LogGuard guard;
 
   /**
@@ -97,6 +98,7 @@ public final class MasterRaft implements ReplicatedLog {
       throws IOException {
     this.directory = directory;
     this.clock = clock;
+    this.witnesses = events.witnesses();
     this.group = RaftGroupId.valueOf(new UUID(0x6c6f636b73746570L, directory.cluster()));
     this.self = RaftPeerId.valueOf(directory.master());
     Path stored = directory.raft().resolve(group.getUuid().toString());
@@ -142,6 +144,7 @@ public final class MasterRaft implements ReplicatedLog {
             state::position,
             why -> events.onFailure(OldLog.STOPS, why));
     transport.setGuard(guard);
+    state.whenOpened(() -> askDaemons(peers));
     this.masters =
         new MasterGroup(
             server,
@@ -158,6 +161,15 @@ public final class MasterRaft implements ReplicatedLog {
             directory.cluster());
     state.setMasters(all -> copies.schedule(0, () -> keepOthers(all)), transport::addressOf);
     state.limitLog(options.snapshotBytes(), () -> copies.schedule(0, this::shortenLog));
+  }
+
+  private void askDaemons(PeerDirectory peers) {
+    try (KvStore.Snapshot opened = snapshot()) {
+      witnesses
+          .ask(opened, peers)
+          .completeOnTimeout(null, Witnesses.WAIT_NS, TimeUnit.NANOSECONDS)
+          .join();
+    }
   }
 
   /** Remembers the other masters for the next start. On the agent that copies checkpoints. */
@@ -210,6 +222,11 @@ public final class MasterRaft implements ReplicatedLog {
   }
 
   @Override
+  public String oldLog() {
+    return masters.oldLog();
+  }
+
+  @Override
   public boolean leads() {
     return masters.leads();
   }
@@ -226,9 +243,16 @@ public final class MasterRaft implements ReplicatedLog {
 
   @Override
   public void start() throws IOException {
+    if (MasterDirectory.isOld(directory.path())) {
+      throw OldLog.behind(directory.path().toAbsolutePath());
+    }
     copies.start();
     try {
       server.start();
+      if (guard.isOldForGood()) {
+        directory.markOld();
+        throw OldLog.behind(directory.path().toAbsolutePath());
+      }
       masters.onStarted();
       pace.start();
       adaptElections(server.getDivision(group).properties());

@@ -13,31 +13,44 @@ public final class OldLog extends IOException {
 
   private static final String MANUAL = " (see docs/rollbacks.md)";
 
+  private final boolean isProven;
+
   private OldLog(String message) {
+    this(false, message);
+  }
+
+  private OldLog(boolean isProven, String message) {
     super(message + MANUAL);
+    this.isProven = isProven;
+  }
+
+  /** Whether the directory must never serve again, even if no daemon is there to object. */
+  public boolean isProven() {
+    return isProven;
   }
 
   /** A storage daemon remembers an entry that this log lacks. */
-  public static OldLog behind(Path data, long seenIndex) {
+  public static OldLog behind(Path data) {
     return new OldLog(
+        true,
         "the log in "
             + data
-            + " is an old copy: it lacks entry "
-            + seenIndex
-            + ", which a storage daemon has seen; if a newer directory of any master, or a newer"
-            + " backup, is left, use that; otherwise stop all masters, then: "
-            + restore(data));
+            + " is an old copy: a storage daemon has seen changes that it lacks; unless a backup or"
+            + " another master's directory is newer, stop all masters, then: "
+            + restore(data)
+            + "; or, to join a master that leads: "
+            + repair(data));
   }
 
   /** The same for one of several masters, which may only have been away. */
-  public static OldLog waiting(Path data, long seenIndex) {
+  public static OldLog waiting(Path data, long lastIndex) {
     return new OldLog(
         "the log in "
             + data
-            + " lacks entry "
-            + seenIndex
-            + ", which a storage daemon has seen, so it waits for a master with a newer log; if"
-            + " none is left, stop all masters, then: "
+            + " ends at entry "
+            + lastIndex
+            + ", and lacks changes that a storage daemon has seen; if no master with a newer log"
+            + " is left, stop all masters, then: "
             + restore(data));
   }
 
@@ -45,9 +58,9 @@ public final class OldLog extends IOException {
     return new OldLog(
         "the log in "
             + data
-            + " has changes that master "
+            + " has changes that the leader '"
             + leader
-            + " lacks, because an old copy of a master's directory was started; to keep them, stop"
+            + "' lacks, because an old copy of a master's directory was started; to keep them, stop"
             + " all masters, then: "
             + restore(data)
             + "; to give them up: "
@@ -58,9 +71,9 @@ public final class OldLog extends IOException {
     return new OldLog(
         "the log in "
             + data
-            + " is an old copy: master "
+            + " is an old copy: the leader '"
             + leader
-            + " leads with metadata that was restored since; to join it: "
+            + "' has metadata that was restored since; to join it: "
             + repair(data));
   }
 

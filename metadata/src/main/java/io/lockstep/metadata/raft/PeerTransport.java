@@ -159,6 +159,10 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
     return addresses.of(master);
   }
 
+  LogGuard guard() {
+    return guard;
+  }
+
   ElectionBackoff backoff() {
     return backoff;
   }

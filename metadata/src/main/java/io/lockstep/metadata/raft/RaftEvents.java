@@ -24,6 +24,11 @@ public interface RaftEvents {
   /** This master is no longer the leader. May be called without an earlier {@link #onLeading}. */
   void onFollowing();
 
+  /** What storage daemons have told this master about the log. Asked once, before the start. */
+  default Witnesses witnesses() {
+    return new Witnesses();
+  }
+
   /** The log or the store has failed for good: the process must stop (I11). */
   void onFailure(String what, Throwable failure);
 }

@@ -60,6 +60,11 @@ public interface ReplicatedLog extends AutoCloseable {
     return Map.of();
   }
 
+  /** Why this master waits for one with a newer log (P30); empty if it does not. */
+  default String oldLog() {
+    return "";
+  }
+
   /** The masters, as this one knows them. A model names none. */
   default ListMastersReply group() {
     return ListMastersReply.getDefaultInstance();

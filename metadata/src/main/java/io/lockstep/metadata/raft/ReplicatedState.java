@@ -68,6 +68,7 @@ final class ReplicatedState extends BaseStateMachine {
   private long applied = -1;
   private boolean failed;
   private volatile boolean closing;
+  private volatile Runnable onOpened = () -> {};
   private volatile LogPosition position = LogPosition.getDefaultInstance();
   private volatile Consumer<Map<String, String>> masters = all -> {};
   private volatile UnaryOperator<String> addresses = master -> "";
@@ -103,6 +104,11 @@ final class ReplicatedState extends BaseStateMachine {
   void setMasters(Consumer<Map<String, String>> listener, UnaryOperator<String> addresses) {
     this.masters = listener;
     this.addresses = addresses;
+  }
+
+  /** Sets what runs when the state can be read, and before Ratis begins an election. */
+  void whenOpened(Runnable task) {
+    onOpened = task;
   }
 
   /** Called before the start. */
@@ -155,6 +161,7 @@ final class ReplicatedState extends BaseStateMachine {
       throws IOException {
     super.initialize(server, groupId, storage);
     open();
+    onOpened.run();
   }
 
   /** Opens the newest whole state on this disk. */
@@ -180,7 +187,7 @@ final class ReplicatedState extends BaseStateMachine {
 
   private void readPosition() {
     try (KvStore.Snapshot state = generations.writable().snapshot()) {
-      position = LogPosition.newBuilder().setLineage(Lineage.of(state)).setApplied(applied).build();
+      position = Lineage.position(state, applied);
     }
   }
 

@@ -10,7 +10,6 @@ import io.lockstep.wire.message.LogOperation;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.TreeMap;
@@ -111,11 +110,5 @@ public final class StoppedLog {
       }
     }
     applied = TermIndex.valueOf(entry);
-  }
-
-  /** The last entry in the files of the log; -1 = none. */
-  static long lastIndex(MasterDirectory directory) throws IOException {
-    Map.Entry<Long, Path> last = LogRepair.segments(directory).lastEntry();
-    return last == null ? -1 : last.getKey() + LogRepair.entries(last.getValue()).size() - 1;
   }
 }

@@ -1,7 +1,17 @@
 package io.lockstep.metadata.raft;
 
+import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.Lineage;
+import io.lockstep.metadata.kv.KvReader;
+import io.lockstep.wire.Calls;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.PeerDirectory;
+import io.lockstep.wire.message.CallBack;
 import io.lockstep.wire.message.LogPosition;
+import io.lockstep.wire.message.LogStamp;
+import io.lockstep.wire.message.Request;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
@@ -27,26 +37,44 @@ public final class Witnesses {
     REPLACED
   }
 
+  /**
+   * How long a starting master waits for daemons. Only one that hangs or is cut off takes that
+   * long.
+   */
+  public static final long WAIT_NS = TimeUnit.SECONDS.toNanos(1);
+
+  /** Late answers count, too. */
+  private static final long ANSWER_NS = 5 * WAIT_NS;
+
   private final AtomicReference<LogPosition> newest =
       new AtomicReference<>(LogPosition.getDefaultInstance());
 
-  /** A storage daemon remembers this entry. */
-  public void onSeen(LogPosition seen) {
-    newest.accumulateAndGet(
-        seen, (known, next) -> next.getApplied() > known.getApplied() ? next : known);
+  /**
+   * Asks all daemons that this state knows. The result completes when each has answered or failed.
+   */
+  public CompletableFuture<Void> ask(KvReader state, PeerDirectory peers) {
+    Request request = Request.newBuilder().setCallBack(CallBack.getDefaultInstance()).build();
+    return CompletableFuture.allOf(
+        new Catalogue(state)
+            .daemons().stream()
+                .map(daemon -> peers.daemon(daemon.getAddress(), Convert.uuid(daemon.getDaemon())))
+                .map(
+                    peer ->
+                        Calls.async(peer, request, ANSWER_NS)
+                            .thenAccept(reply -> onSeen(reply.getHeardStamp())))
+                .toArray(CompletableFuture<?>[]::new));
   }
 
-  /** The last entry that a storage daemon is known to remember. */
-  public long seenIndex() {
-    return newest.get().getApplied();
+  /** A storage daemon remembers this entry. */
+  public void onSeen(LogStamp seen) {
+    newest.accumulateAndGet(
+        Lineage.position(seen),
+        (known, next) -> next.getApplied() > known.getApplied() ? next : known);
   }
 
   /** Whether this log lacks an entry that a storage daemon remembers. It must not lead then. */
   public boolean isOld(LogPosition log) {
-    return lacks(log, newest.get());
-  }
-
-  public static boolean lacks(LogPosition log, LogPosition seen) {
+    LogPosition seen = newest.get();
     return seen.getApplied() > Math.max(0, log.getLast()) || Lineage.haveForked(log, seen);
   }
 

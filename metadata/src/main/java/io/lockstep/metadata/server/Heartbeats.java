@@ -82,6 +82,7 @@ final class Heartbeats {
         "{} has seen entry {} of the log: this master is an old copy",
         said.getName(),
         said.getMemory().getLog().getIndex());
+    lead.lasting.stopAsOld().run();
   }
 
   private void register(UUID id, RegisterDaemon said, Consumer<Reply> then) {

@@ -21,6 +21,7 @@ import java.util.function.Supplier;
  * Immutable.
  *
  * @param context is never closed, and knows no storage daemon
+ * @param stopAsOld ends this master for good, because its log is an old copy (P30)
  */
 record LastingParts(
     MetadataServerOptions options,
@@ -37,7 +38,8 @@ record LastingParts(
     ForeignDaemons foreign,
     Lockd lockd,
     LongSupplier lockdTerm,
-    BooleanSupplier leading) {
+    BooleanSupplier leading,
+    Runnable stopAsOld) {
 
   /** The identity that this master shows to users and storage daemons. Immutable. */
   record MasterName(

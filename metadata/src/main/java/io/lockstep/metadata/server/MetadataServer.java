@@ -20,8 +20,10 @@ import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.raft.GroupCommit;
 import io.lockstep.metadata.raft.MasterGroup;
 import io.lockstep.metadata.raft.MasterRaft;
+import io.lockstep.metadata.raft.OldLog;
 import io.lockstep.metadata.raft.RaftEvents;
 import io.lockstep.metadata.raft.ReplicatedLog;
+import io.lockstep.metadata.raft.Witnesses;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.context.QueryThreads;
 import io.lockstep.metadata.server.names.Mutations;
@@ -108,6 +110,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
   private final AtomicBoolean started = new AtomicBoolean();
   private final OpenTable openTable = new OpenTable();
   private final Sessions sessions;
+  private final Witnesses witnesses = new Witnesses();
   private final AtomicLong applied = new AtomicLong(-1);
   private final AtomicLong leadershipChanges = new AtomicLong();
   private final ReentrantLock leadLock = new ReentrantLock();
@@ -164,8 +167,21 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
         MasterAgents.threads(clock, options.queryThreads(), failures),
         events -> MasterRaft.open(directory, options.raft(), peers, clock, events),
         KeeperRules.PRODUCTION,
-        failures);
+        (what, failure) -> {
+          maybeMarkOld(directory, failure);
+          failures.onFailure(what, failure);
+        });
     watch(directory);
+  }
+
+  private static void maybeMarkOld(MasterDirectory directory, Throwable failure) {
+    try {
+      if (failure instanceof OldLog old && old.isProven()) {
+        directory.markOld();
+      }
+    } catch (IOException e) {
+      LOG.warn("the directory cannot be marked as an old copy: {}", e.getMessage());
+    }
   }
 
   /** Stops the master when its directory is gone: all that it confirms would end with it. */
@@ -228,7 +244,14 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
             new ForeignDaemons(raft.cluster()),
             lockd,
             () -> lockdTerm,
-            this::isLeading);
+            this::isLeading,
+            this::stopAsOld);
+  }
+
+  private void stopAsOld() {
+    leading = false;
+    failures.onFailure(
+        OldLog.STOPS, OldLog.behind(lasting.options().dataDirectory().toAbsolutePath()));
   }
 
   /** The cluster that the data directory belongs to. */
@@ -380,9 +403,22 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
         leading
             ? Replies.failure(
                 ErrorCode.SESSION_ENDED, "session " + request.getSession() + " has ended")
-            : Replies.failure(ErrorCode.NOT_LEADER, "this master does not lead (yet)").toBuilder()
-                .setLeader(raft.leaderAddress())
-                .build());
+            : notLeader(request));
+  }
+
+  /** Daemons that look for a leader also tell which log may be elected (P30). */
+  private Reply notLeader(Request request) {
+    String leader = raft.leaderAddress();
+    if (leader.isEmpty()) {
+      witnesses.onSeen(request.getRegisterDaemon().getMemory().getLog());
+      witnesses.onSeen(request.getDaemonHeartbeat().getMemory().getLog());
+    }
+    String old = raft.oldLog();
+    return Replies.failure(
+            ErrorCode.NOT_LEADER, old.isEmpty() ? "this master does not lead (yet)" : old)
+        .toBuilder()
+        .setLeader(leader)
+        .build();
   }
 
   /**
@@ -603,6 +639,11 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
         lead = null;
         control = null;
       }
+    }
+
+    @Override
+    public Witnesses witnesses() {
+      return witnesses;
     }
 
     @Override

@@ -28,6 +28,7 @@ import org.jspecify.annotations.Nullable;
  * masters    the other masters, for the next start: a name and an address in each line
  * joining    exists until the cluster has confirmed that it counts on no former master of this name;
  *            the name that this master had before it was put aside, or nothing
+ * old-copy   exists once a storage daemon has shown the log to be old (P30); no master starts then
  * port       the port of the last run
  * lock       locked while a process uses this directory
  * raft/      the Raft log, by Ratis
@@ -333,6 +334,15 @@ public final class MasterDirectory implements AutoCloseable {
   private static boolean isOfNobody(Path entry) {
     String name = String.valueOf(entry.getFileName());
     return BEFORE_IDENTITY.contains(name) || name.startsWith(ASIDE);
+  }
+
+  /** Keeps masters from starting here, also while no daemon runs that would object (P30). */
+  public void markOld() throws IOException {
+    DurableFiles.replace(path.resolve("old-copy"), new byte[0]);
+  }
+
+  public static boolean isOld(Path path) {
+    return Files.exists(path.resolve("old-copy"));
   }
 
   /** Whether {@link #open} has just created the directory. */

@@ -34,6 +34,7 @@ class OldMastersTest {
     try (RealMasters masters = new RealMasters(KEEPS_LOG)) {
       masters.found(FeatureLevel.HIGHEST, "m2");
       rollBackAndCatchUp(masters, "m2");
+      assertThat(masters.get("m2").group().getLogStart()).as("it needs no checkpoint").isZero();
     }
   }
 

@@ -106,7 +106,9 @@ class DamagedLogTest {
     try (MetadataServer master =
         new MetadataServer(
             MetadataServerOptions.single(data, 0, "test"),
-            address -> null,
+            address ->
+                (request, payload, timeoutNs, onReply) ->
+                    onReply.onReply(Replies.failure(ErrorCode.DISCONNECTED, "down"), payload),
             new FakeLockd(),
             SystemClock.INSTANCE,
             (what, cause) -> {})) {

@@ -8,7 +8,6 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.FileDescriptor;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.wire.message.InodeRecord;
-import io.lockstep.wire.message.LineageRecord;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -59,7 +58,7 @@ class LoggedFieldsTest {
         .getMessageTypes()
         .forEach(message -> collect(message, found));
     collect(Reply.getDescriptor(), found);
-    collect(LineageRecord.getDescriptor(), found);
+
     return found;
   }
 

@@ -180,7 +180,8 @@ class MetadataServerTest {
       }
       CompletableFuture.allOf(threads.toArray(CompletableFuture[]::new)).join();
       GroupCommit.Counts after = master.server.commitCounts();
-      assertThat(after.operations() - before.operations()).isEqualTo(400);
+      // Stamps are logged meanwhile.
+      assertThat(after.operations() - before.operations()).isBetween(400L, 430L);
       assertThat(after.entries() - before.entries()).isLessThan(300);
       assertThat(entryCount(master, session.getRoot())).isEqualTo(400);
     }

@@ -538,7 +538,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     } else if (set == 0) {
       // At once: the control agent may wait for a busy disk, and others can reach the daemon.
       payload.release();
-      responder.ok();
+      responder.reply(Reply.newBuilder().setHeardStamp(stamps.heard()).build());
     } else {
       control(
           payload,

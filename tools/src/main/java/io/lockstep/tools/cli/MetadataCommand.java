@@ -285,6 +285,7 @@ final class MetadataCommand extends CommandGroup {
           "%s has the names of %s, for cluster %016x: now start the master%n"
               + "(%s).%n"
               + "Then start the other masters in the same way, without a restore: they join this one.%n"
+              + "One that still has its former directory first needs: lockstep master repair --force --data DIR%n"
               + "Files that were created since then will be in lost+found of their volume.%n",
           data,
           restore.taken(),

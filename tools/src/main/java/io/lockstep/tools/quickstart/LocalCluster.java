@@ -1,6 +1,7 @@
 package io.lockstep.tools.quickstart;
 
 import io.lockstep.core.Shell;
+import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.MetricsPorts;
@@ -223,12 +224,26 @@ public final class LocalCluster {
       if (live.isEmpty()) {
         throw UserError.failed("%s did not start: %s", role, lastWords(role));
       }
+      checkMasterIsCurrent();
       if (deadline.isOver(Path.of("/proc/" + live.get().pid()), System.nanoTime())) {
         throw UserError.failed(
             "%s is not ready after %d s; its log is %s",
             role, TimeUnit.NANOSECONDS.toSeconds(timeoutNs), directory.logFile(role));
       }
       LockSupport.parkNanos(POLL_NS);
+    }
+  }
+
+  /**
+   * A master that was ready stops when a daemon shows its log to be old (P30). That daemon would
+   * wait in vain.
+   */
+  private void checkMasterIsCurrent() throws IOException, UserError {
+    for (String role : directory.masters()) {
+      Process child = children.get(role);
+      if (child != null && !child.isAlive() && MasterDirectory.isOld(directory.data(role))) {
+        throw UserError.failed("%s has stopped: %s", role, lastWords(role));
+      }
     }
   }
 

@@ -18,6 +18,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -30,6 +31,7 @@ class SyncedWorkIT {
   private static final int MINUTES = Integer.getInteger("synced.minutes", 1);
   private static final int BREAK_MS_MIN = 1_000;
   private static final int BREAK_MS_MAX = 15_000;
+  private static final int ROLLBACK_SECONDS = Integer.getInteger("rollback.seconds", 60);
   private static final int WAIT_SECONDS = 120;
   private static final int KINDS_OF_FAULTS = 3;
   private static final ObjectMapper JSON = new ObjectMapper();
@@ -42,14 +44,24 @@ class SyncedWorkIT {
   private Process work;
 
   @Test
-  void confirmedBytesAndSizesStayWhileMastersAreAway() throws Exception {
+  void confirmedBytesAndSizesStayWhileMastersAreAway() throws Throwable {
+    run(this::disturb);
+  }
+
+  /** A machine is a master and a storage daemon. No command is given (P30). */
+  @Test
+  void confirmedBytesAndSizesStayWhileEachMachineIsRolledBack() throws Throwable {
+    run(this::rollBackEachMachine);
+  }
+
+  private void run(Executable disturbance) throws Throwable {
     System.out.println("synced work with seed " + seed);
     try (FaultCluster started = FaultCluster.start(FaultCluster.MOUNTS)) {
       faults = started;
       cluster = started.cluster();
       startWork();
       try {
-        disturb();
+        disturbance.execute();
         checkAtRest();
       } catch (Exception | Error e) {
         cluster.fail();
@@ -90,6 +102,27 @@ class SyncedWorkIT {
       System.out.println("  " + fault + ": " + counts());
     }
     assertThat(heldUp()).as("INCONCLUSIVE: no fault has met a call").isGreaterThan(heldUpBefore);
+  }
+
+  private void rollBackEachMachine() throws Exception {
+    awaitProgress();
+    for (int number = 1; number <= FaultCluster.MASTERS; number++) {
+      MachineSnapshot machine =
+          MachineSnapshot.take(cluster, FaultCluster.master(number), FaultCluster.storage(number));
+      work.waitFor(ROLLBACK_SECONDS, TimeUnit.SECONDS);
+      awaitProgress();
+      cluster.eventually("all replicas are in step", WAIT_SECONDS, cluster::isClean);
+      String leader = cluster.leader();
+      machine.rollBack();
+      cluster.startStorage(number);
+      faults.restartMasters();
+      cluster.ready(FaultCluster.storage(number));
+      LeaderLosses.awaitCaughtUp(cluster);
+      cluster.eventually("the old disk is healed", WAIT_SECONDS, cluster::isClean);
+      awaitProgress();
+      System.out.println(
+          "  machine " + number + " went back while " + leader + " led: " + counts());
+    }
   }
 
   private String breakConnections(Fate fate) throws Exception {

@@ -299,6 +299,11 @@ final class TestCluster implements AutoCloseable {
     starter(MASTER).startMaster(directory.masterPort().choose(ClusterDirectory.HOST));
   }
 
+  /** Starts one of several masters again, and does not wait for it. */
+  void startMaster(String role) throws IOException {
+    starter(role).startMaster(role, directory.masterPort(role).kept(), "");
+  }
+
   /**
    * Kills the only master, and starts it again before the leases of its mounts end (P13). It is
    * favoured, because on a busy machine a JVM needs 10 s to start.

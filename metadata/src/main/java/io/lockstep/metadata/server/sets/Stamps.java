@@ -2,6 +2,7 @@ package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
+import io.lockstep.metadata.catalogue.Lineage;
 import io.lockstep.metadata.catalogue.StampTable;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.wire.Convert;
@@ -65,17 +66,20 @@ public final class Stamps {
 
   /** What to tell a daemon; empty below feature level 4. */
   public LogStamp of(UUID daemon) {
+    // Before the state is read, so that its lineage covers this entry.
+    long index = context.appliedIndex();
     LogStamp stamp =
         context.level() < FeatureLevel.FOURTH
             ? null
-            : context.read(state -> of(daemon, new StampTable(state)));
+            : context.read(state -> of(daemon, new StampTable(state), index));
     return stamp == null ? LogStamp.getDefaultInstance() : stamp;
   }
 
-  private LogStamp of(UUID daemon, StampTable table) {
+  private LogStamp of(UUID daemon, StampTable table, long index) {
     return LogStamp.newBuilder()
         .setNumber(table.number())
-        .setIndex(context.appliedIndex())
+        .setIndex(index)
+        .setLineage(Lineage.at(table.state(), index))
         .setConfirmed(table.remembered(daemon).getStamp())
         .setTimeMs(TimeUnit.NANOSECONDS.toMillis(context.wallTimeNs()))
         .build();

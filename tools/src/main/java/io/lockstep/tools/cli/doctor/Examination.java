@@ -122,6 +122,7 @@ public final class Examination {
   private void examineWithoutLeader(AdminConnection connection) {
     try {
       MasterViews.down(MasterViews.of(connection)).forEach(this::add);
+      OldLogFindings.of(connection).forEach(this::add);
     } catch (Outcome e) {
       // The refusal of the first question says why.
     }
