@@ -48,6 +48,8 @@ final class Drills {
     CLONE,
     /** The volume equals a snapshot, or is unchanged if the revert has failed. */
     REVERT,
+    /** Masters start from old copies of their directories. */
+    OLD_LOGS,
     /** The master goes back to a backup, and each file keeps its newest bytes. */
     RESTORE,
     /** As an exception, programs go on: see {@link BusyRestores}. */
@@ -94,6 +96,7 @@ final class Drills {
       case CLONE -> cloneSnapshot();
       case REVERT -> revert();
       case REDUCE -> reduce();
+      case OLD_LOGS -> new OldLogDrill(cluster, random).run(stage);
       case RESTORE -> restore();
       case BUSY_RESTORES -> restoreUnderLoad();
     }

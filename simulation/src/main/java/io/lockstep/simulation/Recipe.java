@@ -37,6 +37,11 @@ record Recipe(
 
   static final int WATCHED_EVERY = 7;
 
+  /** From this seed on, masters look out for old logs, and their directories go back. */
+  static final long FIRST_GUARDED = 2_000_000;
+
+  private static final int OLD_LOGS_EVERY = 17;
+
   /** From this seed on, every thirteenth has restores under load. */
   static final long FIRST_RESTORING = 1_000_000;
 
@@ -86,6 +91,9 @@ record Recipe(
     SplittableRandom random = new SplittableRandom(seed);
     if (seed >= FIRST_WATCHED && seed % WATCHED_EVERY == 0) {
       return watched(seed, random);
+    }
+    if (seed >= FIRST_GUARDED && seed % OLD_LOGS_EVERY == 0) {
+      return oldLogs(seed, random);
     }
     if (seed >= FIRST_RESTORING && seed % RESTORING_EVERY == 0) {
       return restoring(seed, random);
@@ -140,6 +148,21 @@ record Recipe(
         features,
         Set.of(),
         new Simulation.Agenda(1, 1, false, Set.of(), Set.of(Drill.BUSY_RESTORES)));
+  }
+
+  private static Recipe oldLogs(long seed, SplittableRandom random) {
+    int replicas = random.nextInt(1, 4);
+    Simulation.Shape shape =
+        new Simulation.Shape(pick(random, List.of(1, 3, 3)), replicas, 2, replicas);
+    return new Recipe(
+        seed,
+        shape,
+        FeatureLevel.HIGHEST,
+        Work.BURSTS,
+        5,
+        Set.of(),
+        Set.of(),
+        new Simulation.Agenda(1, 1, false, Set.of(), Set.of(Drill.OLD_LOGS)));
   }
 
   /** Two in five of these seeds have a healthy cluster, in which the model excuses nothing. */
@@ -333,6 +356,15 @@ record Recipe(
     if (agenda.drills().contains(Drill.BUSY_RESTORES)) {
       variants.with(variants.timing().withStamps());
     }
+    if (seed >= FIRST_GUARDED) {
+      variants.withGuardedLogs();
+    }
+    if (agenda.drills().contains(Drill.OLD_LOGS)) {
+      variants.with(variants.timing().withStamps());
+    }
+    if (rollsMastersBack()) {
+      simulation.withMasterRollbacks();
+    }
     return switch (work) {
       case BURSTS -> simulation.withBurstWork();
       case SHARED_FILES -> simulation;
@@ -349,6 +381,10 @@ record Recipe(
     return seed >= 1_000_000 && seed % 4 == 1 && !features.contains(Feature.MOVES);
   }
 
+  boolean rollsMastersBack() {
+    return seed >= FIRST_GUARDED && seed % 2 == 1 && shape.masters() > 1 && !faults.isEmpty();
+  }
+
   @Override
   public String toString() {
     return String.format(
@@ -360,6 +396,7 @@ record Recipe(
         shape.replicas(),
         level,
         faults,
-        rollsDisksBack() ? ", and disks go back" : "");
+        (rollsDisksBack() ? ", and disks go back" : "")
+            + (rollsMastersBack() ? ", and masters go back" : ""));
   }
 }

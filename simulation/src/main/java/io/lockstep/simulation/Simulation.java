@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -107,6 +108,8 @@ public final class Simulation {
   private ReplicaChurn recounts;
   private @Nullable DiskRollbacks diskRollbacks;
   private boolean rollsDisksBack;
+  private Optional<MasterRollbacks> masterRollbacks = Optional.empty();
+  private boolean rollsMastersBack;
   private Operator operator;
   private int formerFaults;
 
@@ -229,6 +232,11 @@ public final class Simulation {
   /** The applications change a few files in every way, and all caches are watched. */
   Simulation withWatchedFiles() {
     watchedFiles = true;
+    return this;
+  }
+
+  Simulation withMasterRollbacks() {
+    rollsMastersBack = true;
     return this;
   }
 
@@ -399,6 +407,9 @@ public final class Simulation {
       recounts = new ReplicaChurn(cluster, random, replicas);
       recounts.start();
     }
+    if (rollsMastersBack) {
+      masterRollbacks = Optional.of(new MasterRollbacks(cluster, new Random(random.nextLong())));
+    }
     if (rollsDisksBack) {
       diskRollbacks = new DiskRollbacks(cluster, new Random(random.nextLong()));
     }
@@ -415,6 +426,7 @@ public final class Simulation {
     if (diskRollbacks != null) {
       diskRollbacks.resume();
     }
+    masterRollbacks.ifPresent(each -> each.setActive(true));
     workload.progress().resume();
     cluster.mounts().forEach(workload::begin);
     faults.start(plots);
@@ -431,6 +443,7 @@ public final class Simulation {
     if (diskRollbacks != null) {
       diskRollbacks.pause();
     }
+    masterRollbacks.ifPresent(each -> each.setActive(false));
     operator.stop();
     faults.stop();
     workload.progress().stop();

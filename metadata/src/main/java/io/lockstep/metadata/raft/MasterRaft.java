@@ -250,6 +250,7 @@ public final class MasterRaft implements ReplicatedLog {
     try {
       server.start();
       if (guard.isOldForGood()) {
+        LOG.error("a storage daemon has seen entry {} of the log", witnesses.seenIndex());
         directory.markOld();
         throw OldLog.behind(directory.path().toAbsolutePath());
       }

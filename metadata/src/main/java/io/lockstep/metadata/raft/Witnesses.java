@@ -72,6 +72,11 @@ public final class Witnesses {
         (known, next) -> next.getApplied() > known.getApplied() ? next : known);
   }
 
+  /** The last entry that a storage daemon is known to remember. */
+  long seenIndex() {
+    return newest.get().getApplied();
+  }
+
   /** Whether this log lacks an entry that a storage daemon remembers. It must not lead then. */
   public boolean isOld(LogPosition log) {
     LogPosition seen = newest.get();

@@ -4,12 +4,17 @@ import static io.lockstep.metadata.raft.RealMasters.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.lockstep.core.Build;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.backup.Restore;
 import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.metadata.store.Replacement;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.message.DaemonRecord;
+import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.LogStamp;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -17,6 +22,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.UUID;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -122,6 +128,27 @@ class OldMastersTest {
     }
   }
 
+  @Test
+  void onlyMasterNeverStartsAgainOnceADaemonHasSeenMore() throws IOException {
+    try (RealMasters masters = new RealMasters(KEEPS_LOG)) {
+      masters.found(FeatureLevel.HIGHEST);
+      masters.log(
+          LogOperation.newBuilder()
+              .setRegisterDaemon(
+                  DaemonRecord.newBuilder()
+                      .setDaemon(Convert.message(new UUID(1, 1)))
+                      .setAddress("daemon")
+                      .setVersion(Build.current("test").text())));
+      long last = masters.get("m1").appliedIndex();
+      masters.stop("m1");
+      masters.heard = LogStamp.newBuilder().setIndex(last + 5).build();
+      assertThatThrownBy(() -> masters.start("m1")).isInstanceOf(OldLog.class);
+      masters.stop("m1");
+      masters.heard = null;
+      assertThatThrownBy(() -> masters.start("m1")).isInstanceOf(OldLog.class);
+    }
+  }
+
   /** The store is not synced, so a power cut can take it back. */
   @Test
   void restoreInPlaceTakesAllOfTheLogAndKeepsTheFormerDirectory() throws IOException {
@@ -163,6 +190,7 @@ class OldMastersTest {
         "PeerTransport|guard.check(asked.head());|masterStopsBeforeItFollowsAnotherHistory",
         "PeerTransport|guard.check(asked.head());|masterInstallsNoCheckpointOfAnotherHistory",
         "LogGuard|obey(Verdict.FORKED, head);|executedEntriesAreNotCutOffEvenWithoutALineage",
+        "MasterRaft|directory.markOld();|onlyMasterNeverStartsAgainOnceADaemonHasSeenMore",
         "StoppedLog|execute(entry);|restoreInPlaceTakesAllOfTheLogAndKeepsTheFormerDirectory"
       })
   void missingStatementIsCaught(String type, String statement, String test, @TempDir Path directory)

@@ -19,6 +19,7 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.JoinMasters;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.LogStamp;
 import io.lockstep.wire.message.RaiseLevel;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -42,6 +43,10 @@ final class RealMasters implements AutoCloseable {
   final Map<String, String> stopped = new ConcurrentHashMap<>();
   private final Map<String, MasterRaft> running = new ConcurrentHashMap<>();
   private final Path top;
+
+  /** What the only storage daemon has heard; null = it is down. */
+  volatile LogStamp heard;
+
   private final long snapshotEntries;
 
   RealMasters(long snapshotEntries) throws IOException {
@@ -184,7 +189,9 @@ final class RealMasters implements AutoCloseable {
   private Peer peer(String address) {
     return (request, payload, timeoutNs, onReply) -> {
       MasterRaft called = running.get(address);
-      if (called == null || stopped.containsKey(address)) {
+      if (request.hasCallBack() && heard != null) {
+        onReply.onReply(Reply.newBuilder().setHeardStamp(heard).build(), payload);
+      } else if (called == null || stopped.containsKey(address)) {
         payload.release();
         onReply.onReply(Replies.failure(ErrorCode.DISCONNECTED, "down"), Payload.EMPTY);
       } else {

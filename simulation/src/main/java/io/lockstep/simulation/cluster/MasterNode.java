@@ -4,6 +4,7 @@ import io.lockstep.core.Agent;
 import io.lockstep.lockd.server.LockdServer;
 import io.lockstep.metadata.catalogue.KeeperTimes;
 import io.lockstep.metadata.catalogue.Restoring;
+import io.lockstep.metadata.raft.OldLog;
 import io.lockstep.metadata.raft.RaftOptions;
 import io.lockstep.metadata.server.LeaderGate;
 import io.lockstep.metadata.server.MasterAgents;
@@ -32,7 +33,8 @@ public final class MasterNode {
   private final Variants variants;
   private final String address;
   private final ModelRaft.Others others;
-  private final ModelRaft.Disk log = new ModelRaft.Disk();
+  private ModelRaft.Disk log = new ModelRaft.Disk();
+  private boolean mayStop;
   private MetadataServer metadata;
   private ModelLog running;
 
@@ -83,6 +85,45 @@ public final class MasterNode {
     start();
   }
 
+  /** A master's directory at one instant. Immutable. */
+  public static final class Image {
+    final ModelRaft.Disk disk;
+
+    private Image(ModelRaft.Disk disk) {
+      this.disk = disk;
+    }
+  }
+
+  public Image image() {
+    return new Image(log.copy());
+  }
+
+  /** Whether the directory of this master has all that the image has. */
+  public boolean covers(Image image) {
+    return log.covers(image.disk);
+  }
+
+  /** Ends the run, and puts an older directory in place. */
+  public void rollBack(Image image) {
+    host.time().note(host.name(), "goes back to entry " + image.disk.last());
+    host.crash();
+    log = image.disk.copy();
+  }
+
+  /** Whether this master may stop because of an old log. Otherwise that is a false alarm. */
+  public void allowStop(boolean allowed) {
+    mayStop = allowed;
+  }
+
+  private void onFailure(String what, Throwable failure) {
+    if (!(failure instanceof OldLog old) || !mayStop) {
+      throw new AssertionError(what, failure);
+    }
+    host.time().note(host.name(), "stops: " + old.getMessage());
+    log.isMarkedOld |= old.isProven();
+    host.after(0, "stop", host::crash);
+  }
+
   /** Begins a run. */
   public void start() {
     host.restart();
@@ -121,12 +162,13 @@ public final class MasterNode {
               agents,
               events -> {
                 running = new ModelLog(host, random, CLUSTER, log, events, address, others);
+                if (variants.guardsLogs) {
+                  running.askAtStart(peers);
+                }
                 return variants.log.apply(running);
               },
               variants.keeperRules,
-              (what, failure) -> {
-                throw new AssertionError(what, failure);
-              });
+              this::onFailure);
       RequestRouter router =
           RequestRouter.builder()
               .route(lockd.observing(metadata), MetadataServer.CLIENT_KINDS)

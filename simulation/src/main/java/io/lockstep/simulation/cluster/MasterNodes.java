@@ -170,6 +170,15 @@ public final class MasterNodes {
     };
   }
 
+  /** Restores all masters from the directory of this one. */
+  public void restoreFrom(MasterNode source) {
+    ModelRaft.Disk directory = source.image().disk;
+    // One clock for all restores: those of the hosts differ by minutes.
+    long nowNs = nodes.get(0).host().wallTimeNs();
+    Restoring restoring = new Restoring(nowNs, nowNs);
+    nodes.forEach(node -> node.restore(directory, restoring));
+  }
+
   /** The number of states that somebody still reads (I9). */
   public int pinned() {
     int open = 0;

@@ -10,6 +10,7 @@ import io.lockstep.metadata.raft.LeaderLease;
 import io.lockstep.metadata.raft.RaftEvents;
 import io.lockstep.metadata.raft.ReplicatedLog;
 import io.lockstep.simulation.world.SimHost;
+import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.Reply;
 import java.util.ArrayDeque;
@@ -20,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A model of the replicated log and its store, for one run of a master. Entries become durable in
@@ -53,6 +55,7 @@ final class ModelLog implements ReplicatedLog {
   private final String address;
   private final ModelRaft.Others others;
   private final ModelRaft raft;
+  private final ModelGuard guard;
   private final MemoryKvStore store = new MemoryKvStore();
   private final Pins pins = new Pins();
   private final Deque<Proposed> underWay = new ArrayDeque<>();
@@ -62,6 +65,7 @@ final class ModelLog implements ReplicatedLog {
 
   private long applied;
   private long appliedIndex;
+  private @Nullable PeerDirectory daemons;
   private boolean begun;
   private boolean closed;
   private long lastNs;
@@ -84,6 +88,7 @@ final class ModelLog implements ReplicatedLog {
     this.events = events;
     this.address = address;
     this.others = others;
+    this.guard = new ModelGuard(this, disk, events);
     this.raft = new ModelRaft(host, random, address, disk, others, new Committed());
     host.onCrash(this::onCrash);
   }
@@ -104,7 +109,17 @@ final class ModelLog implements ReplicatedLog {
   @Override
   public void start() {
     begun = true;
-    raft.start();
+    if (daemons == null) {
+      raft.start();
+    } else {
+      raft.recover();
+      guard.start(host, daemons);
+    }
+  }
+
+  /** Turns the {@link ModelGuard} on. Call before the start. */
+  void askAtStart(PeerDirectory peers) {
+    daemons = peers;
   }
 
   /** The consensus with the other masters. */
@@ -173,6 +188,11 @@ final class ModelLog implements ReplicatedLog {
           }
         }
       }
+    }
+
+    @Override
+    public ModelGuard guard() {
+      return guard;
     }
 
     @Override

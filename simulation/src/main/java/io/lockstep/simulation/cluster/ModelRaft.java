@@ -6,7 +6,9 @@ import io.lockstep.metadata.raft.ElectionBackoff;
 import io.lockstep.metadata.raft.LeaderLease;
 import io.lockstep.metadata.raft.Votes;
 import io.lockstep.simulation.world.SimHost;
+import io.lockstep.wire.message.LogPosition;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -15,6 +17,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.stream.LongStream;
 
 /**
  * A model of Ratis for one run of one of several masters: it elects a leader, copies the leader's
@@ -59,6 +62,11 @@ final class ModelRaft {
     private long term;
     private String votedFor = "";
 
+    /** The last entry that the master's store has. */
+    private long executed;
+
+    boolean isMarkedOld;
+
     /** By the index of the empty entry at which the state was restored from a backup. */
     final Map<Long, Restoring> restores = new TreeMap<>();
 
@@ -94,6 +102,28 @@ final class ModelRaft {
       term = Math.max(term, termAt(last()));
       add(new Entry(termAt(last()), new byte[0]));
       restores.put(last(), restoring);
+      executed = last();
+      isMarkedOld = false;
+    }
+
+    Disk copy() {
+      Disk copy = upTo(Long.MAX_VALUE);
+      copy.term = term;
+      copy.votedFor = votedFor;
+      copy.executed = executed;
+      copy.isMarkedOld = isMarkedOld;
+      return copy;
+    }
+
+    /** Whether this disk has all entries of that one, and knows its term. */
+    boolean covers(Disk other) {
+      return term >= other.term
+          && last() >= other.last()
+          && LongStream.rangeClosed(1, other.last())
+              .allMatch(
+                  at ->
+                      termAt(at) == other.termAt(at)
+                          && Arrays.equals(entry(at).bytes, other.entry(at).bytes));
     }
 
     private long termAt(long index) {
@@ -135,6 +165,8 @@ final class ModelRaft {
     void onLeading();
 
     void onFollowing();
+
+    ModelGuard guard();
   }
 
   private enum Role {
@@ -185,6 +217,11 @@ final class ModelRaft {
     this.disk = disk;
     this.others = others;
     this.listener = listener;
+  }
+
+  /** Executes what the store of a real master would still have. */
+  void recover() {
+    commit(disk.executed);
   }
 
   void start() {
@@ -278,6 +315,10 @@ final class ModelRaft {
    *     the others
    */
   private void elect(boolean trial) {
+    if (!listener.guard().mayStand()) {
+      return;
+    }
+    LogPosition position = listener.guard().position();
     if (!trial) {
       disk.term++;
       disk.votedFor = self;
@@ -292,7 +333,8 @@ final class ModelRaft {
       others.send(
           other,
           voter -> {
-            if (voter.grants(self, term, last, lastTerm, trial)) {
+            if (voter.listener.guard().mayVoteFor(position)
+                && voter.grants(self, term, last, lastTerm, trial)) {
               long voted = voter.disk.term;
               voter.others.send(self, candidate -> candidate.onVote(yes, voter.self, trial, voted));
             }
@@ -435,7 +477,14 @@ final class ModelRaft {
     Append append =
         new Append(self, ++order, disk.term, previous, disk.termAt(previous), committed);
     long sentNs = host.nowNs();
-    others.send(to, follower -> follower.onAppend(append, entries, sentNs));
+    LogPosition position = listener.guard().position();
+    others.send(
+        to,
+        follower -> {
+          if (follower.listener.guard().mayFollow(self, position)) {
+            follower.onAppend(append, entries, sentNs);
+          }
+        });
   }
 
   private void onAppend(Append append, List<Entry> entries, long sentNs) {
@@ -459,7 +508,10 @@ final class ModelRaft {
     for (Entry entry : entries) {
       index++;
       if (index <= disk.last() && disk.termAt(index) != entry.term()) {
-        Check.that(index > committed, "entry %d was committed", index);
+        if (index <= committed) {
+          listener.guard().onFork(append.from());
+          return;
+        }
         disk.entries.subList((int) index - 1, disk.entries.size()).clear();
       }
       if (index > disk.entries.size()) {
@@ -499,7 +551,8 @@ final class ModelRaft {
     if (matches) {
       copy.matched = Math.max(copy.matched, index);
       copy.next = copy.matched + 1;
-    } else if (index >= copy.matched) {
+    } else if (index >= copy.matched || !listener.guard().isOff()) {
+      copy.matched = Math.min(copy.matched, index);
       copy.next = index + 1;
     }
     commitWhatAMajorityHas();
@@ -529,6 +582,7 @@ final class ModelRaft {
   private void commit(long index) {
     if (index > committed) {
       committed = index;
+      disk.executed = index;
       listener.onCommitted(index);
     }
   }

@@ -58,6 +58,7 @@ public final class Variants {
   private boolean tinySets;
   private boolean moves;
   boolean history;
+  boolean guardsLogs;
 
   /** 0 = as in production. */
   private long segmentBytes;
@@ -125,6 +126,12 @@ public final class Variants {
   /** The leader records events. Most runs save that time. */
   public Variants withHistory() {
     history = true;
+    return this;
+  }
+
+  /** Masters look out for old logs, as real ones do (P30). That changes the events of a seed. */
+  public Variants withGuardedLogs() {
+    guardsLogs = true;
     return this;
   }
 

@@ -53,6 +53,7 @@ import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.AdoptConfig;
 import io.lockstep.wire.message.CallBack;
 import io.lockstep.wire.message.ReplicaRow;
+import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
 import java.io.IOException;
