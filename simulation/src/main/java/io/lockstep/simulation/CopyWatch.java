@@ -21,7 +21,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiConsumer;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -159,14 +158,19 @@ final class CopyWatch {
               + " bytes to "
               + after.length);
     }
+    if (origins.stream().anyMatch(origin -> Arrays.equals(origin, after))) {
+      return;
+    }
     if (member(copy).mode() != MemberMode.RW || marks.isMissing()) {
       // Settling never keeps this copy, so it may get its length before its bytes.
       origins.add(new byte[after.length]);
     }
-    IntStream.range(0, after.length)
-        .filter(at -> !anyHas(origins, at, after[at]))
-        .findFirst()
-        .ifPresent(at -> report(copy, "P1 a repair on " + copy.host() + " invented byte " + at));
+    for (int at = 0; at < after.length; at++) {
+      if (!anyHas(origins, at, after[at])) {
+        report(copy, "P1 a repair on " + copy.host() + " invented byte " + at);
+        return;
+      }
+    }
   }
 
   private static boolean anyHas(List<byte[]> contents, int at, byte value) {
@@ -208,7 +212,7 @@ final class CopyWatch {
     BitSet checked = StoredRows.checkedBlocks(copy);
     byte[] bytes = copy.bytes();
     // A block of zeros may be a hole, which has no checksum.
-    for (int at = 0; at < bytes.length; at++) {
+    for (int at = checked.nextClearBit(0) * Limits.BLOCK_BYTES; at < bytes.length; at++) {
       if (bytes[at] != 0 && !checked.get(at / Limits.BLOCK_BYTES)) {
         report(
             copy, "checksum of byte " + at + " is missing in the settled copy on " + copy.host());

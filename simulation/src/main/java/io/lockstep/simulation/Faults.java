@@ -104,7 +104,8 @@ final class Faults implements AimedFaults.Outages {
 
   /** After {@link #stop}: whether a process is not over its pause, or has a restart before it. */
   boolean lingers() {
-    return restartsDue > 0 || hosts().stream().anyMatch(SimHost::isCatchingUp);
+    return restartsDue > 0
+        || (time.mayAHostCatchUp() && hosts().stream().anyMatch(SimHost::isCatchingUp));
   }
 
   void start(List<AimedFaults.Plot> plots) {

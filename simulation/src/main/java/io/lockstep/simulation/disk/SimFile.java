@@ -34,6 +34,11 @@ final class SimFile implements SimFileSystem.Node {
   }
 
   private static final byte[] HOLE = new byte[PAGE_BYTES];
+  private static final byte[] SPOILED_PAGE = new byte[PAGE_BYTES];
+
+  static {
+    Arrays.fill(SPOILED_PAGE, SPOILED);
+  }
 
   private final SimDisk disk;
   private byte[] current = new byte[0];
@@ -189,18 +194,21 @@ final class SimFile implements SimFileSystem.Node {
 
   /** Overwrites a range at once, durably, and whatever faults the disk has. */
   void spoil(Range range) {
-    fill(range, SPOILED);
+    fill(range, SPOILED_PAGE);
   }
 
   void zeroPage(Random random) {
     int offset = random.nextInt(current.length) / PAGE_BYTES * PAGE_BYTES;
-    fill(new Range(offset, (long) offset + PAGE_BYTES), (byte) 0);
+    fill(new Range(offset, (long) offset + PAGE_BYTES), HOLE);
   }
 
-  private void fill(Range range, byte value) {
+  private void fill(Range range, byte[] page) {
     for (byte[] bytes : List.of(current, durable)) {
       int end = (int) Math.min(range.end(), bytes.length);
-      Arrays.fill(bytes, (int) Math.min(range.offset(), end), end, value);
+      // Until the second compiler has run, copying is many times faster than Arrays.fill.
+      for (int at = (int) Math.min(range.offset(), end); at < end; at += PAGE_BYTES) {
+        System.arraycopy(page, 0, bytes, at, Math.min(PAGE_BYTES, end - at));
+      }
     }
   }
 

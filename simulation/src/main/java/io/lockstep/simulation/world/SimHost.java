@@ -102,11 +102,12 @@ public final class SimHost implements Clock {
   /** SIGSTOP: nothing runs, the clock goes on. */
   public void pause(long durationNs) {
     pausedUntilNs = Math.max(pausedUntilNs, time.nowNs() + durationNs);
+    time.onCatchingUpUntil(pausedUntilNs + SECOND_NS);
   }
 
   /** Whether it is paused, or was so a second ago, and may still act on what has queued up. */
   public boolean isCatchingUp() {
-    return pausedUntilNs != 0 && pausedUntilNs + 1_000_000_000L > time.nowNs();
+    return pausedUntilNs != 0 && pausedUntilNs + SECOND_NS > time.nowNs();
   }
 
   void onBusyUntil(long endNs) {

@@ -67,6 +67,7 @@ public final class VirtualTime {
   private long nowNs;
   private long order;
   private long steps;
+  private long caughtUpNs;
   private int still;
   private long hash = 0xcbf29ce484222325L;
   private SimAgent running;
@@ -148,6 +149,15 @@ public final class VirtualTime {
   /** Whether the latest event may have changed this host: it was its own, or that of no host. */
   public boolean mayHaveChanged(SimHost host) {
     return lastHost == null || lastHost == host;
+  }
+
+  void onCatchingUpUntil(long endNs) {
+    caughtUpNs = Math.max(caughtUpNs, endNs);
+  }
+
+  /** False only if no host {@link SimHost#isCatchingUp}. Cheap enough to ask after every event. */
+  public boolean mayAHostCatchUp() {
+    return nowNs < caughtUpNs;
   }
 
   /** Runs the next event; false if there is none. */
