@@ -105,6 +105,7 @@
 
     <!-- JVM flags that only some Java versions know; set by the profiles below. -->
     <test.jvm.flags/>
+    <test.agent/>
     <test.heap>512m</test.heap>
     <test.jvm>-ea -Xms512m -Xmx${test.heap} -XX:+UseSerialGC -XX:+UseTransparentHugePages --enable-native-access=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED -Dfile.encoding=UTF-8 -Dio.netty.leakDetection.level=paranoid -Dio.netty.leakDetection.targetRecords=0</test.jvm>
     <!--
@@ -398,7 +399,7 @@
           <artifactId>maven-surefire-plugin</artifactId>
           <version>3.6.1</version>
           <configuration>
-            <argLine>${test.jvm} ${test.compiler} -Djava.io.tmpdir=${test.files} ${test.jvm.flags}</argLine>
+            <argLine>${test.jvm} ${test.compiler} -Djava.io.tmpdir=${test.files} ${test.jvm.flags} ${test.agent}</argLine>
             <trimStackTrace>false</trimStackTrace>
             <systemPropertyVariables>
               <logback.configurationFile>${maven.multiModuleProjectDirectory}/config/logback-test.xml</logback.configurationFile>

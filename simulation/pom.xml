@@ -14,6 +14,12 @@
   <name>Lockstep simulation</name>
   <description>The whole cluster in one thread on virtual time, and the module rules. Test-only.</description>
 
+  <properties>
+    <agent.version>1.14.12</agent.version>
+    <!-- These tests run one at a time, so a patch can redefine the loaded classes (docs/mutants.md). -->
+    <test.agent>-Dpatch.inPlace=true "-javaagent:${settings.localRepository}/net/bytebuddy/byte-buddy-agent/${agent.version}/byte-buddy-agent-${agent.version}.jar"</test.agent>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.lockstep</groupId>
@@ -61,6 +67,12 @@
     <dependency>
       <groupId>com.tngtech.archunit</groupId>
       <artifactId>archunit-junit5</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>net.bytebuddy</groupId>
+      <artifactId>byte-buddy-agent</artifactId>
+      <version>${agent.version}</version>
       <scope>test</scope>
     </dependency>
   </dependencies>

@@ -7,6 +7,8 @@ import java.io.StringWriter;
 import java.lang.ref.WeakReference;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.function.BooleanSupplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -14,10 +16,10 @@ import java.util.stream.Collectors;
 /**
  * A mutant: one class of the product, compiled from a changed source (see docs/mutants.md).
  *
- * <p>A scenario is a lambda that is copied into a class loader with the patched class. So what it
- * captures and returns must be serializable, and it must not share static fields with its test. If
- * the patch itself is at fault, the methods throw {@link IllegalStateException}, which never counts
- * as a catch. Confined to its test.
+ * <p>A scenario is a lambda that is copied into a class loader with the patched class, unless a
+ * {@link Redefinition} is possible. So what it captures and returns must be serializable, and it
+ * must not share static fields with its test. If the patch itself is at fault, the methods throw
+ * {@link IllegalStateException}, which never counts as a catch. Confined to its test.
  */
 public final class Patch {
   /** Agents and the simulator catch errors, and often pass on only their text. */
@@ -101,25 +103,39 @@ public final class Patch {
         });
   }
 
-  /** Returns a copy of the answer with this patch. Calls may share a loader. */
+  /** Returns the answer with this patch. Calls may share a loader. */
   public <T> T call(Question<T> question) {
+    try (Redefinition inPlace = Redefinition.tryApply(classes())) {
+      if (inPlace != null) {
+        return checked(question::ask, () -> true);
+      }
+    }
+    PatchLoader loader = loader();
+    return checked(() -> loader.ask(question), loader::hasPlanted);
+  }
+
+  private PatchLoader loader() {
     PatchLoader loader = lastLoader.get();
     if (loader == null) {
       loader = new PatchLoader(classes());
       lastLoader = new WeakReference<>(loader);
     }
+    return loader;
+  }
+
+  private <T> T checked(Callable<T> question, BooleanSupplier planted) {
     T answer;
     try {
-      answer = loader.ask(question);
+      answer = question.call();
     } catch (AssertionError failure) {
       StringWriter trace = new StringWriter();
       failure.printStackTrace(new PrintWriter(trace));
-      checkRun(loader.hasPlanted(), trace.toString());
+      checkRun(planted.getAsBoolean(), trace.toString());
       throw failure;
     } catch (Exception | LinkageError e) {
       throw new IllegalStateException("the scenario broke off with " + this, e);
     }
-    checkRun(loader.hasPlanted(), String.valueOf(answer));
+    checkRun(planted.getAsBoolean(), String.valueOf(answer));
     return answer;
   }
 

@@ -104,10 +104,10 @@ final class PatchLoader extends ClassLoader {
     return defineClass(name, bytes, 0, bytes.length);
   }
 
-  private byte[] original(String name) throws ClassNotFoundException {
+  static byte[] original(String name) throws ClassNotFoundException {
     // The class path alone: the loader's own method would search each module of the JDK first.
     try (InputStream in =
-        getParent().getUnnamedModule().getResourceAsStream(name.replace('.', '/') + ".class")) {
+        Patch.class.getModule().getResourceAsStream(name.replace('.', '/') + ".class")) {
       if (in == null) {
         throw new ClassNotFoundException(name);
       }

@@ -23,7 +23,16 @@ import javax.tools.ToolProvider;
 /** Finds the source of a class, and compiles it in memory. Guarded by the monitor of the class. */
 final class Sources {
   private static final List<String> OPTIONS =
-      List.of("-g", "-parameters", "-proc:none", "-implicit:none", "-XDstringConcat=inline");
+      List.of(
+          "-g",
+          "-source",
+          "17",
+          "-target",
+          "17",
+          "-parameters",
+          "-proc:none",
+          "-implicit:none",
+          "-XDstringConcat=inline");
   private static final JavaCompiler JAVAC = ToolProvider.getSystemJavaCompiler();
 
   /** Stays open, so that the jars of the class path are indexed only once. */
