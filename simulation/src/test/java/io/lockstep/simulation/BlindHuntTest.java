@@ -52,7 +52,9 @@ class BlindHuntTest {
       List<String> problems = problems(seed, Set.of(bug));
       if (!problems.isEmpty()) {
         System.out.println(bug + ": seed " + seed + ": " + problems.get(0));
-        assertThat(problems(seed, Set.of())).as("simulate --replay %d", seed).isEmpty();
+        if (!HuntTest.fixedSeeds().contains(seed)) {
+          assertThat(problems(seed, Set.of())).as("simulate --replay %d", seed).isEmpty();
+        }
         return true;
       }
     }

@@ -70,7 +70,7 @@ class HuntTest {
         .contains(Recipe.Feature.values());
   }
 
-  private static List<Long> fixedSeeds() {
+  static List<Long> fixedSeeds() {
     return Stream.concat(LongStream.rangeClosed(1, FIXED_SEEDS).boxed(), RARE_CHOICES.stream())
         .distinct()
         .toList();

@@ -167,6 +167,8 @@ class SimulationTest {
                 "-XX:+UseSerialGC",
                 "-Xmx400m",
                 "-XX:TieredStopAtLevel=1",
+                "-XX:+UnlockDiagnosticVMOptions",
+                "-XX:-BytecodeVerificationRemote",
                 "-Dlogback.configurationFile=" + Path.of("silent.xml").toAbsolutePath(),
                 "-cp",
                 System.getProperty(

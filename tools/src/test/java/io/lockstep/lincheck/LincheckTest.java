@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.jetbrains.lincheck.datastructures.ManagedStrategyGuaranteeKt.forClasses;
 
 import java.io.IOException;
+import java.lang.instrument.Instrumentation;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -15,6 +16,10 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jetbrains.lincheck.LincheckAssertionError;
 import org.jetbrains.lincheck.datastructures.ModelCheckingOptions;
+import org.jetbrains.lincheck.jvm.agent.InstrumentationMode;
+import org.jetbrains.lincheck.jvm.agent.LincheckInstrumentation;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledForJreRange;
 import org.junit.jupiter.api.condition.JRE;
@@ -135,6 +140,23 @@ class LincheckTest {
 
   /** Inside of a comment. */
   private static final Pattern LINE_BREAK = Pattern.compile("\\s+\\*\\s+");
+
+  /**
+   * Lincheck would otherwise instrument hundreds of classes before each check, and restore them
+   * after it. That takes longer than the checks.
+   */
+  @BeforeAll
+  static void instrumentOnce() throws ReflectiveOperationException {
+    Object agent =
+        Class.forName("net.bytebuddy.agent.ByteBuddyAgent").getMethod("install").invoke(null);
+    LincheckInstrumentation.INSTANCE.attachJavaAgentStatically((Instrumentation) agent);
+    LincheckInstrumentation.INSTANCE.install(InstrumentationMode.MODEL_CHECKING);
+  }
+
+  @AfterAll
+  static void restoreClasses() {
+    LincheckInstrumentation.INSTANCE.uninstall();
+  }
 
   /** A class that is not also tried without its locks gets fewer scenarios. */
   private static ModelCheckingOptions options(String name) {

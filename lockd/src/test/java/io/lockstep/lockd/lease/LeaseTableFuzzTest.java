@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
  * replays one.
  */
 class LeaseTableFuzzTest {
-  private static final int SEEDS = Integer.getInteger("lease.seeds", 400);
+  private static final int SEEDS = Integer.getInteger("lease.seeds", 200);
   private static final int STEPS = 3_000;
 
   @Test

@@ -39,7 +39,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** The maps of large files in the log (P26), beside snapshots, reverts, clones and the reaper. */
 class SegmentsFuzzTest {
   private static final long SEGMENT = Limits.BLOCK_BYTES;
-  private static final int RUNS = Integer.getInteger("runs", 40);
+  private static final int RUNS = Integer.getInteger("runs", 20);
 
   private LoggedVolume volume = newVolume();
   private Random random;

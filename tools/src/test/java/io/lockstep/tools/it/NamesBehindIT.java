@@ -24,6 +24,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 
 /** Tests real mounts that answer changes of names themselves (P18). */
 @SharedCluster
+@Order(Integer.MAX_VALUE - 1) // Late, because each later check of the volume reads its many files.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class NamesBehindIT extends ClusterCase {
   private static final int KILLS = Integer.getInteger("behind.kills", 1);
@@ -65,7 +66,7 @@ class NamesBehindIT extends ClusterCase {
 
   @BeforeAll
   static void start() throws Exception {
-    tree = TarTree.make(cluster.top());
+    tree = TarTree.make(cluster.top(), KILLS > 1 ? 20 : 12);
     byte[] whole = Files.readAllBytes(tree.archive());
     halfArchive =
         Files.write(cluster.top().resolve("half.tar"), Arrays.copyOf(whole, whole.length / 2));

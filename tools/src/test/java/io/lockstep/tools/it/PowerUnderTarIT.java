@@ -46,7 +46,7 @@ class PowerUnderTarIT extends ClusterCase {
     cluster = TestCluster.empty("power");
     disks = new PowerDisks(cluster.directory(), DAEMONS, DISK_BYTES);
     cluster.closes(disks);
-    tree = TarTree.make(cluster.top());
+    tree = TarTree.make(cluster.top(), 20);
     startDaemons();
     cluster.createVolume(VOLUME, 2);
     Path point = cluster.mount(MOUNT, VOLUME);

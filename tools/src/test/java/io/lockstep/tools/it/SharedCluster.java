@@ -34,7 +34,7 @@ import org.junit.jupiter.api.extension.ExtensionContext;
     @Override
     public void beforeAll(ExtensionContext context) throws Exception {
       if (ClusterCase.shared == null) {
-        ClusterCase.use(TestCluster.startWithMetrics("shared", 3, METRICS.toString()), 3);
+        ClusterCase.use(TestCluster.startShared(3, METRICS.toString()), 3);
         ClusterCase.shared = ClusterCase.cluster;
         context
             .getRoot()

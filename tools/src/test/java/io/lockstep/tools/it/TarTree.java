@@ -16,13 +16,12 @@ import java.util.List;
 record TarTree(Path source, Path archive, List<String> order) {
   static final int RECORD_BYTES = 10_240;
 
-  private static final int DIRECTORIES = 20;
   private static final int FILES = 20;
 
   /** Makes both below {@code top}. */
-  static TarTree make(Path top) throws IOException {
+  static TarTree make(Path top, int directories) throws IOException {
     Path source = Files.createDirectory(top.resolve("source"));
-    for (int d = 0; d < DIRECTORIES; d++) {
+    for (int d = 0; d < directories; d++) {
       Path directory = Files.createDirectories(source.resolve("tree/d" + d));
       for (int f = 0; f < FILES; f++) {
         Files.writeString(directory.resolve("f" + f), (d + "/" + f + "\n").repeat(10 * f + 1));

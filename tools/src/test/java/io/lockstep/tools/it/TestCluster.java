@@ -31,6 +31,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionTimeoutException;
@@ -113,9 +114,19 @@ final class TestCluster implements AutoCloseable {
     return start(empty(name), storages, small);
   }
 
-  /** Starts a cluster whose processes serve metrics, from the address {@code first} on. */
-  static TestCluster startWithMetrics(String name, int storages, String first) throws Exception {
-    TestCluster cluster = empty(name);
+  /**
+   * Starts the {@link SharedCluster}, whose processes serve metrics from the address {@code first}
+   * on.
+   */
+  static TestCluster startShared(int storages, String first) throws Exception {
+    TestCluster cluster = empty("shared");
+    String options = System.getenv("LOCKSTEP_SHARED_JVM_OPTS");
+    if (options != null) {
+      Stream.concat(
+              Stream.of(MASTER, MOUNT, "mount-b"),
+              IntStream.rangeClosed(1, storages).mapToObj(TestCluster::storage))
+          .forEach(role -> cluster.setEnvironment(role, Map.of("LOCKSTEP_JVM_OPTS", options)));
+    }
     new MetricsPorts(cluster.directory).keep(first);
     return start(cluster, storages, Set.of());
   }
