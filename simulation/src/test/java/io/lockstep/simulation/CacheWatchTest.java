@@ -9,7 +9,6 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
 import java.util.stream.LongStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -19,7 +18,6 @@ import org.junit.jupiter.params.provider.EnumSource;
 @Timeout(600)
 class CacheWatchTest {
   private static final int SEEDS_MAX = 20;
-  private static final String IN_SOAK = "SEGMENTS|KERNEL_.*";
 
   /** Of production, by seed. Most mutants need the same few. */
   private static final Map<Long, Simulation.Result> RESULTS = new ConcurrentHashMap<>();
@@ -116,19 +114,12 @@ class CacheWatchTest {
   }
 
   @ParameterizedTest
-  @EnumSource(mode = EnumSource.Mode.MATCH_NONE, names = IN_SOAK)
+  @EnumSource
   void watcherSeesEachKindOfWrongAnswer(Mutant mutant) {
     long seed = mutant.patch.call(() -> firstSeedThatFinds(mutant));
 
     System.out.println(mutant + ": seed " + seed);
     assertThat(production(seed).problems()).as("simulate --replay %d", seed).isEmpty();
-  }
-
-  @Tag("soak")
-  @ParameterizedTest
-  @EnumSource(mode = EnumSource.Mode.MATCH_ALL, names = IN_SOAK)
-  void watcherSeesSegmentsAndTheKernel(Mutant mutant) {
-    watcherSeesEachKindOfWrongAnswer(mutant);
   }
 
   private static long firstSeedThatFinds(Mutant mutant) {

@@ -15,7 +15,6 @@ import io.lockstep.wire.posix.InodeFlags;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -157,7 +156,6 @@ class InodeFlagsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"allowRemoval(InodeFlags.of(removed))", "allowGrowth()"})
-  @Tag("soak")
   void delegationThatIgnoresFlagsIsCaught(String rule) {
     Patch.of("io.lockstep.fs.vfs.WriteBehind", "InodeFlags.of(parent)." + rule, "true")
         .assertCaughtBy(() -> new InodeFlagsTest().mountWithADelegationRefusesWhatTheMasterWould());

@@ -74,6 +74,15 @@ class EagerLockExplorerTest {
   }
 
   @Test
+  void norDoTheyWithOneWriterWhileTheEpochChanges() {
+    Exploration exploration =
+        explore(EagerLockVariant.LOCKSTEP, new EagerLockBounds(1, 1, 1, 1, 1, 1, 1));
+    assertThat(exploration.found()).isEmpty();
+    assertThat(exploration.isGood()).isTrue();
+    assertThat(exploration.states()).as("states").isGreaterThan(1_000);
+  }
+
+  @Test
   @Tag("soak")
   void norDoTheyWhileTheEpochChanges() {
     Exploration exploration = explore(EagerLockVariant.LOCKSTEP, EagerLockBounds.MIXED);

@@ -400,11 +400,6 @@ class BadInputIT extends ClusterCase {
 
   // ---- the network
 
-  @Test
-  void masterHasNoPortForRatis() throws Exception {
-    onlyPortOfTheMaster();
-  }
-
   private static List<String> onlyPortOfTheMaster() throws Exception {
     String[] address = cluster.ready(TestCluster.MASTER).address().split(":", -1);
     String process = "pid=" + cluster.process(TestCluster.MASTER).pid() + ",";
@@ -423,7 +418,6 @@ class BadInputIT extends ClusterCase {
    * log.
    */
   @Test
-  @Tag("soak")
   void userWithoutTheSecretCannotHarmTheMaster() throws Exception {
     List<String> ports = onlyPortOfTheMaster();
 

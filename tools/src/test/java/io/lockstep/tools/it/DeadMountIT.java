@@ -24,9 +24,6 @@ import org.junit.jupiter.api.Test;
 class DeadMountIT extends ClusterCase {
   private static final String STORAGE = TestCluster.storage(1);
 
-  /** In the gate, only {@link LeaseHolderIT} waits for the end of a dead mount's lease. */
-  private static final boolean AWAITS_LEASE = Boolean.getBoolean("dead.waits");
-
   /** The number of read(2) on x86-64 and on arm64. */
   private static final Set<String> READ_CALLS = Set.of("0", "63");
 
@@ -130,13 +127,8 @@ class DeadMountIT extends ClusterCase {
     cluster.mount("mount-a", VOLUME);
     assertThat(reader.waitFor(10, TimeUnit.SECONDS)).as("the reader ends").isTrue();
     assertThat(reader.exitValue()).isNotZero();
-    assertThat(here).isDirectory();
-    if (AWAITS_LEASE) {
-      assertThat(writer.waitFor(60, TimeUnit.SECONDS)).as("the writer ends").isTrue();
-      assertThat(here.resolve("file")).content().startsWith("text");
-    } else {
-      cluster.kill("mount-b");
-    }
+    assertThat(writer.waitFor(60, TimeUnit.SECONDS)).as("the writer ends").isTrue();
+    assertThat(here.resolve("file")).content().startsWith("text");
     cluster.stop("mount-a");
     cluster.stop("mount-b");
   }

@@ -13,7 +13,6 @@ import org.junit.jupiter.api.Test;
  * Tests the reproduction of GlusterFS's issue 4425 as a user runs it, each variant on a cluster of
  * its own.
  */
-@Tag("soak")
 class ReproEagerLockIT {
   private static Said repro(String variant) throws Exception {
     Said said =
@@ -32,6 +31,7 @@ class ReproEagerLockIT {
 
   /** This variant has the bug. In the gate, EagerLockExplorerTest has the same mutant. */
   @Test
+  @Tag("soak")
   void afrBeforeItsFixLeavesALockThatBlocksAThirdMount() throws Exception {
     Said said = repro("afr-before");
     assertThat(said.exitCode()).as(said.err()).isEqualTo(1);
@@ -42,7 +42,6 @@ class ReproEagerLockIT {
     assertThat(report.path("thirdMountMs").asLong()).isEqualTo(-1);
   }
 
-  /** In the gate, {@link LeaseHolderIT} looks for such a lock after many writers on real mounts. */
   @Test
   void oursLeavesNone() throws Exception {
     Said said = repro("lockstep");

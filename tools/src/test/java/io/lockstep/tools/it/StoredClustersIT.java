@@ -54,9 +54,7 @@ class StoredClustersIT extends ClusterCase {
     stopCluster();
   }
 
-  /** In the gate, {@link #backupInPlaceOfAllMasters} opens the disks of the same feature level. */
   @Test
-  @Tag("soak")
   void clusterWithOneMaster() throws Exception {
     unpack("0864a65");
     growsInSegments(opensWhole());
@@ -94,10 +92,17 @@ class StoredClustersIT extends ClusterCase {
   }
 
   @Test
-  @Tag("soak")
   void clusterWithSeveralSetsAQuotaAndAcls() throws Exception {
     unpack("e24f1d5c");
-    hasAllOfLevelTwo(opensWhole());
+    hasAQuotaAndSeveralSets(opensWhole());
+  }
+
+  /** The gate checks the snapshots, keys and metrics of the last release. */
+  @Test
+  @Tag("soak")
+  void thirdReleaseKeepsItsSnapshotsAndAnswers() throws Exception {
+    unpack("e24f1d5c");
+    hasSnapshotsAndAnswers(opensWhole());
   }
 
   @Test
@@ -109,17 +114,16 @@ class StoredClustersIT extends ClusterCase {
         .contains("kubernetes");
     assertThat(cluster.ask("storage", "list", "--output=json").out()).contains("zone-1", "zone-3");
     assertThat(cluster.ask("events").out()).contains("kubernetes");
-    hasAllOfLevelTwo(demo);
+    hasAQuotaAndSeveralSets(demo);
+    hasSnapshotsAndAnswers(demo);
   }
 
-  private void hasAllOfLevelTwo(Path demo) throws Exception {
+  private void hasAQuotaAndSeveralSets(Path demo) throws Exception {
     assertThat(Files.getFileStore(demo).getTotalSpace()).as("the quota").isEqualTo(1L << 30);
     assertThat(cluster.ask("volume", "check", VOLUME, "--output=json").json().findValues("files"))
         .as("sets with files")
         .filteredOn(files -> files.asInt() > 0)
         .hasSizeGreaterThan(1);
-
-    hasSnapshotsAndAnswers(demo);
   }
 
   @Test
