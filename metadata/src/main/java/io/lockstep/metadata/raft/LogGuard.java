@@ -49,6 +49,11 @@ final class LogGuard {
 
   /** Why this master must not lead; empty if it may. */
   String oldLog() {
+    LogPosition executed = state.get();
+    if (!witnesses.isOld(executed.toBuilder().setLast(executed.getApplied()).build())) {
+      // Network threads ask this at each refusal, and should not wait for the lock of Ratis' log.
+      return "";
+    }
     LogPosition own = position();
     return witnesses.isOld(own) ? OldLog.waiting(data, own.getLast()).getMessage() : "";
   }
