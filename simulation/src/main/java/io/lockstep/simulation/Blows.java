@@ -101,10 +101,16 @@ final class Blows {
   }
 
   void stop(StorageNode node, long downNs) {
+    if (node.host().isUp()) {
+      stop(node, downNs, random.nextInt(4) > 0);
+    }
+  }
+
+  void stop(StorageNode node, long downNs, boolean power) {
     if (!node.host().isUp()) {
       return;
     }
-    boolean power = random.nextInt(4) > 0;
+
     time.note(node.host().name(), power ? "loses power" : "is killed");
     down.add(node);
     node.kill(power);

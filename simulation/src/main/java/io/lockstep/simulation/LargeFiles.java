@@ -37,13 +37,13 @@ final class LargeFiles {
   private @Nullable LayoutRound round;
 
   /**
-   * @param healthy whether the first round may be one without any fault
+   * @param healthy whether the first round has no faults
    */
   LargeFiles(Cluster cluster, Random random, History history, boolean healthy) {
     this.cluster = cluster;
     this.random = random;
     this.history = history;
-    this.healthy = healthy && random.nextBoolean();
+    this.healthy = healthy;
     this.makesSnapshots = random.nextBoolean();
   }
 
@@ -86,7 +86,7 @@ final class LargeFiles {
             workload,
             new LayoutStrike(cluster, random, faults, operator),
             nextTarget());
-    round.run(unread, makesSnapshots && (healthy || random.nextBoolean()));
+    round.run(unread, healthy || (makesSnapshots && random.nextBoolean()));
     strikes += round.isStruck() ? 1 : 0;
     round = null;
     healthy = false;
@@ -96,7 +96,11 @@ final class LargeFiles {
     if (healthy) {
       return LayoutRound.Target.NONE;
     }
-    return random.nextInt(3) == 0 ? LayoutRound.Target.CHANGE_OF_HANDS : LayoutRound.Target.STEP;
+    return switch (random.nextInt(10)) {
+      case 0 -> LayoutRound.Target.OPEN_FILES;
+      case 1, 2, 3 -> LayoutRound.Target.CHANGE_OF_HANDS;
+      default -> LayoutRound.Target.STEP;
+    };
   }
 
   /** Reads the files of the last round, after its faults have ended. */
@@ -104,11 +108,7 @@ final class LargeFiles {
     for (FileModel model : unread) {
       ModelledFile file = new ModelledFile(app, model);
       try {
-        file.whileOpen(
-            () -> {
-              file.sync();
-              file.read();
-            });
+        file.whileOpen(() -> inspect(file));
       } catch (Outcome e) {
         throw unreadable(model, e);
       }
@@ -117,12 +117,27 @@ final class LargeFiles {
     unread.clear();
   }
 
+  /** Some files then grow by a hole, in which hidden or cut bytes must never show. */
+  private void inspect(ModelledFile file) throws Outcome {
+    file.sync();
+    file.read();
+    if (random.nextInt(4) == 0) {
+      if (random.nextBoolean()) {
+        file.truncate(random.nextInt(file.size() + 1));
+      }
+      file.truncate(file.size() + LayoutWork.SIZE_MAX);
+      file.sync();
+      file.read();
+    }
+  }
+
   /** Begins and ends with a cluster at rest. */
   void restore(Workload workload, Drills.Stage stage) {
 
     MasterNodes masters = cluster.masters();
     List<Long> sets = masters.volume().getSetsList();
-    long backup = random.nextLong(firstIndex, masters.appliedIndex());
+    long backup =
+        random.nextBoolean() ? firstIndex : random.nextLong(firstIndex, masters.appliedIndex());
     cluster.time().note("operator", "restores the backup of entry " + backup);
     masters.restore(backup, new Restoring(0, cluster.time().nowNs()));
     cluster.await(

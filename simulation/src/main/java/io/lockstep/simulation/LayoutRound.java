@@ -21,10 +21,11 @@ import org.jspecify.annotations.Nullable;
  * target of the round. Confined to the thread of the simulation and its fibers.
  */
 final class LayoutRound {
-  /** The requests of which changes of a layout, and changes of its holder, are made. */
+  /** The requests that change a layout or its holder. Each change logs up to three layouts. */
   private static final List<BodyCase> STEPS =
       List.of(
           BodyCase.PRE_OP,
+          BodyCase.SET_ATTRIBUTES,
           BodyCase.SET_ATTRIBUTES,
           BodyCase.SET_ATTRIBUTES,
           BodyCase.ADD_SEGMENT,
@@ -36,6 +37,7 @@ final class LayoutRound {
           BodyCase.RELEASE_LEASES);
 
   static final int FILES = 6;
+  private static final long IDLE_NS_MAX = 2_000_000_000L;
 
   /** Less than any timeout that would end a deadlock. */
   private static final long HEALTHY_CALL_NS = 900_000_000;
@@ -47,7 +49,13 @@ final class LayoutRound {
     /** When a mount sends a chosen kind of request. */
     STEP,
     /** When one mount has just written all files, and others are about to use them. */
-    CHANGE_OF_HANDS
+    CHANGE_OF_HANDS,
+    /** When one mount has just written all files, and keeps them open to sync them. */
+    OPEN_FILES;
+
+    boolean isAtRest() {
+      return this == CHANGE_OF_HANDS || this == OPEN_FILES;
+    }
   }
 
   private final Cluster cluster;
@@ -62,6 +70,7 @@ final class LayoutRound {
   private int changesToStrike;
   private int changesToSnapshot;
   private @Nullable BodyCase aim;
+  private int idle;
   private boolean struck;
 
   LayoutRound(
@@ -80,7 +89,7 @@ final class LayoutRound {
     changesToStrike = 1 + random.nextInt(FILES * (random.nextBoolean() ? 1 : 4));
     changesToSnapshot = makesSnapshots ? 1 + random.nextInt(changesToStrike) : 0;
     for (FileModel file : files) {
-      if (target == Target.CHANGE_OF_HANDS) {
+      if (isAtRest()) {
         startElsewhere(file, writer);
       } else {
         startTurn(file, writer);
@@ -98,6 +107,26 @@ final class LayoutRound {
     return habits;
   }
 
+  boolean isAtRest() {
+    return target.isAtRest();
+  }
+
+  /**
+   * Returns whether the program has waited, with its file open. The last one to come sets off the
+   * strike.
+   */
+  boolean maybeAwaitPowerCut(Application app) {
+    if (target != Target.OPEN_FILES) {
+      return false;
+    }
+    if (++idle == FILES) {
+      struck = true;
+      strike.beginPowerCut();
+    }
+    app.sleep(app.chance.nextLong(IDLE_NS_MAX));
+    return true;
+  }
+
   boolean isStruck() {
     return struck;
   }
@@ -108,7 +137,7 @@ final class LayoutRound {
   }
 
   void passOn(FileModel file, MountNode from) {
-    if (target != Target.CHANGE_OF_HANDS) {
+    if (!isAtRest() || struck) {
       startElsewhere(file, from);
     } else if (from != writer) {
       startTurn(file, writer);

@@ -8,19 +8,22 @@ import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.VirtualTime;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
-import java.util.HashSet;
+import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.function.LongPredicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The faults around one step of a large file. Chance chooses each part by itself:
+ * The faults around one step of a large file. Chance chooses each part:
  *
  * <ol>
  *   <li>One outage begins, before or just after the request arrives.
- *   <li>The sender's changes of the metadata may be late until the recovery is over.
+ *   <li>A request to the log may be late until the recovery is over.
  *   <li>Some pieces may be settled much later than the others.
  *   <li>The power may fail as soon as the next mount's fsync returns.
  * </ol>
@@ -28,6 +31,28 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the thread of the simulation and its fibers.
  */
 final class LayoutStrike {
+  private enum Outage {
+    DEAD_SENDER,
+    POWER_CUT,
+    DEAD_DAEMON,
+    CUT_OFF,
+    LOCK_CLEAR,
+    DEAD_MASTERS,
+    ANY
+  }
+
+  private static final List<Outage> USUAL =
+      Stream.of(
+              Collections.nCopies(4, Outage.DEAD_SENDER),
+              Collections.nCopies(2, Outage.POWER_CUT),
+              List.of(Outage.values()))
+          .flatMap(List::stream)
+          .toList();
+
+  /** A late request can do harm only if its lease has ended, and its session has not. */
+  private static final List<Outage> END_LEASES =
+      List.of(Outage.POWER_CUT, Outage.LOCK_CLEAR, Outage.DEAD_MASTERS, Outage.DEAD_MASTERS);
+
   private static final Set<BodyCase> TO_LOG =
       Set.of(BodyCase.SET_ATTRIBUTES, BodyCase.ADD_SEGMENT, BodyCase.REFRESH_INODES);
 
@@ -45,7 +70,7 @@ final class LayoutStrike {
   private long arrivalNs;
   private LongPredicate settlesLate = inode -> false;
   private final long settlingDelayNs;
-  private final Set<Long> delayed = new HashSet<>();
+  private final Map<Long, Long> sealArrivalsNs = new HashMap<>();
   private int syncsToPowerCut;
   private long endNs;
 
@@ -56,7 +81,8 @@ final class LayoutStrike {
     this.faults = faults;
     this.operator = operator;
     this.blows = new Blows(cluster, random, faults);
-    this.settlingDelayNs = random.nextBoolean() ? random.nextLong(IN_TIME_NS) : betweenNs(9, 14);
+    this.settlingDelayNs =
+        random.nextBoolean() ? random.nextLong(IN_TIME_NS / 3, IN_TIME_NS) : betweenNs(9, 14);
   }
 
   boolean settlesInTime() {
@@ -86,10 +112,13 @@ final class LayoutStrike {
     time.note(mount.host().name(), "sends " + step + ", which begins a strike");
     sender = mount.host();
     long delayNs = random.nextBoolean() ? 0 : betweenNs(0, 0.005);
-    endNs = time.nowNs() + delayNs + planOutage(mount, delayNs);
-    if (TO_LOG.contains(step) && random.nextInt(3) > 0) {
+    boolean isLate = TO_LOG.contains(step) && random.nextInt(3) > 0;
+    List<Outage> outages = isLate ? END_LEASES : USUAL;
+    endNs =
+        time.nowNs() + delayNs + plan(outages.get(random.nextInt(outages.size())), mount, delayNs);
+    if (isLate) {
       lateKind = step;
-      endNs += betweenNs(1, 5);
+      endNs += betweenNs(1, 15);
       arrivalNs = endNs;
     }
     settlesLate =
@@ -103,27 +132,27 @@ final class LayoutStrike {
   }
 
   /** Returns for how long the outage lasts. */
-  private long planOutage(MountNode mount, long delayNs) {
+  private long plan(Outage outage, MountNode mount, long delayNs) {
     long lastsNs = betweenNs(0.1, 3);
-    switch (random.nextInt(12)) {
-      case 0, 1, 2, 3 -> faults.later(delayNs, () -> faults.killMount(mount));
-      case 4, 5, 6 -> faults.later(delayNs, () -> cutPower(lastsNs));
-      case 7 ->
+    switch (outage) {
+      case DEAD_SENDER -> faults.later(delayNs, () -> faults.killMount(mount));
+      case POWER_CUT -> faults.later(delayNs, () -> cutPower(lastsNs));
+      case DEAD_DAEMON ->
           faults.later(
               delayNs,
               () ->
                   blows.stop(
                       cluster.storages().get(random.nextInt(cluster.storages().size())), lastsNs));
-      case 8 -> faults.later(delayNs, () -> cutOffFromMembers(mount, lastsNs));
-      case 9 -> faults.later(delayNs, blows::clearLeases);
-      case 10 -> {
+      case CUT_OFF -> faults.later(delayNs, () -> cutOffFromMembers(mount, lastsNs));
+      case LOCK_CLEAR -> faults.later(delayNs, blows::clearLeases);
+      case DEAD_MASTERS -> {
         long downNs = Times.DEFAULT.leaseLifeNs() + lastsNs;
         faults.later(
             delayNs,
             () -> cluster.masters().nodes().forEach(node -> faults.killMaster(node, downNs)));
         return downNs;
       }
-      default -> faults.later(delayNs, () -> blows.strike(lastsNs));
+      case ANY -> faults.later(delayNs, () -> blows.strike(lastsNs));
     }
     return lastsNs;
   }
@@ -134,15 +163,19 @@ final class LayoutStrike {
   }
 
   private void cutPower(long lastsNs) {
-    cluster.storages().forEach(node -> blows.stop(node, lastsNs));
+    cluster.storages().forEach(node -> blows.stop(node, lastsNs, true));
   }
 
   void onSynced() {
     if (--syncsToPowerCut == 0) {
-      long delayNs = betweenNs(0, random.nextBoolean() ? 0.001 : 0.05);
-      endNs = Math.max(endNs, time.nowNs() + delayNs);
-      faults.later(delayNs, () -> cutPower(betweenNs(0.1, 1)));
+      beginPowerCut();
     }
+  }
+
+  void beginPowerCut() {
+    long delayNs = betweenNs(0, 0.02);
+    endNs = Math.max(endNs, time.nowNs() + delayNs);
+    faults.later(delayNs, () -> cutPower(betweenNs(0.1, 1)));
   }
 
   /** Delays only requests that their senders repeat, so that others may overtake them anyway. */
@@ -151,9 +184,10 @@ final class LayoutStrike {
       return Math.max(0, arrivalNs - time.nowNs());
     }
     long inode = request.getSealObject().getInode();
-    if (request.hasSealObject() && settlesLate.test(inode) && delayed.add(inode)) {
-      endNs = Math.max(endNs, time.nowNs() + settlingDelayNs);
-      return settlingDelayNs;
+    if (request.hasSealObject() && settlesLate.test(inode)) {
+      long sealNs = sealArrivalsNs.computeIfAbsent(inode, first -> time.nowNs() + settlingDelayNs);
+      endNs = Math.max(endNs, sealNs);
+      return Math.max(0, sealNs - time.nowNs());
     }
     return 0;
   }

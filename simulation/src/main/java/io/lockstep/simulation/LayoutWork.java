@@ -21,11 +21,13 @@ import java.util.Random;
 final class LayoutWork {
   static final int PIECE_BYTES = ModelPages.PAGE_BYTES;
   static final int CHANGES_MAX = 9;
-  private static final int SIZE_MAX = 5 * PIECE_BYTES;
+  static final int SIZE_MAX = 5 * PIECE_BYTES;
   private static final int SHORT_BYTES_MAX = 600;
 
   /** Three times the age at which a mount sends its buffer. */
   private static final long PAUSE_NS_MAX = 150_000_000;
+
+  private static final long READ_PAUSE_NS_MAX = 5_000_000;
 
   enum Call {
     SHORT_APPEND,
@@ -61,8 +63,8 @@ final class LayoutWork {
     static Habits any(Random random, LayoutRound.Target target) {
       List<Call> calls = new ArrayList<>(List.of(Call.values()));
       Collections.addAll(calls, Call.SHORT_APPEND, Call.OVERWRITE, Call.SHRINK);
-      if (target == LayoutRound.Target.CHANGE_OF_HANDS) {
-        // The calls that change a layout leave nothing unsynced for the next mount.
+      if (target.isAtRest()) {
+        // The calls that change a layout leave nothing unsynced.
         return new Habits(
             List.of(Call.SHORT_APPEND, Call.OVERWRITE, Call.OVERWRITE),
             Opening.SYNC,
@@ -112,8 +114,12 @@ final class LayoutWork {
 
   private void makeCalls(boolean isLast) throws Outcome {
     if (model.changes() == 0) {
-      file.write(Kind.APPEND, 0, app.chance.nextInt(PIECE_BYTES / 2, SIZE_MAX - PIECE_BYTES / 2));
+      file.write(
+          Kind.APPEND, 0, app.chance.nextInt(round.isAtRest() ? 3 * PIECE_BYTES : 1, SIZE_MAX));
       file.sync();
+      if (round.isAtRest()) {
+        return;
+      }
     } else {
       round.call(this::open);
     }
@@ -130,6 +136,9 @@ final class LayoutWork {
     maybeSync(round.isStruck() && !isLast ? 2 : 0);
     if (!round.omitsClose()) {
       round.call(() -> file.flush(false));
+    }
+    if (!isLast && round.maybeAwaitPowerCut(app)) {
+      round.call(file::sync);
     }
   }
 
@@ -164,7 +173,8 @@ final class LayoutWork {
     switch (nextCall(size)) {
       case SHORT_APPEND -> file.write(Kind.APPEND, size, little);
       case LONG_APPEND -> file.write(Kind.APPEND, size, much);
-      case OVERWRITE -> file.write(Kind.WRITE, inside, little);
+      case OVERWRITE ->
+          file.write(Kind.WRITE, inside, Math.min(much, PIECE_BYTES - inside % PIECE_BYTES));
       case WRITE_ANYWHERE -> file.write(Kind.WRITE, app.chance.nextInt(SIZE_MAX), much);
       case SHRINK ->
           file.truncate(app.chance.nextInt(4) == 0 ? inside - inside % PIECE_BYTES : inside);
@@ -203,6 +213,7 @@ final class LayoutWork {
           } finally {
             unlock.run();
           }
+          reader.sleep(reader.chance.nextLong(READ_PAUSE_NS_MAX));
         }
       } finally {
         files.release(handle);

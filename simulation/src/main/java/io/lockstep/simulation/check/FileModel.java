@@ -229,7 +229,8 @@ public final class FileModel {
     return image -> {
       String objection =
           objection(possible(before, open.stream().map(Supplier::get).toList()), image.bytes(name));
-      if (objection != null) {
+      // If the file itself is wrong, that is the better report.
+      if (objection != null && violation == null) {
         throw image.wrong(name, objection);
       }
     };

@@ -2,10 +2,13 @@ package io.lockstep.simulation.cluster;
 
 import io.lockstep.core.Range;
 import io.lockstep.replication.pages.WaitingRequests;
+import io.lockstep.simulation.world.SimHost;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 
@@ -16,6 +19,9 @@ import java.util.concurrent.CompletableFuture;
  */
 public final class ModelPages {
   public static final int PAGE_BYTES = 4096;
+
+  /** How long a notice takes, so that reads can begin meanwhile. */
+  private static final long NOTICE_NS = 2_000_000;
 
   /** A read under way. */
   public interface Read {
@@ -31,12 +37,18 @@ public final class ModelPages {
 
   private final List<Lock> locks = new ArrayList<>();
 
-  ModelPages() {}
+  private final Set<Long> everLocked = new HashSet<>();
+  private final SimHost host;
+
+  ModelPages(SimHost host) {
+    this.host = host;
+  }
 
   /** Keeps the pages of a read locked, until the caller runs the result. */
   public Runnable lock(long inode, Range range) {
     Lock lock = new Lock(inode, range, new CompletableFuture<>());
     locks.add(lock);
+    everLocked.add(inode);
     return () -> {
       locks.remove(lock);
       lock.ended.complete(null);
@@ -47,6 +59,14 @@ public final class ModelPages {
    * A drop that the mount asks for. It waits for each locked page that the mount does not spare.
    */
   void dropOnNotice(long inode, WaitingRequests spared, Runnable dropped) {
+    if (everLocked.contains(inode)) {
+      host.after(NOTICE_NS, "notice", () -> dropUnlocked(inode, spared, dropped));
+    } else {
+      dropUnlocked(inode, spared, dropped);
+    }
+  }
+
+  private void dropUnlocked(long inode, WaitingRequests spared, Runnable dropped) {
     drop(inode);
     CompletableFuture<?>[] awaited =
         locks.stream()

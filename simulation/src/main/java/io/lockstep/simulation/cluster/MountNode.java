@@ -208,7 +208,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
         SessionReply opened = master.open(open, 0, List.of());
         client =
             new MountClient(master, opened, variants.timing.mounts(), variants.behind, new Rules());
-        pages = new ModelPages();
+        pages = new ModelPages(host);
         cacheDropper(pages::dropOnNotice);
         vfs = client.serve(client.options(root.applyAsLong(opened.getRoot()), true));
       } catch (Outcome e) {
