@@ -1,9 +1,13 @@
 package io.lockstep.simulation.check;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.simulation.check.FileChange.Promise;
 import io.lockstep.simulation.check.FileModel.Kind;
+import java.util.Map;
+import java.util.TreeMap;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -29,12 +33,16 @@ class FileModelTest {
     model.onUncovered();
   }
 
-  private boolean allows(String digits) {
+  private static byte[] bytes(String digits) {
     byte[] bytes = new byte[digits.length()];
     for (int i = 0; i < bytes.length; i++) {
       bytes[i] = (byte) (digits.charAt(i) - '0');
     }
-    model.onRead(bytes);
+    return bytes;
+  }
+
+  private boolean allows(String digits) {
+    model.onRead(bytes(digits));
     return model.violation().isEmpty();
   }
 
@@ -85,6 +93,31 @@ class FileModelTest {
     append(offset, 1);
     model.onSynced();
     assertThat(allows(found)).isEqualTo(allowed);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"111, true", "11122, true", "1112, false", "11102, false"})
+  void failedAppendIntoANewPieceIsWholeOrAbsent(String found, boolean allowed) {
+    model.withPieces(4);
+    fail(Kind.APPEND, 0, 2);
+
+    assertThat(allows(found)).isEqualTo(allowed);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"111, false", "1112, true", "11123, true", "111234, false"})
+  void snapshotHasWhatHadReturnedAndNothingLater(String found, boolean allowed) {
+    append(3, 1);
+    model.begin(Kind.APPEND, 0, 1);
+    SnapshotImage.Expectation cut = model.atCut();
+    model.onDone(4, Promise.ACCEPTED);
+    append(5, 1);
+    model.onFlushed();
+    model.onBlackout();
+    SnapshotImage.Entry file = new SnapshotImage.Entry(0644, ByteString.copyFrom(bytes(found)));
+    SnapshotImage image = new SnapshotImage("s", 0, new TreeMap<>(Map.of("file", file)));
+
+    assertThat(catchThrowable(() -> cut.judge(image)) == null).isEqualTo(allowed);
   }
 
   @Test

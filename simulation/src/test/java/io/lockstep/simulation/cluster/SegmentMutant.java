@@ -21,11 +21,12 @@ public enum SegmentMutant {
           """
           passTimes(segment.attributes(), file);
           file.change().setSizeToken(segment.attributes().getSizeToken());""")),
+  /** The token of a layout is checked twice, so a mutant must pass both checks. */
   TAKES_OLD_TOKEN(
       Patch.of(
           "io.lockstep.metadata.namespace.Segments",
-          "Convert.token(asked.getToken()).isOlderThan(file.sizeToken())",
-          "false")),
+          "return ErrorCode.STALE_TOKEN;",
+          "file.change().clearSizeToken();")),
   HIDES_CHANGES,
   IGNORES_TAIL,
   COUNTS_ONLY_BYTES,
