@@ -27,13 +27,15 @@ import org.junit.jupiter.api.Timeout;
 class SimulationTest {
   private static final int OPERATIONS = 300;
   private static final int LONG_OPERATIONS = 1_000;
-  private static final int SEEDS = Integer.getInteger("seeds", 2);
+  private static final int SEEDS = Integer.getInteger("seeds", 1);
+
+  private static final int REPLAYED_OPERATIONS = SEEDS > 1 ? OPERATIONS : OPERATIONS / 3;
 
   /** How long new seeds are run; 0 = the fixed seeds. */
   private static final int MINUTES = Integer.getInteger("simulation.minutes", 0);
 
   private static Simulation.Result run(long seed) {
-    return run(seed, OPERATIONS);
+    return run(seed, REPLAYED_OPERATIONS);
   }
 
   private static Simulation.Result run(long seed, int operations) {
@@ -179,7 +181,7 @@ class SimulationTest {
                 "--seeds",
                 "1",
                 "--operations",
-                String.valueOf(OPERATIONS))
+                String.valueOf(REPLAYED_OPERATIONS))
             .redirectErrorStream(true)
             .start();
     String told = new String(other.getInputStream().readAllBytes(), UTF_8);

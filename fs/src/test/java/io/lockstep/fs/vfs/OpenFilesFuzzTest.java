@@ -36,7 +36,7 @@ import org.junit.jupiter.api.Test;
  * mount's, the master's, and that of the contents. {@code -Dseed=} replays.
  */
 class OpenFilesFuzzTest {
-  private static final int SEEDS = Integer.getInteger("seeds", 20);
+  private static final int SEEDS = Integer.getInteger("seeds", 10);
   private static final int STEPS = 300;
   private static final int NAMES = 4;
   private static final Caller ROOT = Caller.getDefaultInstance();

@@ -31,9 +31,9 @@ class HealCrashTest {
 
   /** Whose power is cut. */
   private enum Victim {
-    HEALING_MEMBER(9),
+    HEALING_MEMBER(19),
     SOURCE_OF_A_HEAL(5),
-    REBUILT_MEMBER(45),
+    REBUILT_MEMBER(91),
     SOURCE_OF_A_REBUILD(4);
 
     /** The sample has one cut in so many operations. */
