@@ -63,8 +63,9 @@ class HuntTest {
     assertThat(RareBranch.CUT_REST_DROPPED.count()).isGreaterThan(rests);
     assertThat(fixedSeeds())
         .flatMap(seed -> Recipe.of(seed).agenda().drills())
-        // RestoreHuntTest runs the remaining one.
-        .containsAll(EnumSet.complementOf(EnumSet.of(Drills.Drill.BUSY_RESTORES)));
+        // RestoreHuntTest and OldLogHuntTest run the remaining ones.
+        .containsAll(
+            EnumSet.complementOf(EnumSet.of(Drills.Drill.BUSY_RESTORES, Drills.Drill.OLD_LOGS)));
     assertThat(fixedSeeds())
         .flatMap(seed -> Recipe.of(seed).features())
         .contains(Recipe.Feature.values());
