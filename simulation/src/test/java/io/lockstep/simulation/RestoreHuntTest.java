@@ -49,7 +49,7 @@ class RestoreHuntTest {
     seedsWithRestoresFindIt(Mutant.IGNORES_MISSING_SETS, 1_000_324);
   }
 
-  /** In the gate, RestoreQuorumTest, RestoreTest and RestoredOrphansTest hold these rules. */
+  /** In the gate, RestoreQuorumTest, RestoringTest and RestoredOrphansTest catch these. */
   @Tag("soak")
   @ParameterizedTest
   @CsvSource({

@@ -3,9 +3,11 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.wire.message.Caller;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
@@ -13,6 +15,13 @@ import org.junit.jupiter.api.Test;
 /** A backup of the metadata has a file without a name. */
 class RestoredOrphansTest {
   private static final Caller ROOT = Caller.getDefaultInstance();
+
+  @Test
+  void deletingItIsCaught() {
+    Patch.of(Restoring.class, "rescueTemporaryFiles(state, namespace);", "")
+        .assertCaughtBy(
+            () -> new RestoredOrphansTest().fileThatWasLinkedAfterTheBackupIsInLostAndFound());
+  }
 
   @Test
   void fileThatWasLinkedAfterTheBackupIsInLostAndFound() {

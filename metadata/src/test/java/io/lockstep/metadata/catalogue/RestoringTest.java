@@ -1,0 +1,31 @@
+package io.lockstep.metadata.catalogue;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.patch.Patch;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+
+class RestoringTest {
+  private static long minute(int number) {
+    return TimeUnit.DAYS.toNanos(20_000) + TimeUnit.MINUTES.toNanos(number);
+  }
+
+  @Test
+  void laterRestoreBeginsHigherWhicheverBackupItUses() {
+    long first = new Restoring(minute(0), minute(1)).raised(7);
+    long second = new Restoring(minute(2), minute(3)).raised(first + 1000);
+    long third = new Restoring(minute(0), minute(4)).raised(7);
+    assertThat(second).isGreaterThan(first + 1_000_000);
+    assertThat(third).isGreaterThan(second + 1_000_000);
+  }
+
+  @Test
+  void jumpsThatAddUpAreCaught() {
+    Patch.of(
+            Restoring.class,
+            "numbersIn(nowNs - takenNs) + 1",
+            "numbersIn(nowNs - takenNs) + CLOCKS_SECONDS * PER_SECOND")
+        .assertCaughtBy(() -> new RestoringTest().laterRestoreBeginsHigherWhicheverBackupItUses());
+  }
+}
