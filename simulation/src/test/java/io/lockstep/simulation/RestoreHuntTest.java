@@ -45,15 +45,18 @@ class RestoreHuntTest {
   }
 
   @Test
-  void seedsWithRestoresFindAnIgnoredSet() {
-    seedsWithRestoresFindIt(Mutant.IGNORES_MISSING_SETS, 1_000_324);
+  void seedWithThreeMastersPasses() {
+    long seed = 1_000_441;
+    assertThat(Recipe.of(seed).agenda().drills()).contains(Drills.Drill.BUSY_RESTORES);
+    assertThat(problems(seed)).isEmpty();
   }
 
-  /** In the gate, RestoreQuorumTest, RestoringTest and RestoredOrphansTest catch these. */
+  /** In the gate, scripted tests catch these. */
   @Tag("soak")
   @ParameterizedTest
   @CsvSource({
     "OPENS_ON_ANY_MEMBERS, 1000610",
+    "IGNORES_MISSING_SETS, 1000324",
     "ADDS_UP_DISTANCES, 1000129",
     "DELETES_TEMPORARY_FILES, 1000129"
   })

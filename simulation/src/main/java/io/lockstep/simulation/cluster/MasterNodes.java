@@ -158,7 +158,8 @@ public final class MasterNodes {
   /** Takes a backup from the leader. Each run of the result restores all masters from it. */
   public Runnable backUp() {
     ModelRaft.Disk backup = leader().backUp();
-    SimHost clock = leader().host();
+    // The hosts differ by minutes. A restore by a clock behind the last one would need --above.
+    SimHost clock = nodes.get(0).host();
     long takenNs = clock.wallTimeNs();
     return () -> {
       Restoring restoring = new Restoring(takenNs, clock.wallTimeNs());

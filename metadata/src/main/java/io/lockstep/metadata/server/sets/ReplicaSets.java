@@ -1,12 +1,14 @@
 package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.KeeperRules;
 import io.lockstep.metadata.catalogue.KeeperTimes;
+import io.lockstep.metadata.catalogue.MissingSets;
 import io.lockstep.metadata.catalogue.ReplicaSetController;
 import io.lockstep.metadata.catalogue.SetEffect;
 import io.lockstep.metadata.server.context.MasterContext;
@@ -28,6 +30,7 @@ import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.SetConfigsReply;
 import io.lockstep.wire.message.SetEpoch;
 import io.lockstep.wire.message.SetRecord;
+import io.lockstep.wire.message.VolumeRecord;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -374,6 +377,17 @@ public final class ReplicaSets {
     }
   }
 
+  /**
+   * The sets of its volume that the members of this set must store; empty if they need none (P31).
+   */
+  Set<Long> volumeSets(long set) {
+    Kept kept = sets.get(set);
+    VolumeRecord volume =
+        kept == null ? null : ports.catalogue(catalogue -> catalogue.volume(kept.volume()));
+    Set<Long> named = volume == null ? Set.of() : MissingSets.named(volume);
+    return named.size() > 1 && ports.level() >= FeatureLevel.FOURTH ? named : Set.of();
+  }
+
   private SetConfigMessage message(SetConfig config) {
     return Convert.message(config, daemons.addresses());
   }
@@ -411,8 +425,7 @@ public final class ReplicaSets {
             .setAdoptConfig(
                 AdoptConfig.newBuilder()
                     .setConfig(
-                        message(config).toBuilder()
-                            .addAllVolumeSets(SetLists.of(ports, config.set())))
+                        message(config).toBuilder().addAllVolumeSets(volumeSets(config.set())))
                     .setHeal(adopt.heal()))
             .build();
     ports.ask(

@@ -1,10 +1,8 @@
 package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.SetConfig;
-import io.lockstep.metadata.catalogue.MissingSets;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.wire.Convert;
@@ -14,8 +12,6 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetConfigMessage;
-import io.lockstep.wire.message.SetRecord;
-import io.lockstep.wire.message.VolumeRecord;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
@@ -45,18 +41,6 @@ public final class SetLists {
     this.sets = sets;
   }
 
-  /** The list for the members of this set; empty if they need none. */
-  static Set<Long> of(MasterContext ports, long set) {
-    VolumeRecord volume =
-        ports.catalogue(
-            catalogue -> {
-              SetRecord record = catalogue.set(set);
-              return record == null ? null : catalogue.volume(record.getVolume());
-            });
-    Set<Long> named = volume == null ? Set.of() : MissingSets.named(volume);
-    return named.size() > 1 && ports.level() >= FeatureLevel.FOURTH ? named : Set.of();
-  }
-
   /**
    * Covers the files that got their segments at a lower feature level. Absent members learn the
    * list when they return.
@@ -77,7 +61,7 @@ public final class SetLists {
 
   private void tell(long set, Consumer<Reply> then) {
     SetConfig config = sets.config(set);
-    Set<Long> list = of(ports, set);
+    Set<Long> list = sets.volumeSets(set);
     Round round = new Round(set, sets.epoch(set), list.size());
     if (config == null || list.isEmpty() || done.contains(round)) {
       then.accept(Replies.OK);
