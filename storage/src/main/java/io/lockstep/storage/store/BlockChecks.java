@@ -161,6 +161,11 @@ final class BlockChecks {
     return sums.isKnown(block) && paddedSum(bytes) != sums.sum(block);
   }
 
+  /** Whether zeros match all known checksums in the group of this block. */
+  boolean expectsZerosInGroup(long block) throws IOException, Outcome {
+    return sums.groupHasOnly(block, ZERO_BLOCK_SUM);
+  }
+
   private void checkSum(long block, int found) throws IOException, Outcome {
     int expected = sums.sum(block);
     if (found != expected) {

@@ -95,6 +95,12 @@ final class BlockSums {
     return group(block).sums[(int) (block % GROUP_BLOCKS)];
   }
 
+  /** Whether the group of this block knows no other checksum. */
+  boolean groupHasOnly(long block, int sum) throws IOException, Outcome {
+    Group group = group(block);
+    return group.known.stream().allMatch(index -> group.sums[index] == sum);
+  }
+
   void put(long block, int sum) throws IOException, Outcome {
     Group group = group(block);
     int index = (int) (block % GROUP_BLOCKS);

@@ -28,6 +28,9 @@ public final class ObjectAudit {
   /** More would hold up the disk agent. A scrub does the rest. */
   private static final int LEARNED_BLOCKS_MAX = 1024;
 
+  /** Limit of the groups of checksums that one step of a scrub looks up: those of 1 GiB. */
+  private static final int SKIPPED_GROUPS_MAX = 1024;
+
   private final ObjectKey key;
   private final ObjectBacking backing;
   private final BlockChecks checks;
@@ -161,6 +164,36 @@ public final class ObjectAudit {
     } catch (IOException e) {
       throw backing.failed(e);
     }
+  }
+
+  /** The end of the hole at this offset; the offset itself if there is none. */
+  public long holeEnd(long offset) {
+    if (offset >= backing.size()) {
+      return offset;
+    }
+    try {
+      long data = backing.seek(offset, /* hole= */ false);
+      return data == Holes.NONE ? backing.size() : data;
+    } catch (Outcome e) {
+      // The read of these blocks finds out what is damaged.
+      return offset;
+    }
+  }
+
+  /**
+   * Where a scrub goes on that has come to this offset. It skips a hole by whole MiB, but not its
+   * last one, and not where a checksum shows that the disk has lost data.
+   */
+  public long nextToScrub(long offset) throws IOException, Outcome {
+    long groupBytes = (long) BlockSums.GROUP_BLOCKS * BLOCK;
+    long end = Math.min(holeEnd(offset), offset + SKIPPED_GROUPS_MAX * groupBytes);
+    long at = offset;
+    while (at % groupBytes == 0
+        && at + groupBytes < end
+        && checks.expectsZerosInGroup(at / BLOCK)) {
+      at += groupBytes;
+    }
+    return at;
   }
 
   /** The blocks of a damaged object that still match their checksums, by offset. */

@@ -9,10 +9,12 @@ import io.lockstep.core.Token;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.server.TestCluster.Answer;
 import io.lockstep.storage.store.ReplicaDirectory;
+import io.lockstep.wire.message.HashObject;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.ScrubReplicas;
 import io.lockstep.wire.message.ScrubRow;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -211,6 +213,39 @@ class DamageTest {
     Files.delete(file(cluster, 1, FIRST));
     assertThat(scrubbed(cluster, 1).getLostBlocks()).isOne();
     return bytes;
+  }
+
+  @Test
+  void holesAreSkippedUnlessTheyHaveReplacedData() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 2).start()) {
+      long data = 100L << 20;
+      long size = 3L << 30;
+      cluster.writeAll(FIRST, TOKEN, 1, data, new byte[] {7});
+      cluster.truncateAll(FIRST, TOKEN, 1, size);
+      cluster.clearAll(FIRST, TOKEN, 1);
+      try (RandomAccessFile file = new RandomAccessFile(file(cluster, 1, FIRST).toFile(), "rw")) {
+        file.setLength(0);
+        file.setLength(size);
+      }
+
+      ScrubRow row = scrubbed(cluster, 1);
+
+      assertThat(row.getRepairedBlocks()).isOne();
+      assertThat(row.getBytesDone()).isEqualTo(size);
+      HashObject.Builder hash =
+          HashObject.newBuilder()
+              .setSet(TestCluster.SET)
+              .setInode(FIRST)
+              .setBlocks(1)
+              .setTellsHole(true);
+      assertThat(
+              cluster
+                  .call(1, Request.newBuilder().setHashObject(hash))
+                  .reply()
+                  .getHashObject()
+                  .getHoleEnd())
+          .isEqualTo(data);
+    }
   }
 
   @Test

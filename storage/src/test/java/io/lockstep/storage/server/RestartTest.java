@@ -86,6 +86,10 @@ class RestartTest extends StorageCase {
     try (TestCluster cluster = new TestCluster(root, 1).start()) {
       long size = 256L * MEBIBYTE;
       cluster.writeAll(5, LEASE, 1, 0, filled(1, 10));
+      // A scrub would skip a long hole.
+      for (long at = MEBIBYTE; at < size; at += 2L * MEBIBYTE) {
+        cluster.writeAll(5, LEASE, 1, at, filled(1, 1));
+      }
       cluster.truncateAll(5, LEASE, 1, size);
       cluster.clearAll(5, LEASE, 1);
       cluster.stopDaemon(1);

@@ -28,6 +28,7 @@ final class FileComparison {
   private final String name;
   private final List<Difference> differences = new ArrayList<>();
   private long end;
+  private long next;
   private int sizeDifferences;
   private long comparedSize;
   private boolean sameLengths;
@@ -55,9 +56,26 @@ final class FileComparison {
       comparedSize = size;
       sameLengths = answers.stream().allMatch(answer -> answer.getSize() == end);
     }
+    next = afterCommonHole(offset + STEP_BYTES, answers);
     sizeDifferences = differences.size();
     compareBlocks(offset, answers);
     return List.copyOf(differences);
+  }
+
+  /** An older daemon tells of no hole, so nothing is skipped then. */
+  private static long afterCommonHole(long offset, List<HashObjectReply> answers) {
+    long data =
+        answers.stream()
+            .filter(answer -> answer.getSize() > offset)
+            .mapToLong(HashObjectReply::getHoleEnd)
+            .min()
+            .orElse(offset);
+    return Math.max(offset, data - data % Limits.BLOCK_BYTES);
+  }
+
+  /** Where the step after the last one begins. It skips what is a hole on all members. */
+  long next() {
+    return next;
   }
 
   /** The differences of the last step, without those in size. */

@@ -66,6 +66,7 @@ final class MemberView {
             .setInode(inode)
             .setOffset(offset)
             .setBlocks(blocks)
+            .setTellsHole(true)
             .build();
     return PendingReply.of(peer, Request.newBuilder().setHashObject(hash).build(), ASK_NS);
   }

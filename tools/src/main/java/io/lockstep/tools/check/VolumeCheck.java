@@ -213,7 +213,7 @@ public final class VolumeCheck {
       files += attributes.getSegment() ? 0 : 1;
       try {
         FileComparison comparison = new FileComparison(set, members, inode, name);
-        for (long at = 0; at == 0 || at < comparison.end(); at += FileComparison.STEP_BYTES) {
+        for (long at = 0; at == 0 || at < comparison.end(); at = comparison.next()) {
           if (at > 0) {
             progress.onPart(at, comparison.end());
           }

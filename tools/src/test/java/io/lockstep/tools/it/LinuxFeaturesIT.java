@@ -92,6 +92,17 @@ class LinuxFeaturesIT extends ClusterCase {
     run("python3 flags.py stores \"$PWD\"/{a,b}/flags-stores");
   }
 
+  /** Its pieces have over 200 GiB of holes on each disk. */
+  @Test
+  @Tag("soak")
+  void sparseFileOfFifteenTebibytesIsScrubbedAndChecked() throws Exception {
+    run(
+        "for i in {1..60}; do echo | dd of=a/huge bs=1 seek=$(((i << 38) - 1)) conv=notrunc,fsync; done");
+    TestCluster.Said check = cluster.ask("volume", "check", VOLUME, "--repair");
+    assertThat(check.exitCode()).as(check.out() + check.err()).isZero();
+    run("rm a/huge");
+  }
+
   @Test
   void flagsNeedTheirCapabilityAndStayInSnapshots() throws Exception {
     run(

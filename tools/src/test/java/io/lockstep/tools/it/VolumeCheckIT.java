@@ -22,6 +22,8 @@ import org.junit.jupiter.api.Test;
 class VolumeCheckIT extends ClusterCase {
   private static final int[] SIZES = {300_000, 9_000_000, 700_000};
 
+  private static final long SPARSE_BYTES = 3L << 30;
+
   private Path mountPoint;
 
   @BeforeEach
@@ -35,6 +37,11 @@ class VolumeCheckIT extends ClusterCase {
       Files.write(mountPoint.resolve("d").resolve("file" + i), bytes);
     }
     Files.createFile(mountPoint.resolve("empty"));
+    try (RandomAccessFile sparse =
+        new RandomAccessFile(mountPoint.resolve("sparse").toFile(), "rw")) {
+      sparse.seek(SPARSE_BYTES - 1);
+      sparse.write(1);
+    }
     cluster.stop(TestCluster.MOUNT);
     cluster.eventually("everything is in step", 30, cluster::isClean);
   }
@@ -44,7 +51,7 @@ class VolumeCheckIT extends ClusterCase {
     Said equal = check();
     assertThat(equal.exitCode()).as(equal.out() + equal.err()).isZero();
     assertThat(equal.json().get(0).path("verdict").asText()).isEqualTo("EQUAL");
-    assertThat(equal.json().get(0).path("files").asInt()).isEqualTo(SIZES.length + 1);
+    assertThat(equal.json().get(0).path("files").asInt()).isEqualTo(SIZES.length + 2);
 
     int member = cluster.memberOn(2).path("member").asInt();
     Path big = object(2, SIZES[1]);
@@ -52,6 +59,10 @@ class VolumeCheckIT extends ClusterCase {
     named(member, "file1", 5_000_000 / 4096 * 4096);
     flip(big, 5_000_000);
     assertThat(check().exitCode()).isZero();
+
+    flip(object(2, SPARSE_BYTES), 2_000_000_000);
+    named(member, "sparse", 2_000_000_000 / 4096 * 4096);
+    flip(object(2, SPARSE_BYTES), 2_000_000_000);
 
     byte[] whole = Files.readAllBytes(big);
     try (RandomAccessFile file = new RandomAccessFile(big.toFile(), "rw")) {

@@ -206,6 +206,9 @@ public final class Reads {
             request.getVerified() && agent.healRules().verifiesSource()
                 ? sourceHashes(agent, object, request.getOffset(), blocks)
                 : object.audit().hashesOnDisk(request.getOffset(), blocks);
+        long end =
+            Math.min(request.getOffset(), object.sizeBytes()) + (long) blocks * Limits.BLOCK_BYTES;
+        long holeEnd = request.getTellsHole() ? object.audit().holeEnd(end) : 0;
         reply(
             Reply.newBuilder()
                 .setHashObject(
@@ -216,6 +219,7 @@ public final class Reads {
                         .setState(
                             markOver(
                                 object, request.getOffset(), (long) blocks * Limits.BLOCK_BYTES))
+                        .setHoleEnd(holeEnd)
                         .setExists(object.exists()))
                 .build());
         return false;

@@ -120,7 +120,10 @@ final class ObjectScrub {
             return new Found(Copy.DAMAGED, List.of(), -1);
           }
           long end = offset + STEP_BYTES;
-          return new Found(Copy.READ, blocks, !oneStep && end < object.sizeBytes() ? end : -1);
+          return new Found(
+              Copy.READ,
+              blocks,
+              !oneStep && end < object.sizeBytes() ? object.audit().nextToScrub(end) : -1);
         },
         (found, code) -> {
           if (found == null) {
@@ -138,6 +141,8 @@ final class ObjectScrub {
             replica.scrub.onWrong(key, found.wrong());
             wrong.addAll(found.wrong());
             next = found.next();
+            long skipped = Math.max(0, next - offset - STEP_BYTES);
+            replica.scrub.onBytes(skipped);
             repair();
           }
         });
