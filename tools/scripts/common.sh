@@ -35,6 +35,7 @@ has_filefrag() { has filefrag || [[ -x /usr/sbin/filefrag ]]; }
 has_iptables() { has iptables || [[ -x /usr/sbin/iptables ]]; }
 has_tc() { has tc || [[ -x /usr/sbin/tc || -x /sbin/tc ]]; }
 has_mkfs_xfs() { has mkfs.xfs || [[ -x /usr/sbin/mkfs.xfs || -x /sbin/mkfs.xfs ]]; }
+has_mkfs_btrfs() { has mkfs.btrfs || [[ -x /usr/sbin/mkfs.btrfs || -x /sbin/mkfs.btrfs ]]; }
 has_libfaketime() { compgen -G '/usr/lib/*/faketime/libfaketimeMT.so.1' >/dev/null; }
 has_gcc() { has gcc; }
 has_libc_headers() { [[ -e /usr/include/dlfcn.h ]]; }
@@ -52,6 +53,7 @@ need_test_tools() {
   need "has setfacl" acl; need "has socat" socat; need has_setcap libcap2-bin; need has_libfaketime libfaketime
   # Faults of real processes: networks that are cut, disks that lose power, errors of disks by a preloaded shim.
   need has_iptables iptables; need has_tc iproute2; need has_mkfs_xfs xfsprogs; need has_gcc gcc; need has_libc_headers libc6-dev
+  need has_mkfs_btrfs btrfs-progs
 }
 
 # Puts SeaweedFS on the path, as an S3 server for the tests of backups. Debian has no package of it.

@@ -114,9 +114,9 @@ public final class LogRepair {
   }
 
   /**
-   * Gives each file but the last the name of a finished one. Ratis renames a full file and syncs
-   * only the next, so a power cut on Btrfs can undo that rename. A file that does not end where the
-   * next begins is left alone.
+   * Gives each file but the last the name of a finished one. On Btrfs, a power cut can undo the
+   * rename of a full file and keep the next one, unless {@link SegmentNames} has synced both. A
+   * file that does not end where the next begins is left alone.
    */
   static void finishRenames(MasterDirectory directory) throws IOException {
     NavigableMap<Long, Path> segments = segments(directory);

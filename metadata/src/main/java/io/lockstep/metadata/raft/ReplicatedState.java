@@ -67,6 +67,7 @@ final class ReplicatedState extends BaseStateMachine {
   private final AtomicBoolean checkpointWanted = new AtomicBoolean();
   private long applied = -1;
   private boolean failed;
+  private volatile DataApi segmentNames = DataApi.DEFAULT;
   private volatile boolean closing;
   private volatile Runnable onOpened = () -> {};
   private volatile LogPosition position = LogPosition.getDefaultInstance();
@@ -160,8 +161,14 @@ final class ReplicatedState extends BaseStateMachine {
   public void initialize(RaftServer server, RaftGroupId groupId, RaftStorage storage)
       throws IOException {
     super.initialize(server, groupId, storage);
+    segmentNames = new SegmentNames(storage.getStorageDir().getCurrentDir().toPath());
     open();
     onOpened.run();
+  }
+
+  @Override
+  public DataApi data() {
+    return segmentNames;
   }
 
   /** Opens the newest whole state on this disk. */
