@@ -117,8 +117,9 @@ class SyncedWorkIT {
       cluster.startStorage(number);
       faults.restartMasters();
       cluster.ready(FaultCluster.storage(number));
-      LeaderLosses.awaitCaughtUp(cluster);
+      cluster.favour(FaultCluster.master(number));
       cluster.eventually("the old disk is healed", WAIT_SECONDS, cluster::isClean);
+      LeaderLosses.awaitCaughtUp(cluster);
       awaitProgress();
       System.out.println(
           "  machine " + number + " went back while " + leader + " led: " + counts());
