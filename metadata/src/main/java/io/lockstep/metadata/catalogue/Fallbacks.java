@@ -95,6 +95,7 @@ public final class Fallbacks {
             .setConfig(Convert.message(next, Map.of()))
             .setReason("an operator has accepted an old copy")
             .setRestoredEpoch(next.epoch())
+            .clearFoundEpoch()
             .setRestoredNs(nowNs)
             .build());
   }

@@ -394,6 +394,7 @@ public final class MasterState {
             former.toBuilder()
                 .setConfig(Convert.message(next, Map.of()))
                 .setReason(change.getReason())
+                .setFoundEpoch(Math.max(former.getFoundEpoch(), change.getFoundEpoch()))
                 .build();
       } catch (Outcome e) {
         return Replies.failure(e.code(), e.getMessage());

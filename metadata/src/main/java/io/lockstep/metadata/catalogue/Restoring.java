@@ -185,6 +185,8 @@ public final class Restoring {
     return set.toBuilder()
         .setConfig(config)
         .setReason("restored from a backup")
+        .clearFoundEpoch()
+        .clearFallbackEpoch()
         .setRestoredNs(takenNs)
         .setRestoredEpoch(raised(newest))
         .build();

@@ -5,6 +5,7 @@ import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sets.CallBacks;
 import io.lockstep.metadata.server.sets.Daemons;
+import io.lockstep.metadata.server.sets.NewerReplicas;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.DaemonHeartbeat;
@@ -28,11 +29,13 @@ final class Heartbeats {
   private final Leadership lead;
   private final MasterContext context;
   private final Daemons daemons;
+  private final NewerReplicas newer;
 
   Heartbeats(Leadership lead) {
     this.lead = lead;
     this.context = lead.context;
     this.daemons = lead.daemons;
+    this.newer = new NewerReplicas(context, daemons, lead.sets);
   }
 
   void register(RegisterDaemon said, Consumer<Reply> then) {
@@ -110,8 +113,9 @@ final class Heartbeats {
           if (reply.getRegisterDaemon().getOldLog()) {
             onOldLog(said);
           }
-          if (!Replies.isOk(reply)) {
-            then.accept(reply);
+          Reply admitted = Replies.isOk(reply) ? newer.putAside(id, said.getReplicasList()) : reply;
+          if (!Replies.isOk(admitted)) {
+            then.accept(admitted);
             return;
           }
           LOG.info(
@@ -146,6 +150,13 @@ final class Heartbeats {
     if (daemons.tryCall(id)) {
       lead.callBacks.call(
           id, daemons.address(id), why -> daemons.onCalled(id, why, context.nowNs()));
+    }
+    if (newer.isAmong(said.getReplicasList())) {
+      then.accept(
+          Reply.newBuilder()
+              .setDaemonHeartbeat(DaemonHeartbeatReply.newBuilder().setRegister(true))
+              .build());
+      return;
     }
     String why = daemons.unreachable(id);
     answer(

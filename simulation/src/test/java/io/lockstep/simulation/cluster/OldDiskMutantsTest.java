@@ -21,6 +21,8 @@ class OldDiskMutantsTest {
     NEEDS_NO_SOURCE("metadata.catalogue.OldCopyRules", "costsCopy && !hasSource", "false"),
     OVERWRITES_NEWER_COPY(
         "metadata.catalogue.OldCopyRules", "copy.getEpoch() < set.getRestoredEpoch()", "false"),
+    OVERWRITES_LATE_REPLICA(
+        "metadata.server.sets.NewerReplicas", "set.getFoundEpoch() != 0", "false"),
     KEEPS_NEWER_SIZES("metadata.catalogue.Fallbacks", ".setRestoredEpoch(next.epoch())", "");
 
     private final String type;
@@ -43,6 +45,8 @@ class OldDiskMutantsTest {
       case NEEDS_NO_SOURCE -> OldDiskTest::lastCopyWaitsUntouchedAndTheTrueDiskCanReturn;
       case OVERWRITES_NEWER_COPY ->
           OldDiskTest::newestOfSeveralOldCopiesIsAcceptedAndNewerBytesGoToQuarantine;
+      case OVERWRITES_LATE_REPLICA ->
+          OldDiskTest::replicaThatARestoreCouldNotKnowOfGoesToQuarantine;
       case KEEPS_NEWER_SIZES -> OldDiskTest::acceptedCopyGivesTheFilesItsSizes;
     };
   }

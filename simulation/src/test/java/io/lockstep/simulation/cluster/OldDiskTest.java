@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.simulation.disk.SimDisk;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.ListEvents;
 import io.lockstep.wire.message.Request;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** Tests the storage daemons' half of P30. */
@@ -152,6 +154,36 @@ class OldDiskTest {
       it.awaitWhole();
       assertThat(it.objects(1, "replicas")).containsExactly("made", "newer");
       assertThat(it.objects(1, "quarantine")).contains("newest");
+    }
+  }
+
+  @Test
+  void replicaThatARestoreCouldNotKnowOfGoesToQuarantine() {
+    try (RollbackCase it = new RollbackCase(3)) {
+      it.write("file", "old");
+      it.pass(8);
+      Runnable restore = it.cluster.masters().backUp();
+      List<StorageNode> away = List.of(it.storage(2), it.storage(3));
+      away.forEach(node -> node.kill(false));
+      it.ask(
+          Request.newBuilder()
+              .setChangeVolume(
+                  ChangeVolume.newBuilder().setName(Cluster.VOLUME).setMinReplicas(1)));
+      it.write("file", "newer");
+      it.unmount();
+      it.storage(1).kill(false);
+      MasterNode master = it.cluster.masters().nodes().get(0);
+      master.host().crash();
+      restore.run();
+      master.start();
+      away.forEach(StorageNode::start);
+      it.pass(30);
+
+      it.storage(1).start();
+      it.awaitWhole();
+
+      assertThat(it.objects(1, "quarantine")).containsExactly("newer");
+      assertThat(it.objects(1, "replicas")).isEqualTo(it.objects(2, "replicas"));
     }
   }
 

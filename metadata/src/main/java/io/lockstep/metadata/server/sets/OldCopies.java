@@ -110,7 +110,7 @@ public final class OldCopies {
         + (stampedMs == 0 ? "" : ", as of " + Instant.ofEpochSecond(stampedMs / 1000));
   }
 
-  private static Request putAside(ReplicaRow copy) {
+  static Request putAside(ReplicaRow copy) {
     DeleteReplica.Builder delete =
         DeleteReplica.newBuilder()
             .setSet(copy.getSet())

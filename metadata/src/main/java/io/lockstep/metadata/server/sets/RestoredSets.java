@@ -359,6 +359,9 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
         ports.level() >= FeatureLevel.FOURTH || Collections.max(stamps.values()) > 0;
     List<Member> members = quorum.members(PlacementOperations.lastMember(now), renumbers);
     LogOperation.Builder takeOver = change(record, newest, epoch, members);
+    if (ports.level() >= FeatureLevel.FOURTH) {
+      takeOver.getChangeSetBuilder().setFoundEpoch(newest.epoch());
+    }
     if (found.equals(members)) {
       ports.log(takeOver, reply -> then.accept(false));
     } else {
