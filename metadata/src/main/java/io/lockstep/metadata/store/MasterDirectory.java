@@ -377,7 +377,7 @@ public final class MasterDirectory implements AutoCloseable {
   }
 
   private static void refuseForeign(Path path) throws IOException {
-    if (Replacement.isInterrupted(path)) {
+    if (ReplacementFiles.isInterrupted(path)) {
       throw new IOException("a restore in " + path + " was interrupted: repeat that command");
     }
     for (Path entry : DurableFiles.list(path)) {

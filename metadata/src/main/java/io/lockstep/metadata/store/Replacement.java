@@ -1,5 +1,11 @@
 package io.lockstep.metadata.store;
 
+import static io.lockstep.metadata.store.ReplacementFiles.ASIDE;
+import static io.lockstep.metadata.store.ReplacementFiles.IDENTITY;
+import static io.lockstep.metadata.store.ReplacementFiles.PARTIAL;
+import static io.lockstep.metadata.store.ReplacementFiles.isInterrupted;
+import static io.lockstep.metadata.store.ReplacementFiles.lastNumber;
+
 import io.lockstep.core.DirectoryLock;
 import io.lockstep.core.DurableFiles;
 import java.io.IOException;
@@ -15,9 +21,6 @@ import java.util.Set;
  * leaves. Immutable.
  */
 public final class Replacement {
-  static final String ASIDE = "before-restore-";
-  private static final String PARTIAL = "restoring";
-  private static final String IDENTITY = "identity";
 
   /** Daemons and mounts look for the master at its former port. */
   private static final Set<String> STAYING = Set.of("lock", "port", PARTIAL);
@@ -57,12 +60,6 @@ public final class Replacement {
     }
   }
 
-  static boolean isInterrupted(Path path) throws IOException {
-    return Files.notExists(path.resolve(IDENTITY))
-        && Files.exists(path.resolve(ASIDE + lastNumber(path)).resolve(IDENTITY))
-        && (Files.exists(path.resolve(PARTIAL)) || Files.exists(path.resolve("state")));
-  }
-
   private static void finish(Path path, Path aside) throws IOException {
     if (Files.exists(path.resolve(PARTIAL))) {
       for (Path entry : DurableFiles.list(path)) {
@@ -74,14 +71,5 @@ public final class Replacement {
       DurableFiles.move(path.resolve(PARTIAL), path.resolve("state"));
     }
     DurableFiles.replace(path.resolve(IDENTITY), Files.readAllBytes(aside.resolve(IDENTITY)));
-  }
-
-  private static int lastNumber(Path path) throws IOException {
-    return DurableFiles.list(path).stream()
-        .map(entry -> String.valueOf(entry.getFileName()))
-        .filter(name -> name.matches(ASIDE + "[0-9]{1,9}"))
-        .mapToInt(name -> Integer.parseInt(name.substring(ASIDE.length())))
-        .max()
-        .orElse(0);
   }
 }
