@@ -31,6 +31,7 @@ final class LargeFiles {
   private final boolean makesSnapshots;
   private final List<FileModel> unread = new ArrayList<>();
   private final Map<Long, FileModel> byInode = new TreeMap<>();
+  private final boolean slowLinks;
   private boolean healthy;
   private int strikes;
   private long firstIndex;
@@ -39,7 +40,8 @@ final class LargeFiles {
   /**
    * @param healthy whether the first round has no faults
    */
-  LargeFiles(Cluster cluster, Random random, History history, boolean healthy) {
+  LargeFiles(Cluster cluster, Random random, History history, boolean healthy, boolean slowLinks) {
+    this.slowLinks = slowLinks;
     this.cluster = cluster;
     this.random = random;
     this.history = history;
@@ -84,7 +86,7 @@ final class LargeFiles {
             cluster,
             random,
             workload,
-            new LayoutStrike(cluster, random, faults, operator),
+            new LayoutStrike(cluster, random, faults, operator, slowLinks),
             nextTarget());
     round.run(unread, healthy || (makesSnapshots && random.nextBoolean()));
     strikes += round.isStruck() ? 1 : 0;

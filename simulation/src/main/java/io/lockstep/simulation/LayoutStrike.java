@@ -65,6 +65,7 @@ final class LayoutStrike {
   private final AimedFaults.Outages faults;
   private final Operator operator;
   private final Blows blows;
+  private final boolean slowLinks;
   private @Nullable SimHost sender;
   private @Nullable BodyCase lateKind;
   private long arrivalNs;
@@ -74,7 +75,13 @@ final class LayoutStrike {
   private int syncsToPowerCut;
   private long endNs;
 
-  LayoutStrike(Cluster cluster, Random random, AimedFaults.Outages faults, Operator operator) {
+  LayoutStrike(
+      Cluster cluster,
+      Random random,
+      AimedFaults.Outages faults,
+      Operator operator,
+      boolean slowLinks) {
+    this.slowLinks = slowLinks;
     this.cluster = cluster;
     this.time = cluster.time();
     this.random = random;
@@ -86,7 +93,7 @@ final class LayoutStrike {
   }
 
   boolean settlesInTime() {
-    return settlingDelayNs < IN_TIME_NS;
+    return !slowLinks && settlingDelayNs < IN_TIME_NS;
   }
 
   /** The writer cannot finish what it does in the background. */

@@ -257,7 +257,13 @@ public final class Simulation {
   Simulation withLargeFiles() {
     // A new segment may wait for a new set.
     boolean healthy = kinds.isEmpty() && !variants.hasTinySets();
-    large = new LargeFiles(cluster, new Random(random.nextLong()), history, healthy);
+    large =
+        new LargeFiles(
+            cluster,
+            new Random(random.nextLong()),
+            history,
+            healthy,
+            kinds.contains(Fault.SLOW_LINKS));
     variants.withPeers((role, peers) -> large.watching(peers));
     return this;
   }
