@@ -35,7 +35,7 @@ final class BusyRestores {
     this.random = random;
   }
 
-  void run(Drills.Stage stage) {
+  void run(DrillStage stage) {
     int replicas = masters.volume().getReplicas();
     RestoreWork work = new RestoreWork(cluster, random);
     // Otherwise a stopped daemon starts again within seconds.

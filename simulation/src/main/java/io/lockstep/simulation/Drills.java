@@ -62,25 +62,13 @@ final class Drills {
     }
   }
 
-  /** What a drill needs from its simulation. */
-  interface Stage {
-    /** Injects faults for a few seconds, and waits until all members are in step again. */
-    void shake();
-
-    /** Unmounts, and fails unless the replicas are equal. */
-    void rest();
-
-    /** Gives the volume so many replicas, and waits until all are in step. */
-    void replicate(int count);
-  }
-
   private final Cluster cluster;
   private final MasterNodes masters;
   private final Random random;
   private final Operator operator;
-  private final Stage stage;
+  private final DrillStage stage;
 
-  Drills(Cluster cluster, Random random, Operator operator, Stage stage) {
+  Drills(Cluster cluster, Random random, Operator operator, DrillStage stage) {
     this.cluster = cluster;
     this.masters = cluster.masters();
     this.random = random;

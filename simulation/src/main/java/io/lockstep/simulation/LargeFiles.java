@@ -94,14 +94,14 @@ final class LargeFiles {
     healthy = false;
   }
 
-  private LayoutRound.Target nextTarget() {
+  private LayoutTarget nextTarget() {
     if (healthy) {
-      return LayoutRound.Target.NONE;
+      return LayoutTarget.NONE;
     }
     return switch (random.nextInt(10)) {
-      case 0 -> LayoutRound.Target.OPEN_FILES;
-      case 1, 2, 3 -> LayoutRound.Target.CHANGE_OF_HANDS;
-      default -> LayoutRound.Target.STEP;
+      case 0 -> LayoutTarget.OPEN_FILES;
+      case 1, 2, 3 -> LayoutTarget.CHANGE_OF_HANDS;
+      default -> LayoutTarget.STEP;
     };
   }
 
@@ -134,7 +134,7 @@ final class LargeFiles {
   }
 
   /** Begins and ends with a cluster at rest. */
-  void restore(Workload workload, Drills.Stage stage) {
+  void restore(Workload workload, DrillStage stage) {
 
     MasterNodes masters = cluster.masters();
     List<Long> sets = masters.volume().getSetsList();

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * Runs {@link LayoutWork} on a few new files at once, and sets off a {@link LayoutStrike} at the
  * target of the round. Confined to the thread of the simulation and its fibers.
  */
-final class LayoutRound {
+final class LayoutRound implements LayoutWork.Round {
   /** The requests that change a layout or its holder. Each change logs up to three layouts. */
   private static final List<BodyCase> STEPS =
       List.of(
@@ -42,27 +42,11 @@ final class LayoutRound {
   /** Less than any timeout that would end a deadlock. */
   private static final long HEALTHY_CALL_NS = 900_000_000;
 
-  /** When the strike begins. */
-  enum Target {
-    /** Never, so no call may fail or be slow. */
-    NONE,
-    /** When a mount sends a chosen kind of request. */
-    STEP,
-    /** When one mount has just written all files, and others are about to use them. */
-    CHANGE_OF_HANDS,
-    /** When one mount has just written all files, and keeps them open to sync them. */
-    OPEN_FILES;
-
-    boolean isAtRest() {
-      return this == CHANGE_OF_HANDS || this == OPEN_FILES;
-    }
-  }
-
   private final Cluster cluster;
   private final Random random;
   private final Workload workload;
   private final LayoutStrike strike;
-  private final Target target;
+  private final LayoutTarget target;
   private final MountNode writer;
   private final List<FileModel> written = new ArrayList<>();
   private final LayoutWork.Habits habits;
@@ -74,7 +58,7 @@ final class LayoutRound {
   private boolean struck;
 
   LayoutRound(
-      Cluster cluster, Random random, Workload workload, LayoutStrike strike, Target target) {
+      Cluster cluster, Random random, Workload workload, LayoutStrike strike, LayoutTarget target) {
     this.cluster = cluster;
     this.random = random;
     this.workload = workload;
@@ -103,20 +87,19 @@ final class LayoutRound {
     } while (workload.running() > 0 || !strike.isOver());
   }
 
-  LayoutWork.Habits habits() {
+  @Override
+  public LayoutWork.Habits habits() {
     return habits;
   }
 
-  boolean isAtRest() {
+  @Override
+  public boolean isAtRest() {
     return target.isAtRest();
   }
 
-  /**
-   * Returns whether the program has waited, with its file open. The last one to come sets off the
-   * strike.
-   */
-  boolean maybeAwaitPowerCut(Application app) {
-    if (target != Target.OPEN_FILES) {
+  @Override
+  public boolean maybeAwaitPowerCut(Application app) {
+    if (target != LayoutTarget.OPEN_FILES) {
       return false;
     }
     if (++idle == FILES) {
@@ -127,16 +110,18 @@ final class LayoutRound {
     return true;
   }
 
-  boolean isStruck() {
+  @Override
+  public boolean isStruck() {
     return struck;
   }
 
-  /** Whether programs use O_DIRECT, and rely on the next mount's fsync to wait for settling. */
-  boolean omitsClose() {
-    return target == Target.CHANGE_OF_HANDS && strike.settlesInTime();
+  @Override
+  public boolean omitsClose() {
+    return target == LayoutTarget.CHANGE_OF_HANDS && strike.settlesInTime();
   }
 
-  void passOn(FileModel file, MountNode from) {
+  @Override
+  public void passOn(FileModel file, MountNode from) {
     if (!isAtRest() || struck) {
       startElsewhere(file, from);
     } else if (from != writer) {
@@ -163,19 +148,22 @@ final class LayoutRound {
     workload.start(mount, app -> new LayoutWork(app, file, this).takeTurn());
   }
 
-  void startOnAnyMount(Workload.Task task) {
+  @Override
+  public void startOnAnyMount(Workload.Task task) {
     workload.start(pick(cluster.mounts().stream().filter(MountNode::isMounted).toList()), task);
   }
 
-  /** Runs one call of a program. */
-  void call(ModelledFile.Calls call) throws Outcome {
+  @Override
+  public void call(ModelledFile.Calls call) throws Outcome {
     Agent.Timer slow =
         cluster
             .time()
             .at(
                 cluster.time().nowNs() + HEALTHY_CALL_NS,
                 "slow",
-                () -> Check.that(target != Target.NONE, "a call is stuck in a healthy cluster"));
+                () ->
+                    Check.that(
+                        target != LayoutTarget.NONE, "a call is stuck in a healthy cluster"));
     try {
       call.run();
     } finally {
@@ -184,8 +172,9 @@ final class LayoutRound {
     }
   }
 
-  void onFailed(String what, Outcome failure) {
-    if (target == Target.NONE) {
+  @Override
+  public void onFailed(String what, Outcome failure) {
+    if (target == LayoutTarget.NONE) {
       throw new AssertionError(what + " has failed in a healthy cluster", failure);
     }
     workload.progress().onFailure();
@@ -194,16 +183,18 @@ final class LayoutRound {
         .note("program", what + " failed: " + failure.code() + " " + failure.getMessage());
   }
 
-  void onChanged() {
+  @Override
+  public void onChanged() {
     if (--changesToSnapshot == 0) {
       strike.orderSnapshot();
     }
-    if (--changesToStrike == 0 && target == Target.STEP) {
+    if (--changesToStrike == 0 && target == LayoutTarget.STEP) {
       aim = pick(STEPS.stream().filter(seen::contains).toList());
     }
   }
 
-  void onSyncedByNextMount() {
+  @Override
+  public void onSyncedByNextMount() {
     strike.onSynced();
   }
 

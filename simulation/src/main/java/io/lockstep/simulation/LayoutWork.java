@@ -7,6 +7,7 @@ import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.simulation.check.FileModel;
 import io.lockstep.simulation.check.FileModel.Kind;
 import io.lockstep.simulation.cluster.ModelPages;
+import io.lockstep.simulation.cluster.MountNode;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -60,7 +61,7 @@ final class LayoutWork {
       int turnChangesMax,
       boolean pauses,
       boolean hasReaders) {
-    static Habits any(Random random, LayoutRound.Target target) {
+    static Habits any(Random random, LayoutTarget target) {
       List<Call> calls = new ArrayList<>(List.of(Call.values()));
       Collections.addAll(calls, Call.SHORT_APPEND, Call.OVERWRITE, Call.SHRINK);
       if (target.isAtRest()) {
@@ -80,17 +81,48 @@ final class LayoutWork {
           Math.max(0, random.nextInt(-3, 5)),
           random.nextBoolean() ? 2 : CHANGES_MAX,
           random.nextBoolean(),
-          target == LayoutRound.Target.NONE || random.nextInt(8) == 0);
+          target == LayoutTarget.NONE || random.nextInt(8) == 0);
     }
+  }
+
+  /** What the programs of one round share. */
+  interface Round {
+    Habits habits();
+
+    boolean isAtRest();
+
+    /**
+     * Returns whether the program has waited, with its file open. The last one to come sets off the
+     * strike.
+     */
+    boolean maybeAwaitPowerCut(Application app);
+
+    boolean isStruck();
+
+    /** Whether programs use O_DIRECT, and rely on the next mount's fsync to wait for settling. */
+    boolean omitsClose();
+
+    void passOn(FileModel file, MountNode from);
+
+    void startOnAnyMount(Workload.Task task);
+
+    /** Runs one call of a program. */
+    void call(ModelledFile.Calls call) throws Outcome;
+
+    void onFailed(String what, Outcome failure);
+
+    void onChanged();
+
+    void onSyncedByNextMount();
   }
 
   private final Application app;
   private final FileModel model;
   private final ModelledFile file;
-  private final LayoutRound round;
+  private final Round round;
   private final Habits habits;
 
-  LayoutWork(Application app, FileModel model, LayoutRound round) {
+  LayoutWork(Application app, FileModel model, Round round) {
     this.app = app;
     this.model = model;
     this.file = new ModelledFile(app, model, round.omitsClose());

@@ -42,13 +42,13 @@ final class OldLogDrill {
     this.random = random;
   }
 
-  void run(Drills.Stage stage) {
+  void run(DrillStage stage) {
     for (int left = random.nextInt(1, 3); left > 0; left--) {
       round(stage);
     }
   }
 
-  private void round(Drills.Stage stage) {
+  private void round(DrillStage stage) {
     List<MasterNode> current = shuffled(masters.nodes());
     Map<MasterNode, MasterNode.Image> images = new LinkedHashMap<>();
     do {

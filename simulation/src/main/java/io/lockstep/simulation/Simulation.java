@@ -328,7 +328,7 @@ public final class Simulation {
         drill();
       }
       if (problems.isEmpty() && large != null && cluster.masters().nodes().size() == 1) {
-        large.restore(workload, new DrillStage());
+        large.restore(workload, new Stage());
         history.violations().forEach(violation -> problems.add("after a restore: " + violation));
       }
       watch.violations().forEach(violation -> problems.add(violation.toString()));
@@ -393,7 +393,7 @@ public final class Simulation {
       }
     }
     if (large != null) {
-      workload.reshape(large);
+      workload.reshape(large::readNew);
     }
     if (images) {
       workload.writeImages();
@@ -475,7 +475,7 @@ public final class Simulation {
     if (churn != null) {
       churn.end();
     }
-    DrillStage stage = new DrillStage();
+    Stage stage = new Stage();
     stage.replicate(replicas);
     Drills drills = new Drills(cluster, random, operator, stage);
     for (Drills.Drill drill : agenda.drills()) {
@@ -488,7 +488,7 @@ public final class Simulation {
     }
   }
 
-  private final class DrillStage implements Drills.Stage {
+  private final class Stage implements DrillStage {
     @Override
     public void shake() {
       Set<Fault> chosen = EnumSet.of(Fault.TRAPS, Fault.STORM);

@@ -32,7 +32,7 @@ final class Workload {
   private BurstWork.@Nullable Board bursts;
   private @Nullable WatchedFiles watched;
   private @Nullable SnapshotWatch snapshotWatch;
-  private @Nullable LargeFiles large;
+  private @Nullable Task readLarge;
   private boolean images;
 
   /** Null = no application keeps making new files. */
@@ -142,8 +142,8 @@ final class Workload {
     watched = files;
   }
 
-  void reshape(LargeFiles files) {
-    large = files;
+  void reshape(Task readNewFiles) {
+    readLarge = readNewFiles;
   }
 
   void writeImages() {
@@ -211,8 +211,8 @@ final class Workload {
           new CellWork(app).readAll();
           new LogWork(app).readAll();
           new NameWork(app, names).readAll();
-          if (large != null) {
-            large.readNew(app);
+          if (readLarge != null) {
+            readLarge.run(app);
           }
           if (bursts != null) {
             new BurstWork(app, bursts).readAll();

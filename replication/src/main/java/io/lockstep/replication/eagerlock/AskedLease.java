@@ -93,7 +93,10 @@ final class AskedLease {
     return doubtful;
   }
 
-  /** Whether lockd may have granted the lease in spite of this error. */
+  /**
+   * Whether lockd may have granted the lease in spite of this error. IO_ERROR follows a grant if a
+   * restore misses segments of the file (P31).
+   */
   static boolean isDoubtful(ErrorCode code) {
     return switch (code) {
       case TIMED_OUT, DISCONNECTED, LEASE_TIMEOUT, BUSY, CLOSING, IO_ERROR -> true;

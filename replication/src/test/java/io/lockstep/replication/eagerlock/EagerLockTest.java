@@ -351,9 +351,9 @@ class EagerLockTest {
     lock.onGranted(1, Token.NONE, 7);
     write(2, A);
     check(lock.onArrive(3, Kind.READ, Range.NONE));
-    assertThat(check(lock.onRefused(2, ErrorCode.IO_ERROR)))
+    assertThat(check(lock.onRefused(2, ErrorCode.ACCESS_DENIED)))
         .containsExactly(
-            new LockEffect.Fail(2, ErrorCode.IO_ERROR),
+            new LockEffect.Fail(2, ErrorCode.ACCESS_DENIED),
             new LockEffect.Start(3, 1, Token.NONE, 0, 7));
     assertThat(lock.held()).isEqualTo(Mode.SHARED);
   }

@@ -4,6 +4,7 @@ import io.lockstep.metadata.catalogue.Lineage;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.raft.OldLog;
 import io.lockstep.metadata.raft.RaftEvents;
+import io.lockstep.metadata.raft.ReplicatedLog;
 import io.lockstep.metadata.raft.Witnesses;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.wire.PeerDirectory;
@@ -11,13 +12,14 @@ import io.lockstep.wire.message.LogPosition;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 /**
  * Does for {@link ModelRaft} what {@code LogGuard} does for Ratis, by the verdicts of production
  * (P30). It lets everything pass unless {@link #start} was called. Confined to the thread of the
  * simulation.
  */
-final class ModelGuard {
+final class ModelGuard implements ModelRaft.Guard {
   private static final Path DATA = Path.of("/nowhere");
 
   private enum State {
@@ -29,34 +31,39 @@ final class ModelGuard {
     ON
   }
 
-  private final ModelLog log;
+  private final ReplicatedLog log;
+  private final Supplier<KvStore> store;
   private final ModelRaft.Disk disk;
   private final RaftEvents events;
   private final Witnesses witnesses;
   private State state = State.OFF;
 
-  ModelGuard(ModelLog log, ModelRaft.Disk disk, RaftEvents events) {
+  ModelGuard(ReplicatedLog log, Supplier<KvStore> store, ModelRaft.Disk disk, RaftEvents events) {
     this.log = log;
+    this.store = store;
     this.disk = disk;
     this.events = events;
     this.witnesses = events.witnesses();
   }
 
-  boolean isOff() {
+  @Override
+  public boolean isOff() {
     return state == State.OFF;
   }
 
   /** Asks the daemons, and then starts Raft. */
-  void start(SimHost host, PeerDirectory peers) {
+  void start(SimHost host, PeerDirectory peers, ModelRaft raft) {
     state = State.ASKING;
-    try (KvStore.Snapshot opened = log.store().snapshot()) {
+    try (KvStore.Snapshot opened = store.get().snapshot()) {
       CompletableFuture<Void> unused =
-          witnesses.ask(opened, peers).thenRun(() -> host.after(0, "witnesses", this::onAsked));
+          witnesses
+              .ask(opened, peers)
+              .thenRun(() -> host.after(0, "witnesses", () -> onAsked(raft)));
     }
-    host.after(Witnesses.WAIT_NS, "witnesses", this::onAsked);
+    host.after(Witnesses.WAIT_NS, "witnesses", () -> onAsked(raft));
   }
 
-  private void onAsked() {
+  private void onAsked(ModelRaft raft) {
     if (state != State.ASKING) {
       return;
     }
@@ -64,31 +71,34 @@ final class ModelGuard {
     if (disk.isMarkedOld || (log.masterAddresses().isEmpty() && !mayStand())) {
       events.onFailure(OldLog.STOPS, OldLog.behind(DATA));
     } else {
-      log.raft().start();
+      raft.start();
     }
   }
 
-  LogPosition position() {
+  @Override
+  public LogPosition position() {
     if (isOff()) {
       return LogPosition.getDefaultInstance();
     }
-    try (KvStore.Snapshot now = log.store().snapshot()) {
+    try (KvStore.Snapshot now = store.get().snapshot()) {
       return Lineage.position(now, log.appliedIndex()).toBuilder()
           .setLast(disk.indexAt(disk.last()))
           .build();
     }
   }
 
-  boolean mayStand() {
+  @Override
+  public boolean mayStand() {
     return isOff() || (state == State.ON && !witnesses.isOld(position()));
   }
 
-  boolean mayVoteFor(LogPosition candidate) {
+  @Override
+  public boolean mayVoteFor(LogPosition candidate) {
     return judge(candidate) == Witnesses.Verdict.ACCEPT;
   }
 
-  /** May stop this master. */
-  boolean mayFollow(String leader, LogPosition its) {
+  @Override
+  public boolean mayFollow(String leader, LogPosition its) {
     Witnesses.Verdict verdict = judge(its);
     if (verdict == Witnesses.Verdict.FORKED || verdict == Witnesses.Verdict.REPLACED) {
       onFork(leader);
@@ -96,7 +106,8 @@ final class ModelGuard {
     return verdict == Witnesses.Verdict.ACCEPT;
   }
 
-  void onFork(String sender) {
+  @Override
+  public void onFork(String sender) {
     if (List.of("", sender).contains(log.leaderAddress())) {
       events.onFailure(OldLog.STOPS, OldLog.forked(DATA, sender));
     }

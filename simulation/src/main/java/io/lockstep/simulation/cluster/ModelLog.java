@@ -88,7 +88,7 @@ final class ModelLog implements ReplicatedLog {
     this.events = events;
     this.address = address;
     this.others = others;
-    this.guard = new ModelGuard(this, disk, events);
+    this.guard = new ModelGuard(this, this::store, disk, events);
     this.raft = new ModelRaft(host, random, address, disk, others, new Committed());
     host.onCrash(this::onCrash);
   }
@@ -113,7 +113,7 @@ final class ModelLog implements ReplicatedLog {
       raft.start();
     } else {
       raft.recover();
-      guard.start(host, daemons);
+      guard.start(host, daemons, raft);
     }
   }
 

@@ -166,7 +166,23 @@ final class ModelRaft {
 
     void onFollowing();
 
-    ModelGuard guard();
+    Guard guard();
+  }
+
+  /** Keeps old logs from leading (P30). */
+  interface Guard {
+    boolean isOff();
+
+    LogPosition position();
+
+    boolean mayStand();
+
+    boolean mayVoteFor(LogPosition candidate);
+
+    /** May stop this master. */
+    boolean mayFollow(String leader, LogPosition its);
+
+    void onFork(String sender);
   }
 
   private enum Role {

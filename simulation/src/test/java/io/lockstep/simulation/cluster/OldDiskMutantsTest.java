@@ -58,6 +58,6 @@ class OldDiskMutantsTest {
         Patch.of("io.lockstep." + mutant.type, mutant.piece, mutant.replacement)
             .assertCaughtBy(() -> scene(mutant).accept(new OldDiskTest()));
 
-    System.out.println(mutant + ": " + failure.replaceAll("\\s+", " "));
+    System.out.println(mutant + ": " + failure.replaceAll("[\\s\\x00]+", " "));
   }
 }
