@@ -51,6 +51,16 @@ class RestoreHuntTest {
     assertThat(problems(seed)).isEmpty();
   }
 
+  @Test
+  void fileThatIsKnownOnlyFromASegmentDoesNotReadAsEmpty() {
+    long seed = 1_798_740_487_843L;
+    assertThat(problems(seed)).isEmpty();
+    assertThat(
+            Patch.of(MissingSets.class, "file.getSize() > 0", "true")
+                .call(() -> problems(seed).toString()))
+        .contains("of 0 bytes");
+  }
+
   /** In the gate, scripted tests catch these. */
   @Tag("soak")
   @ParameterizedTest

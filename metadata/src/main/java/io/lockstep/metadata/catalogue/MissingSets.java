@@ -1,12 +1,15 @@
 package io.lockstep.metadata.catalogue;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AdoptObjects;
+import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ExpectSets;
 import io.lockstep.wire.message.GiveUpSets;
 import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.VolumeRecord;
 import java.util.List;
 import java.util.Set;
@@ -32,6 +35,17 @@ public final class MissingSets {
     Set<Long> named = new TreeSet<>(volume.getSetsList());
     named.addAll(volume.getExpectedSetsList());
     return named;
+  }
+
+  /**
+   * Whether a large file may only seem empty, because a restore has not seen its first piece yet.
+   */
+  public static boolean lacksSize(KvReader state, Attributes file) {
+    if (!file.hasLayout() || file.getSize() > 0) {
+      return false;
+    }
+    SetRecord set = new Catalogue(state).set(file.getSet());
+    return set == null || set.getConfig().getReopenedEpoch() < set.getRestoredEpoch();
   }
 
   static Reply expect(KvTransaction state, ExpectSets expected) {

@@ -95,6 +95,7 @@ record LeasedAttributes(HeldSizes sizes, QueryThreads threads) {
     if (!file.hasLayout()) {
       return ErrorCode.OK;
     }
+
     Catalogue catalogue = new Catalogue(state);
     VolumeRecord volume = catalogue.volume(file.getVolume());
     boolean waits =
@@ -108,6 +109,6 @@ record LeasedAttributes(HeldSizes sizes, QueryThreads threads) {
     boolean usable =
         MissingSets.of(volume).isEmpty()
             || (!exclusive && sizes.namespace().hasAllSegments(state, file));
-    return usable ? ErrorCode.OK : ErrorCode.IO_ERROR;
+    return usable && !MissingSets.lacksSize(state, file) ? ErrorCode.OK : ErrorCode.IO_ERROR;
   }
 }

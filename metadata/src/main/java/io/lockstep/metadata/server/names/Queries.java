@@ -7,6 +7,7 @@ import io.lockstep.lockd.server.Lockd;
 import io.lockstep.lockd.server.Master;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.Delegations;
+import io.lockstep.metadata.catalogue.MissingSets;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.namespace.Namespace;
@@ -371,9 +372,9 @@ public final class Queries {
         work.request.toBuilder()
             .setGetAttributes(GetAttributes.newBuilder().setInode(inode))
             .build();
-    if (isKept(inode)) {
-      // A mount that was away may still have it open, but a snapshot has taken it over since.
-      then.accept(Replies.failure(ErrorCode.STALE_HANDLE, "inode " + inode + " is gone"));
+    Reply openable = checkOpenable(inode);
+    if (!Replies.isOk(openable)) {
+      then.accept(openable);
       return;
     }
     if (work.request.getFileLease() == 0) {
@@ -396,9 +397,17 @@ public final class Queries {
         });
   }
 
-  private boolean isKept(long inode) {
+  private Reply checkOpenable(long inode) {
     try (KvStore.Snapshot state = log.snapshot()) {
-      return state != null && namespace.isKept(state, inode);
+      Attributes file = state == null ? null : namespace.attributes(state, inode);
+      if (state != null && namespace.isKept(state, inode)) {
+        // A mount that was away may still have it open, but a snapshot has taken it over since.
+        return Replies.failure(ErrorCode.STALE_HANDLE, "inode " + inode + " is gone");
+      }
+      // The kernel sends no read for an empty file, so only the open can fail (P31).
+      return file != null && MissingSets.lacksSize(state, file)
+          ? Replies.failure(ErrorCode.IO_ERROR, "the first piece of inode " + inode + " is away")
+          : Replies.OK;
     }
   }
 
