@@ -305,8 +305,16 @@ final class MetadataCommand extends CommandGroup {
     }
 
     private String startCommand(ClusterDirectory around) {
+      // A master that was started by hand may have its secret beside it, too.
+      boolean managed =
+          around.exists()
+              && data.toAbsolutePath()
+                  .normalize()
+                  .getFileName()
+                  .toString()
+                  .startsWith(ClusterDirectory.MASTER);
       return AdviceWriter.program()
-          + (around.exists()
+          + (managed
               ? (around.isMachine() ? " cluster start" : " quickstart")
                   + " --dir "
                   + Shell.quote(around.top())

@@ -233,7 +233,7 @@ public final class HealViews {
             .collect(Collectors.toCollection(TreeSet::new));
     for (Finding down : DownFindings.of(status)) {
       if (away.contains(down.about())) {
-        return String.join(", ", away) + " does not answer; " + Words.oneLine(down.next());
+        return down.about() + " does not answer; " + Words.oneLine(down.next());
       }
     }
     return next(view, status.getLeader());
