@@ -96,6 +96,7 @@ public final class Fallbacks {
             .setReason("an operator has accepted an old copy")
             .setRestoredEpoch(next.epoch())
             .clearFoundEpoch()
+            .clearFoundStamp()
             .setRestoredNs(nowNs)
             .build());
   }

@@ -395,6 +395,7 @@ public final class MasterState {
                 .setConfig(Convert.message(next, Map.of()))
                 .setReason(change.getReason())
                 .setFoundEpoch(Math.max(former.getFoundEpoch(), change.getFoundEpoch()))
+                .setFoundStamp(Math.max(former.getFoundStamp(), change.getFoundStamp()))
                 .build();
       } catch (Outcome e) {
         return Replies.failure(e.code(), e.getMessage());

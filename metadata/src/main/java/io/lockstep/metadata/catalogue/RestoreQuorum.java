@@ -19,10 +19,12 @@ import java.util.UUID;
  * @param answered the daemons that have told their configuration, each with the last stamp at which
  *     its replica was in step (P30)
  * @param gone the daemons that an operator has given up
+ * @param clusterStamp the last such stamp of any replica in the cluster
  */
-public record RestoreQuorum(SetConfig newest, Map<UUID, Long> answered, Set<UUID> gone) {
+public record RestoreQuorum(
+    SetConfig newest, Map<UUID, Long> answered, Set<UUID> gone, long clusterStamp) {
   /** By so many stamps, members may differ that were in step until the end. */
-  private static final long LAG_MAX = 2;
+  public static final long LAG_MAX = 2;
 
   /** Whether a member in step has answered. Without one, giving up the others does not help. */
   public boolean hasSource() {
@@ -36,7 +38,7 @@ public record RestoreQuorum(SetConfig newest, Map<UUID, Long> answered, Set<UUID
     // Members out of step count, because they may have been healed. So do those that are gone,
     // because another silent member may have their writes.
     long unknown = newest.members().stream().filter(member -> !isWitness(member)).count();
-    if (hasSource() && (certain || unknown < newest.minReplicas())) {
+    if (hasSource() && !mayAllBeOld() && (certain || unknown < newest.minReplicas())) {
       return List.of();
     }
     return (hasSource() ? newest.members() : newest.readers())
@@ -69,11 +71,26 @@ public record RestoreQuorum(SetConfig newest, Map<UUID, Long> answered, Set<UUID
     return next;
   }
 
+  /** The last stamp at which an answering member is known to have been in step. */
+  public long latestStamp() {
+    return newest.readers().stream().mapToLong(this::stamp).max().orElse(0);
+  }
+
+  /**
+   * Whether the members that answer may all have been rolled back: they are few, or lag behind the
+   * cluster.
+   */
+  private boolean mayAllBeOld() {
+    long witnesses = newest.readers().stream().filter(this::isWitness).count();
+    return witnesses < Math.min(newest.minReplicas(), newest.readers().size())
+        || clusterStamp - latestStamp() > LAG_MAX;
+  }
+
   /** A member in step whose stamp lags may have been rolled back together with the master. */
   private boolean isWitness(Member member) {
-    long latest = newest.readers().stream().mapToLong(this::stamp).max().orElse(0);
+
     return hasAnswered(member)
-        && (member.mode() != MemberMode.RW || latest - stamp(member) <= LAG_MAX);
+        && (member.mode() != MemberMode.RW || latestStamp() - stamp(member) <= LAG_MAX);
   }
 
   private long stamp(Member member) {

@@ -186,6 +186,7 @@ public final class Restoring {
         .setConfig(config)
         .setReason("restored from a backup")
         .clearFoundEpoch()
+        .clearFoundStamp()
         .clearFallbackEpoch()
         .setRestoredNs(takenNs)
         .setRestoredEpoch(raised(newest))

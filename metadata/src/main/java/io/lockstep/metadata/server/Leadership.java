@@ -135,7 +135,7 @@ final class Leadership {
     callBacks = new CallBacks(context);
     stamps = new Stamps(context, times.stampNs());
     oldCopies = new OldCopies(context, daemons);
-    replicaOrders = new ReplicaOrders(context, daemons, oldCopies);
+    replicaOrders = new ReplicaOrders(context, daemons, oldCopies, lockdHost::beginTerm);
     reports = new MountReports(context, callBacks, sets, daemons, sessions, new BadPaths(rules));
     reaper = new Reaper(context, namespace, lasting.openTable(), sets, daemons, lockd);
     orphans = new OrphanMarks(context, namespace, sets, settler, lockd);

@@ -27,12 +27,18 @@ class RestoreQuorumTest {
 
   @Test
   void trustInALaggingMemberIsCaught() {
-    Patch.of(RestoreQuorum.class, "latest - stamp(member) <= LAG_MAX", "true")
+    Patch.of(RestoreQuorum.class, "latestStamp() - stamp(member) <= LAG_MAX", "true")
         .assertCaughtBy(
             () -> new RestoreQuorumTest().decides(2, "RW:3 RW:9 RW:silent", "waits for 3"));
   }
 
-  /** Each member is its mode, and then its stamp, "silent" or "gone". */
+  @Test
+  void trustInMembersThatMayAllBeOldIsCaught() {
+    Patch.of(RestoreQuorum.class, "&& !mayAllBeOld()", "")
+        .assertCaughtBy(() -> new RestoreQuorumTest().decides(2, "RW:3 RW:silent", "waits for 2"));
+  }
+
+  /** Each member is its mode, and then its stamp, "silent" or "gone". The cluster has reached 9. */
   @ParameterizedTest
   @CsvSource(
       delimiter = '|',
@@ -46,7 +52,11 @@ class RestoreQuorumTest {
     2 | RW:9 RW:silent ERR:silent | waits for 2 3
     2 | RW:9 RW:gone RW:silent   | waits for 3
     2 | RW:9 RW:gone RW:gone     | 1=RW
-    2 | RW:3 RW:9 RW:9           | 2=RW 3=RW 8=ERR
+    2 | RW:9 RW:silent           | waits for 2
+          2 | RW:3 RW:3 RW:silent      | waits for 3
+          2 | RW:3 RW:3 RW:3           | 1=RW 2=RW 3=RW
+          1 | RW:3 ERR:silent          | waits for 2
+          2 | RW:3 RW:9 RW:9           | 2=RW 3=RW 8=ERR
     2 | RW:3 RW:9 RW:silent      | waits for 3
     """)
   void decides(int minReplicas, String states, String expected) {
@@ -64,7 +74,7 @@ class RestoreQuorumTest {
       }
     }
     RestoreQuorum quorum =
-        new RestoreQuorum(new SetConfig(1, 5, minReplicas, true, members), answered, gone);
+        new RestoreQuorum(new SetConfig(1, 5, minReplicas, true, members), answered, gone, 9);
 
     String decision =
         quorum.awaited().isEmpty()

@@ -23,6 +23,11 @@ class OldDiskMutantsTest {
         "metadata.catalogue.OldCopyRules", "copy.getEpoch() < set.getRestoredEpoch()", "false"),
     OVERWRITES_LATE_REPLICA(
         "metadata.server.sets.NewerReplicas", "set.getFoundEpoch() != 0", "false"),
+    REMEMBERS_DELETIONS("metadata.server.sets.ReplicaOrders", "beginTerm.run();", ""),
+    COMPARES_ONCE(
+        "metadata.server.sets.RestoredObjects",
+        "Pass(config.set(), record.getRestoredEpoch(),",
+        "Pass(config.set(), 0,"),
     KEEPS_NEWER_SIZES("metadata.catalogue.Fallbacks", ".setRestoredEpoch(next.epoch())", "");
 
     private final String type;
@@ -47,7 +52,8 @@ class OldDiskMutantsTest {
           OldDiskTest::newestOfSeveralOldCopiesIsAcceptedAndNewerBytesGoToQuarantine;
       case OVERWRITES_LATE_REPLICA ->
           OldDiskTest::replicaThatARestoreCouldNotKnowOfGoesToQuarantine;
-      case KEEPS_NEWER_SIZES -> OldDiskTest::acceptedCopyGivesTheFilesItsSizes;
+      case KEEPS_NEWER_SIZES, REMEMBERS_DELETIONS, COMPARES_ONCE ->
+          OldDiskTest::acceptedCopyGivesTheFilesItsSizes;
     };
   }
 

@@ -116,17 +116,22 @@ class OldDiskTest {
   @Test
   void acceptedCopyGivesTheFilesItsSizes() {
     try (RollbackCase it = new RollbackCase(1)) {
-      it.startFrom(1, copyAndGoOn(it));
-      it.pass(5);
-      assertThat(it.accept().getMessage()).contains("is mounted");
-      it.unmount();
+      for (int round = 0; round < 2; round++) {
+        it.write("deleted", "");
+        long deleted = it.inode("deleted");
+        it.startFrom(1, copyAndGoOn(it));
+        it.pass(5);
+        assertThat(it.accept().getMessage()).contains("is mounted");
+        it.unmount();
 
-      assertThat(Replies.code(it.accept())).isEqualTo(ErrorCode.OK);
-      it.awaitWhole();
-      it.mountAgain();
+        assertThat(Replies.code(it.accept())).isEqualTo(ErrorCode.OK);
+        it.awaitWhole();
+        it.mountAgain();
 
-      assertThat(it.read("changed")).isEqualTo("old");
-      assertThat(it.read("made")).isEmpty();
+        assertThat(it.read("changed")).isEqualTo("old");
+        assertThat(it.read("made")).isEmpty();
+        assertThat(it.read(deleted)).isEqualTo("deleted");
+      }
     }
   }
 
@@ -172,10 +177,8 @@ class OldDiskTest {
       it.write("file", "newer");
       it.unmount();
       it.storage(1).kill(false);
-      MasterNode master = it.cluster.masters().nodes().get(0);
-      master.host().crash();
+      it.cluster.masters().nodes().get(0).host().crash();
       restore.run();
-      master.start();
       away.forEach(StorageNode::start);
       it.pass(30);
 
@@ -184,6 +187,45 @@ class OldDiskTest {
 
       assertThat(it.objects(1, "quarantine")).containsExactly("newer");
       assertThat(it.objects(1, "replicas")).isEqualTo(it.objects(2, "replicas"));
+    }
+  }
+
+  /** The master and all disks but the first go back, and the first is away during the restore. */
+  private static void restoreAmongOldDisks(RollbackCase it) {
+    it.write("file", "old");
+    it.pass(8);
+    Runnable restore = it.cluster.masters().backUp();
+    List<SimDisk.Image> copies =
+        it.cluster.storages().stream().map(node -> node.disk().image(true)).toList();
+    it.write("file", "newer");
+    it.unmount();
+    it.pass(15);
+    it.cluster.masters().nodes().get(0).host().crash();
+    it.storage(1).kill(false);
+    for (int number = 2; number <= copies.size(); number++) {
+      it.startFrom(number, copies.get(number - 1));
+    }
+    restore.run();
+    it.pass(30);
+    it.storage(1).start();
+    it.awaitWhole();
+  }
+
+  @Test
+  void restoreWaitsForTheSecondOfTwoReplicas() {
+    try (RollbackCase it = new RollbackCase(2)) {
+      restoreAmongOldDisks(it);
+
+      assertThat(it.objects(2, "replicas")).containsExactly("newer");
+    }
+  }
+
+  @Test
+  void currentDiskThatTwoOldOnesHaveOutvotedGoesToQuarantine() {
+    try (RollbackCase it = new RollbackCase(3)) {
+      restoreAmongOldDisks(it);
+
+      assertThat(it.objects(1, "quarantine")).containsExactly("newer");
     }
   }
 

@@ -93,14 +93,30 @@ final class RollbackCase implements AutoCloseable {
   }
 
   String read(String name) {
+    return read(inode(name));
+  }
+
+  String read(long inode) {
     String[] text = new String[1];
     run(
         () -> {
-          long handle = open(name);
+          long handle = files().open(Caller.getDefaultInstance(), inode, OpenMode.READ);
           text[0] = Applications.read(mount(), handle);
           files().release(handle);
         });
     return text[0];
+  }
+
+  long inode(String name) {
+    long[] found = new long[1];
+    run(
+        () ->
+            found[0] =
+                mount()
+                    .vfs()
+                    .lookup(mount().vfs().options().root(), ByteString.copyFromUtf8(name))
+                    .getInode());
+    return found[0];
   }
 
   void remove(String name) {

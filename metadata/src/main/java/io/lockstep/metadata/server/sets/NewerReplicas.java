@@ -3,6 +3,7 @@ package io.lockstep.metadata.server.sets;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.metadata.catalogue.EventOperations;
 import io.lockstep.metadata.catalogue.EventTable;
+import io.lockstep.metadata.catalogue.RestoreQuorum;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ReplicaRow;
@@ -45,7 +46,8 @@ public record NewerReplicas(MasterContext context, Daemons daemons, ReplicaSets 
     SetRecord set = context.catalogue(catalogue -> catalogue.set(replica.getSet()));
     return set != null
         && set.getFoundEpoch() != 0
-        && replica.getEpoch() > set.getFoundEpoch()
+        && (replica.getEpoch() > set.getFoundEpoch()
+            || replica.getInStepStamp() - set.getFoundStamp() > RestoreQuorum.LAG_MAX)
         && replica.getEpoch() < set.getRestoredEpoch();
   }
 

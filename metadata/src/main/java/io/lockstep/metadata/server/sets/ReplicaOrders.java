@@ -34,8 +34,12 @@ import java.util.function.Consumer;
 /**
  * Serves the two commands by which an operator says which replica is right (P30). Confined to the
  * master agent.
+ *
+ * @param beginTerm makes lockd forget the files that it has seen deleted, which a fallback brings
+ *     back
  */
-public record ReplicaOrders(MasterContext context, Daemons daemons, OldCopies oldCopies) {
+public record ReplicaOrders(
+    MasterContext context, Daemons daemons, OldCopies oldCopies, Runnable beginTerm) {
   /** Has the replicas of one daemon healed in full, unless one of them may be a last copy. */
   public void rebuild(RebuildReplicas order, Consumer<Reply> then) {
     try {
@@ -104,7 +108,19 @@ public record ReplicaOrders(MasterContext context, Daemons daemons, OldCopies ol
             "no replica set of volume '" + order.getVolume() + "' has only old copies left");
       }
       Reply done = Reply.newBuilder().setMessage(String.join("\n", sources)).build();
-      logAll(order.getDryRun() ? Collections.emptyIterator() : fallbacks.iterator(), done, then);
+      if (order.getDryRun()) {
+        then.accept(done);
+      } else {
+        logAll(
+            fallbacks.iterator(),
+            done,
+            then.andThen(
+                reply -> {
+                  if (Replies.isOk(reply)) {
+                    beginTerm.run();
+                  }
+                }));
+      }
     } catch (Outcome e) {
       then.accept(Replies.failure(e.code(), e.getMessage()));
     }

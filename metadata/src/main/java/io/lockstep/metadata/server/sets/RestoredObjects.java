@@ -47,7 +47,7 @@ final class RestoredObjects {
   private static final long END = Long.MAX_VALUE;
 
   /** The comparison of these members. Immutable. */
-  private record Pass(long set, List<Integer> members) {}
+  private record Pass(long set, long restoredEpoch, List<Integer> members) {}
 
   /** Up to which inode each pass has logged its findings. A set stays closed between two tries. */
   private final Map<Pass, Long> compared = new HashMap<>();
@@ -146,7 +146,8 @@ final class RestoredObjects {
     }
 
     private Pass pass() {
-      return new Pass(config.set(), members.stream().map(Member::id).toList());
+      return new Pass(
+          config.set(), record.getRestoredEpoch(), members.stream().map(Member::id).toList());
     }
 
     private void onCompared(long last) {

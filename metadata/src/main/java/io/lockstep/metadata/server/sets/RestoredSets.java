@@ -76,6 +76,10 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
   private final RestoredObjects objects;
   private final ReplicaSets.SettleAll settler;
   private final long gatherNs;
+
+  /** The last stamp from before the restore at which any replica was in step (P30). */
+  private long clusterStamp;
+
   private final long beganNs;
 
   /** The replicas that heartbeats have shown, and that are being looked into. */
@@ -155,6 +159,9 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
             (old, now) ->
                 new Report(Math.max(old.epoch(), now.epoch()), now.inStepStamp(), now.heardNs()));
     givenUp.remove(daemon);
+    if (isWaiting(found.set())) {
+      clusterStamp = Math.max(clusterStamp, replica.getInStepStamp());
+    }
     // The first set of a volume is in use from epoch 1 on.
     boolean used = replica.getEpoch() >= SetOperations.PUBLISHED_EPOCH || isWaiting(found.set());
     if (used && examining.add(found)) {
@@ -329,7 +336,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
         answered.stream()
             .filter(heard::containsKey)
             .collect(Collectors.toMap(id -> id, id -> heard.get(id).inStepStamp()));
-    RestoreQuorum quorum = new RestoreQuorum(newest, stamps, gone);
+    RestoreQuorum quorum = new RestoreQuorum(newest, stamps, gone, clusterStamp);
     Set<UUID> missed = new TreeSet<>(quorum.awaited());
     missed.addAll(daemonsAbove(set, newest.epoch()));
     awaited.put(set, missed.stream().map(daemon -> row(set, daemon, quorum)).toList());
@@ -343,9 +350,9 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
       return;
     }
 
-    if (!stamps.keySet().containsAll(daemons(newest.readers()))
+    if (!stamps.keySet().containsAll(daemons(newest.members()))
         && ports.nowNs() - beganNs < gatherNs) {
-      // A member that is only a moment late would be healed in full.
+      // A member that is only a moment late would be healed in full, or show the others to be old.
       then.accept(false);
       return;
     }
@@ -360,7 +367,10 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
     List<Member> members = quorum.members(PlacementOperations.lastMember(now), renumbers);
     LogOperation.Builder takeOver = change(record, newest, epoch, members);
     if (ports.level() >= FeatureLevel.FOURTH) {
-      takeOver.getChangeSetBuilder().setFoundEpoch(newest.epoch());
+      takeOver
+          .getChangeSetBuilder()
+          .setFoundEpoch(newest.epoch())
+          .setFoundStamp(Collections.max(stamps.values()));
     }
     if (found.equals(members)) {
       ports.log(takeOver, reply -> then.accept(false));
