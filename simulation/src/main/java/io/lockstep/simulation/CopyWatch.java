@@ -89,11 +89,11 @@ final class CopyWatch {
         .forEach(node -> wholeOnce.removeIf(seat -> hasVanished(seat, node)));
   }
 
-  /** A disk that has gone back to before its replica gets an empty one, as a new member does. */
+  /** A disk that has gone back to before it had this seat takes it as a new member does. */
   private boolean hasVanished(Seat seat, StorageNode node) {
     SetConfig set = cluster.masters().config(seat.key().set());
     Member member = set == null ? null : set.member(seat.member());
-    return StoredRows.config(node, seat.key().set()).isEmpty()
+    return StoredRows.config(node, seat.key().set()).map(own -> own.member(seat.member())).isEmpty()
         && (member == null || member.daemon().equals(node.id()));
   }
 

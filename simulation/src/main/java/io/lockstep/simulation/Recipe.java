@@ -378,7 +378,12 @@ record Recipe(
 
   /** Tests rely on the runs of lower seeds. With moves, a second disk would be lost for good. */
   boolean rollsDisksBack() {
-    return seed >= 1_000_000 && seed % 4 == 1 && !features.contains(Feature.MOVES);
+    return seed >= 1_000_000 && seed % 4 == 1 && !features.contains(Feature.MOVES) && !isHealthy();
+  }
+
+  /** In such a seed, no call may fail. */
+  private boolean isHealthy() {
+    return work == Work.WATCHED_FILES && faults.isEmpty();
   }
 
   boolean rollsMastersBack() {

@@ -81,7 +81,8 @@ class HuntTest {
    * They pause a process or the last member, end a session, fill a disk or miss a copy just before
    * the last reads, lose the last readable or syncable copy, kill all masters just after an entry,
    * delete a marked object, have a pre-op refused, wake a former leader, ambush a mount that is
-   * starting, read hidden bytes of a first piece, or hold a new epoch until a scrub.
+   * starting, read hidden bytes of a first piece, hold a new epoch until a scrub, roll a disk back
+   * to an earlier member id, or lose a write after a chmod.
    */
   @ParameterizedTest
   @ValueSource(
@@ -101,6 +102,8 @@ class HuntTest {
         201289,
         231960,
         243045,
+        3000149,
+        3000221,
         1798677248,
         1798728571630L
       })

@@ -23,7 +23,9 @@ abstract class Fact {
   }
 
   final void onUnsynced(MountNode writer, BooleanSupplier mayBeLost) {
-    risks.putIfAbsent(writer, mayBeLost);
+    // A chmod that was written behind and a write put the same ctime at different risks.
+    risks.merge(
+        writer, mayBeLost, (first, next) -> () -> first.getAsBoolean() || next.getAsBoolean());
   }
 
   final void onSynced(MountNode writer) {
