@@ -76,19 +76,16 @@ class OldMastersTest {
 
   /** Both histories have the same terms at the same indexes, so Raft sees no difference. */
   @Test
-  @Tag("soak")
   void masterStopsBeforeItFollowsAnotherHistory() throws IOException {
     fork(FeatureLevel.HIGHEST, KEEPS_LOG, 1);
   }
 
   @Test
-  @Tag("soak")
   void masterInstallsNoCheckpointOfAnotherHistory() throws IOException {
     fork(FeatureLevel.HIGHEST, 1, 4);
   }
 
   @Test
-  @Tag("soak")
   void executedEntriesAreNotCutOffEvenWithoutALineage() throws IOException {
     fork(FeatureLevel.THIRD, KEEPS_LOG, 2);
   }
@@ -182,7 +179,6 @@ class OldMastersTest {
 
   /** Ratis finds its transport by name in one class loader, so each mutant needs a process. */
   @ParameterizedTest
-  @Tag("soak")
   @CsvSource(
       delimiter = '|',
       value = {

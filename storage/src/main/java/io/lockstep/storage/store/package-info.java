@@ -10,6 +10,7 @@
  * <pre>
  * DIR/identity               kind, version, cluster, daemon
  * DIR/incarnation            kind, version, number of starts
+ * DIR/stamp                  how new the directory is: see StampFile
  * DIR/lock                   held while the daemon runs
  * DIR/db/                    RocksDB
  * DIR/db/SYNCED              kind, version, how many changes RocksDB has synced at least
