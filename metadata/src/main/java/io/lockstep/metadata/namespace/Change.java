@@ -77,7 +77,7 @@ final class Change {
     Inode read = rows.inode(id);
     if (read != null) {
       if (isFromWrongClock(read.ctime())) {
-        read.distrustCtime();
+        read.distrustCtime(loggedNs);
       }
       inodes.put(id, read);
       usageBefore.put(id, read.usage());

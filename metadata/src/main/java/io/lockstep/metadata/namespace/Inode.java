@@ -13,6 +13,7 @@ import io.lockstep.wire.message.InodeRecord;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
 import io.lockstep.wire.posix.AttributeUpdate;
+import io.lockstep.wire.posix.ChangeTimes;
 import io.lockstep.wire.posix.InodeFlags;
 import io.lockstep.wire.posix.Inodes;
 import io.lockstep.wire.posix.Layouts;
@@ -24,6 +25,7 @@ final class Inode {
   private Attributes.Builder attributes;
   private boolean changed;
   private boolean ctimeDistrusted;
+  private long distrustedAtNs;
 
   Inode(InodeRecord.Builder record) {
     this.record = record;
@@ -211,7 +213,8 @@ final class Inode {
   }
 
   /** A wrong clock has left the ctime in the future, so a change may take it back (P27). */
-  void distrustCtime() {
+  void distrustCtime(long nowNs) {
+    distrustedAtNs = nowNs;
     ctimeDistrusted = true;
   }
 
@@ -242,7 +245,10 @@ final class Inode {
    * changed the inode since, the newer ctime stays. The holder shows that one, too.
    */
   void wasChangedAt(Timestamp time) {
-    maybeReplaceCtime(time);
+    // A write from before the clock was set back must not undo the ctime of a later chmod.
+    if (!ChangeTimes.isInFuture(Convert.nanos(time), distrustedAtNs)) {
+      maybeReplaceCtime(time);
+    }
     if (Convert.nanos(time) > Convert.nanos(attributes.getCtime())) {
       change().setCtime(time);
     }

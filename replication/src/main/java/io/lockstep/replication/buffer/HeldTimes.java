@@ -146,7 +146,7 @@ final class HeldTimes {
    */
   private boolean outlasts(long knownNs) {
     if (knownNs > changedAtNs) {
-      return isCtimeReplaced.test(knownNs);
+      return isCtimeReplaced.test(knownNs) && !isCtimeReplaced.test(changedAtNs);
     }
     // If the leader's clock was set back, an earlier ctime may be that of a later change.
     return knownNs == masterCtimeNs || !isCtimeReplaced.test(changedAtNs);

@@ -175,6 +175,19 @@ class ClusterTimeTest {
     }
   }
 
+  @Test
+  void clockThatIsSetBackDoesNotUndoTheCtimeOfAChmod() {
+    start(1, Variants.production());
+    it.first.run(file -> file.append("a"));
+    it.first.run(file -> file.set(new AttributeChange().mode(0600)));
+    Timestamp afterChmod = it.first.stat().getCtime();
+
+    jumpLeader(-MONTH_NS);
+
+    assertThat(it.first.stat().getCtime()).isEqualTo(afterChmod);
+    assertThat(it.second.stat().getCtime()).isEqualTo(afterChmod);
+  }
+
   private void leaveFileInTheFuture() {
     jumpLeader(MONTH_NS);
     it.first.run(file -> file.append("z"));
