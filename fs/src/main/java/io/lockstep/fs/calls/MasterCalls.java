@@ -93,7 +93,7 @@ public final class MasterCalls {
 
   private boolean await(CompletableFuture<Boolean> changes) throws Outcome {
     OperationLog.phase("master");
-    if (!changes.isDone() && !threads.waits().await(changes, leftNs())) {
+    if (!changes.isDone() && !threads.waits().awaitCluster(changes, leftNs())) {
       throw new Outcome(ErrorCode.TIMED_OUT, "the master has not taken earlier changes yet");
     }
     return changes.join();
@@ -143,12 +143,19 @@ public final class MasterCalls {
           throw refusal;
         }
       }
-      threads.pause(pauseNs);
+      if (!threads.waits().tryPause(pauseNs)) {
+        throw new Outcome(ErrorCode.TIMED_OUT, "the call was given up");
+      }
     }
   }
 
   private static boolean passes(ErrorCode code) {
     return code == ErrorCode.CONFLICT || code == ErrorCode.SET_CLOSED;
+  }
+
+  /** As {@link MasterPort#isSilent}. */
+  public boolean isSilent() {
+    return master.isSilent();
   }
 
   /** As {@link MasterPort#level}. */

@@ -7,14 +7,34 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Gives all waits of one operation one deadline together (I10). The calling thread's operation is
- * the one in the {@link OperationLog}; other threads have their full time in each wait. Immutable.
+ * Gives all waits of one operation one deadline together, or none (I10). The calling thread's
+ * operation is the one in the {@link OperationLog}; other threads have their full time in each
+ * wait. Immutable.
  *
  * @param waits blocks the thread
+ * @param isPatient whether an operation that serves a program has no deadline
  */
-public record OperationWaits(Waits waits, Clock clock) implements Waits {
+public record OperationWaits(Waits waits, Clock clock, boolean isPatient) implements Waits {
   /** An operation that is too late still takes back what it has begun, which may ask the master. */
   private static final long LEFT_MIN_NS = TimeUnit.SECONDS.toNanos(1);
+
+  public OperationWaits(Waits waits, Clock clock) {
+    this(waits, clock, false);
+  }
+
+  @Override
+  public boolean awaitCluster(CompletableFuture<?> future, long timeoutNs) {
+    CallWait call = OperationLog.callWait();
+    return call == null
+        ? waits.await(future, timeoutNs)
+        : call.await(waits, clock, future, timeoutNs);
+  }
+
+  @Override
+  public boolean isGivenUp() {
+    CallWait call = OperationLog.callWait();
+    return call != null && call.isGivenUp();
+  }
 
   @Override
   public boolean await(CompletableFuture<?> future, long timeoutNs) {
@@ -28,6 +48,9 @@ public record OperationWaits(Waits waits, Clock clock) implements Waits {
 
   @Override
   public long leftNs(long operationNs) {
+    if (isPatient && OperationLog.callWait() != null) {
+      return ENDLESS_NS;
+    }
     long leftNs = OperationLog.leftNs(operationNs, clock.nowNs());
     return Math.max(Math.min(LEFT_MIN_NS, operationNs), leftNs);
   }

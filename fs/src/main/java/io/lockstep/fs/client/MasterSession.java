@@ -40,6 +40,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(MasterSession.class);
   private static final long TRY_NS = TimeUnit.SECONDS.toNanos(5);
   private static final long PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(200);
+  private static final long SILENT_NS = 3 * Times.DEFAULT.renewalNs();
   private static final Reply REOPENING =
       Replies.failure(ErrorCode.BUSY, "the next session is being opened");
 
@@ -76,6 +77,9 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   private volatile boolean closed;
   private volatile long renewedNs;
 
+  /** When the answer to the last renewal came. */
+  private volatile long heardNs;
+
   /** Whether the user has not heard yet of the session that follows an ended one. */
   private volatile boolean between;
 
@@ -100,7 +104,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
         new MasterClient(
             masters, clock.listeningTo(peers), agent, Times.DEFAULT, new Random(random.nextLong()));
     client.addListener(new Events(client));
-    client.setWaits(threads.waits()::await);
+    client.setWaits(threads.waits()::awaitCluster);
     return client;
   }
 
@@ -131,6 +135,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
       try {
         SessionReply opened = current.openSession(request, Math.max(TRY_NS, deadlineNs - nowNs()));
         renewedNs = nowNs();
+        heardNs = renewedNs;
         return opened;
       } catch (Outcome e) {
         boolean wait = e.code() == ErrorCode.NOT_FOUND || e.code() == ErrorCode.NOT_ENOUGH_REPLICAS;
@@ -199,12 +204,28 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     long aliveNs = renewedNs;
     // Once sent, a change cannot move to another session, which would execute it again (P11).
     boolean waits = true;
-    while (waits && (between || nowNs() - renewedNs >= Times.DEFAULT.leaseLifeNs())) {
+    while (waits && mayEndSoon()) {
       waits = tryPause(aliveNs, deadlineNs);
     }
     MasterClient client = current;
     Request change = mutation.build();
     return client.ask(user == null ? change : user.number(client, change), deadlineNs - nowNs());
+  }
+
+  private boolean mayEndSoon() {
+    return between
+        || nowNs() - renewedNs >= Times.DEFAULT.leaseLifeNs()
+        || (threads.waits().isPatient() && isSilent());
+  }
+
+  @Override
+  public boolean isSilent() {
+    return nowNs() - heardNs >= SILENT_NS;
+  }
+
+  /** Whether calls wait without a deadline, and this mount can still get a session. */
+  boolean isPatient() {
+    return threads.waits().isPatient() && mayReopen();
   }
 
   private boolean mayReopen() {
@@ -220,7 +241,9 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     if (!mayReopen() || deadlineNs - nowNs() <= PAUSE_NS) {
       return false;
     }
-    threads.pause(PAUSE_NS / 4);
+    if (!threads.waits().tryPause(PAUSE_NS / 4)) {
+      throw new Outcome(ErrorCode.TIMED_OUT, "the call was given up");
+    }
     if (user.hasLostLocksSince(aliveNs)) {
       throw new Outcome(ErrorCode.IO_ERROR, "this mount has lost its file locks");
     }
@@ -306,6 +329,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     @Override
     public void onRenewed(long sentNs, long lockdTerm, List<SetEpoch> epochs) {
       renewedNs = sentNs;
+      heardNs = nowNs();
       if (isCurrent()) {
         user.onRenewed(sentNs, lockdTerm, epochs);
       }

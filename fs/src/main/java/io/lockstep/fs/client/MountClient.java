@@ -6,13 +6,16 @@ import io.lockstep.core.Times;
 import io.lockstep.core.Totals;
 import io.lockstep.fs.behind.BehindRules;
 import io.lockstep.fs.behind.ChangeQueue;
+import io.lockstep.fs.calls.Waiting;
 import io.lockstep.fs.handover.Handover;
 import io.lockstep.fs.locks.FileLocks;
 import io.lockstep.fs.vfs.Contents;
 import io.lockstep.fs.vfs.Names;
+import io.lockstep.fs.vfs.OperationLog.InFlight;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.fs.vfs.VfsOptions;
 import io.lockstep.replication.client.ReplicationClient;
+import io.lockstep.replication.session.Awaited;
 import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.wire.master.MasterClient;
 import io.lockstep.wire.message.GrowthTerms;
@@ -22,8 +25,11 @@ import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SetEpoch;
 import java.io.IOException;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -33,6 +39,8 @@ import org.jspecify.annotations.Nullable;
  * thread may call it afterwards.
  */
 public final class MountClient {
+  private static final long NOTICED_NS = TimeUnit.SECONDS.toNanos(1);
+
   private final MasterSession session;
   private final SessionReply opened;
   private final MountRules rules;
@@ -113,6 +121,24 @@ public final class MountClient {
 
   public ReplicationClient files() {
     return files;
+  }
+
+  /** What the calls of programs wait for, if any do. Never blocks. */
+  public Optional<Waiting> waiting() {
+    long nowNs = vfs.clock().nowNs();
+    List<InFlight> calls =
+        vfs.operations().waiting(nowNs).stream()
+            .filter(call -> nowNs - call.startNs() >= NOTICED_NS)
+            .toList();
+    return calls.stream()
+        .max(Comparator.comparingLong(call -> nowNs - call.startNs()))
+        .map(oldest -> new Waiting(awaited(oldest), oldest.startNs(), calls.size()));
+  }
+
+  private Awaited awaited(InFlight call) {
+    return session.isSilent() || Set.of("master", "locks").contains(call.phase())
+        ? Awaited.MASTER
+        : files.awaited(call.inode());
   }
 
   public FileLocks locks() {

@@ -119,7 +119,7 @@ public final class OpenInodes {
       } finally {
         lock.unlock();
       }
-      if (!threads.waits().await(change, deadlineNs - threads.clock().nowNs())) {
+      if (!threads.waits().awaitCluster(change, deadlineNs - threads.clock().nowNs())) {
         throw new Outcome(
             ErrorCode.TIMED_OUT, "inode " + inode + " was being opened or closed for too long");
       }

@@ -73,7 +73,7 @@ final class SnapshotReadAhead {
     boolean there =
         guess != null
             && (guess.fetched.isDone()
-                || master.threads().waits().await(guess.fetched, master.leftNs()));
+                || master.threads().waits().awaitCluster(guess.fetched, master.leftNs()));
     return there ? guess.fetched.join().get(inode) : null;
   }
 

@@ -112,7 +112,7 @@ public final class Locks {
 
   private void await(CompletableFuture<ErrorCode> done) {
     OperationLog.phase("locks");
-    master.threads().waits().await(done, master.leftNs());
+    master.threads().waits().awaitCluster(done, master.leftNs());
     OperationLog.phase("vfs");
   }
 }

@@ -52,6 +52,11 @@ public interface MasterPort {
   /** A mutation, executed once however often it is sent (P11). */
   Reply mutate(Request.Builder request, long timeoutNs) throws Outcome;
 
+  /** Whether no master has answered for some seconds. Does not block. */
+  default boolean isSilent() {
+    return false;
+  }
+
   /** The feature level of the cluster, as far as it is known (P19). Does not block. */
   default int level() {
     return FeatureLevel.FIRST;

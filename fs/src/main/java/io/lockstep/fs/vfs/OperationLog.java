@@ -2,6 +2,7 @@ package io.lockstep.fs.vfs;
 
 import io.lockstep.core.Tally;
 import io.lockstep.core.Totals;
+import io.lockstep.fs.calls.CallWait;
 import io.lockstep.fs.calls.KernelQueues;
 import java.util.ArrayList;
 import java.util.EnumMap;
@@ -10,6 +11,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Records the operations under way, and counts those that have ended. Each thread that serves
@@ -78,7 +81,11 @@ public final class OperationLog {
     /** From when its time counts. Only its own thread reads this. */
     private long stepNs;
 
-    private Slot(Thread thread) {
+    /** Null if the thread cannot look at its programs. Its operations then have deadlines. */
+    private final @Nullable CallWait callWait;
+
+    private Slot(Thread thread, @Nullable CallWait callWait) {
+      this.callWait = callWait;
       this.thread = thread;
     }
 
@@ -89,6 +96,9 @@ public final class OperationLog {
       stepNs = nowNs;
       phase = "vfs";
       late = QUEUED.contains(begun) && queues(begun).isLate(ofInode, nowNs);
+      if (callWait != null) {
+        callWait.begin(nowNs);
+      }
       kind = begun;
     }
 
@@ -152,7 +162,15 @@ public final class OperationLog {
 
   /** Adds a slot for the calling thread. {@link #phase} finds it from now on. */
   public Slot enlist() {
-    Slot slot = new Slot(Thread.currentThread());
+    return add(new Slot(Thread.currentThread(), null));
+  }
+
+  /** The same for a thread whose waits end when its program has left. */
+  public Slot enlist(CallWait.Program program) {
+    return add(new Slot(Thread.currentThread(), new CallWait(program)));
+  }
+
+  private Slot add(Slot slot) {
     slots.add(slot);
     CURRENT.set(slot);
     return slot;
@@ -189,11 +207,32 @@ public final class OperationLog {
     return slot.late ? 0 : operationNs - (nowNs - slot.stepNs);
   }
 
+  /** Null unless the calling thread serves a program. */
+  public static @Nullable CallWait callWait() {
+    Slot slot = CURRENT.get();
+    return slot == null || slot.kind == null ? null : slot.callWait;
+  }
+
+  /** Whether the calling thread serves an operation of one of these kinds. */
+  static boolean serves(Set<Kind> kinds) {
+    Slot slot = CURRENT.get();
+    return slot != null && slot.kind != null && kinds.contains(slot.kind);
+  }
+
+  /** The operations that wait for the cluster. */
+  public List<InFlight> waiting(long nowNs) {
+    return inFlight(slot -> slot.callWait != null && slot.callWait.isWaiting(nowNs));
+  }
+
   public List<InFlight> inFlight() {
+    return inFlight(slot -> true);
+  }
+
+  private List<InFlight> inFlight(Predicate<Slot> wanted) {
     List<InFlight> all = new ArrayList<>();
     for (Slot slot : slots) {
       Kind kind = slot.kind;
-      if (kind != null) {
+      if (kind != null && wanted.test(slot)) {
         all.add(new InFlight(slot.thread, slot.pid, kind, slot.inode, slot.startNs, slot.phase));
       }
     }

@@ -27,6 +27,11 @@ public record Threads(Clock clock, Waits waits, BiConsumer<String, Runnable> sta
     return new Threads(clock, new OperationWaits(waits, clock), starter);
   }
 
+  /** The same threads, on which the calls of programs wait for the cluster without a deadline. */
+  public Threads patient() {
+    return new Threads(clock, new OperationWaits(waits, clock, true), starter);
+  }
+
   private static void daemon(String name, Runnable loop) {
     Thread thread = new Thread(loop, name);
     thread.setDaemon(true);

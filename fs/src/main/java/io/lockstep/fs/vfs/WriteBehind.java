@@ -443,7 +443,7 @@ final class WriteBehind {
     if (queue != null) {
       master.awaitChanges(true);
       OperationLog.phase("content");
-      if (!master.threads().waits().await(queue.closedFiles().allSent(), master.leftNs())) {
+      if (!master.threads().waits().awaitCluster(queue.closedFiles().allSent(), master.leftNs())) {
         throw new Outcome(ErrorCode.TIMED_OUT, "the bytes of closed files are not sent yet");
       }
     }

@@ -67,7 +67,7 @@ public final class BufferBudget {
     } finally {
       lock.unlock();
     }
-    if (waits.await(waiter.granted, timeoutNs)) {
+    if (waits.awaitCluster(waiter.granted, timeoutNs)) {
       return;
     }
     boolean gaveUp;

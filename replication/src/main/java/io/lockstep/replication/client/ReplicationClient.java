@@ -18,6 +18,7 @@ import io.lockstep.replication.reads.FileReads;
 import io.lockstep.replication.reads.ObjectReads;
 import io.lockstep.replication.reads.WholeFiles;
 import io.lockstep.replication.segments.Piece;
+import io.lockstep.replication.session.Awaited;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.session.ReplicationOptions;
@@ -460,6 +461,16 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   /** By any thread. Whether any file has writes that not all members have received. */
   public boolean hasUnsentWrites() {
     return entries.values().stream().anyMatch(entry -> entry.content.hasUnsentWrites());
+  }
+
+  /** Internal. What a call on the bytes of this file waits for, if the master answers. */
+  public Awaited awaited(long inode) {
+    FileWrites file = find(inode);
+    boolean needsLease =
+        file != null
+            && file.lease().readable() == null
+            && engine.transactions.config(file.lease().file().set()).isWritable();
+    return needsLease ? Awaited.LEASE : Awaited.REPLICAS;
   }
 
   /** How often each phase was done since the start, by name. */

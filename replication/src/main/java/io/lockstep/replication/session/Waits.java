@@ -7,6 +7,9 @@ import java.util.concurrent.TimeoutException;
 
 /** Blocks a caller's thread until a result is there. Tests on virtual time bring their own. */
 public interface Waits {
+  /** As a timeout: none. It can still be added to any time. */
+  long ENDLESS_NS = Long.MAX_VALUE / 4;
+
   /** Waits until {@code future} is done, at most {@code timeoutNs}. False if it is not. */
   boolean await(CompletableFuture<?> future, long timeoutNs);
 
@@ -24,6 +27,27 @@ public interface Waits {
    * The operation of the calling thread has done one of many steps, and gets its whole time again.
    */
   default void onProgress() {}
+
+  /** Whether the calls of programs wait for the cluster without a deadline (I10). */
+  default boolean isPatient() {
+    return false;
+  }
+
+  /** As {@link #await}, for a result that needs the cluster. Also ends at {@link #isGivenUp}. */
+  default boolean awaitCluster(CompletableFuture<?> future, long timeoutNs) {
+    return await(future, timeoutNs);
+  }
+
+  /** Whether no program needs the result of the calling thread's operation any more. */
+  default boolean isGivenUp() {
+    return false;
+  }
+
+  /** Pauses before the cluster is asked again. False if the operation is given up. */
+  default boolean tryPause(long pauseNs) {
+    awaitCluster(new CompletableFuture<>(), pauseNs);
+    return !isGivenUp();
+  }
 
   /** Parks the thread. An interrupt does not end the wait, and is kept for the caller. */
   Waits PARK =

@@ -195,6 +195,11 @@ final class MasterCall {
     way.agent().schedule(Math.min(pauseNs, remainingNs), this::attempt);
   }
 
+  /** Sends no further try. An earlier one may still be executed. */
+  void giveUp() {
+    finish(expired(), Payload.EMPTY);
+  }
+
   private Reply expired() {
     synchronized (lock) {
       ErrorCode code = Replies.code(lastFailure);

@@ -36,6 +36,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.BiPredicate;
 import java.util.function.IntSupplier;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends the requests of one process to the master, and finds out which of several addresses leads.
@@ -267,13 +268,19 @@ public final class MasterClient implements Peer, AutoCloseable {
 
   @Override
   public void call(Request request, Payload payload, long timeoutNs, ReplyHandler onReply) {
+    begin(request, payload, timeoutNs, onReply);
+  }
+
+  /** Returns null if the request is answered without a call. */
+  private @Nullable MasterCall begin(
+      Request request, Payload payload, long timeoutNs, ReplyHandler onReply) {
     long mine = session;
     if (mine != 0 && ended) {
       payload.release();
       onReply.onReply(
           Replies.failure(ErrorCode.SESSION_ENDED, "session " + mine + " has ended"),
           Payload.EMPTY);
-      return;
+      return null;
     }
     boolean ofSession = mine != 0 && request.getSession() == 0;
     Request sent = ofSession ? request.toBuilder().setSession(mine).build() : named(request);
@@ -286,7 +293,9 @@ public final class MasterClient implements Peer, AutoCloseable {
           }
           onReply.onReply(reply, body);
         };
-    new MasterCall(way, sequences, mutation, sent, payload, timeoutNs, observed).attempt();
+    MasterCall call = new MasterCall(way, sequences, mutation, sent, payload, timeoutNs, observed);
+    call.attempt();
+    return call;
   }
 
   /**
@@ -324,14 +333,19 @@ public final class MasterClient implements Peer, AutoCloseable {
    */
   public Reply askAny(Request request, long timeoutNs) throws Outcome {
     CompletableFuture<Reply> answer = new CompletableFuture<>();
-    call(
-        request,
-        timeoutNs,
-        (reply, payload) -> {
-          payload.release();
-          answer.complete(reply);
-        });
+    MasterCall call =
+        begin(
+            request,
+            Payload.EMPTY,
+            timeoutNs,
+            (reply, payload) -> {
+              payload.release();
+              answer.complete(reply);
+            });
     if (!waits.test(answer, timeoutNs + SLACK_NS)) {
+      if (call != null) {
+        call.giveUp();
+      }
       throw new Outcome(ErrorCode.TIMED_OUT, "the wait for the master ended without an answer");
     }
     return answer.join();
