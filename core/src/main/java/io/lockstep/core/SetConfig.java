@@ -12,14 +12,32 @@ import java.util.UUID;
  * @param minReplicas writes need this many RW members
  * @param open false while the members return after a restart of all of them (P3); a closed set
  *     serves nothing
- * @param reopenedEpoch the epoch at which the set last opened after such a restart (P3); data
- *     written before that and not synced may be lost; 0 = never
+ * @param reopenedEpoch the epoch at which the set last opened after such a restart (P3); 0 = never
+ * @param lossEpoch the last such epoch at which a member had not stopped in order; data written
+ *     before that and not synced may be lost
  * @param members in order of their id
  */
 public record SetConfig(
-    long set, long epoch, int minReplicas, boolean open, long reopenedEpoch, List<Member> members) {
+    long set,
+    long epoch,
+    int minReplicas,
+    boolean open,
+    long reopenedEpoch,
+    long lossEpoch,
+    List<Member> members) {
   public SetConfig {
     members = List.copyOf(members);
+  }
+
+  /** A configuration whose last reopening may have lost writes. */
+  public SetConfig(
+      long set,
+      long epoch,
+      int minReplicas,
+      boolean open,
+      long reopenedEpoch,
+      List<Member> members) {
+    this(set, epoch, minReplicas, open, reopenedEpoch, reopenedEpoch, members);
   }
 
   /** A configuration with {@code reopenedEpoch} 0. */

@@ -96,6 +96,7 @@ public final class Convert {
         message.getMinReplicas(),
         message.getOpen(),
         message.getReopenedEpoch(),
+        message.hasLossEpoch() ? message.getLossEpoch() : message.getReopenedEpoch(),
         members);
   }
 
@@ -108,6 +109,9 @@ public final class Convert {
             .setMinReplicas(config.minReplicas())
             .setOpen(config.open())
             .setReopenedEpoch(config.reopenedEpoch());
+    if (config.lossEpoch() != config.reopenedEpoch()) {
+      message.setLossEpoch(config.lossEpoch());
+    }
     for (Member m : config.members()) {
       message.addMembers(
           MemberMessage.newBuilder()

@@ -79,6 +79,7 @@ public final class OldCopyRules {
             config.minReplicas(),
             config.open(),
             config.reopenedEpoch(),
+            config.lossEpoch(),
             members);
     return ChangeSet.newBuilder()
         .setExpectedEpoch(config.epoch())

@@ -13,6 +13,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.function.Predicate;
 
 /**
  * Decides how the configuration of one replica set changes: which new configuration to log next,
@@ -198,9 +199,15 @@ public final class ReplicaSetController {
 
   /** The result of {@link SetEffect.SettleAll}. */
   public List<SetEffect> onSettled(long settledRound, boolean complete, long nowNs) {
+    return onSettled(settledRound, complete, member -> false, nowNs);
+  }
+
+  /** The same, with a test of whether the run that a member names has stopped in order. */
+  public List<SetEffect> onSettled(
+      long settledRound, boolean complete, Predicate<Member> stoppedInOrder, long nowNs) {
     if (state == State.SETTLING && settledRound == round) {
       if (complete && proposal == null) {
-        reopen(nowNs);
+        reopen(stoppedInOrder, nowNs);
       } else if (proposal == null) {
         RareBranch.REOPENING_FAILED.reach();
         settlePause.onRefused(nowNs);
@@ -470,6 +477,7 @@ public final class ReplicaSetController {
             replace(member.with(MemberMode.RW, member.incarnation())),
             true,
             promotion.reopens ? config.epoch() + 1 : config.reopenedEpoch(),
+            promotion.reopens ? config.epoch() + 1 : config.lossEpoch(),
             "member " + member.id() + " is healed");
       } else {
         endPromotion(ErrorCode.CONFLICT, "member " + member.id() + " is not heard");
@@ -547,7 +555,7 @@ public final class ReplicaSetController {
         .toList();
   }
 
-  private void reopen(long nowNs) {
+  private void reopen(Predicate<Member> stoppedInOrder, long nowNs) {
     List<Member> next = new ArrayList<>();
     for (Member member : config.members()) {
       MemberWatch watch = watch(member);
@@ -562,15 +570,23 @@ public final class ReplicaSetController {
         next.add(member.with(MemberMode.ERR, member.incarnation()));
       }
     }
-    // The members have restarted: writes that were not synced may be lost, and mounts must know.
-    propose(next, true, config.epoch() + 1, "enough members are back after a restart of all");
+    // Any of these may be the source of settling. The runs that the log names took the writes.
+    boolean kept = settling.stream().map(each -> config.member(each.id())).allMatch(stoppedInOrder);
+    long epoch = config.epoch() + 1;
+    propose(
+        next,
+        true,
+        epoch,
+        kept ? config.lossEpoch() : epoch,
+        "enough members are back after " + (kept ? "an orderly" : "a") + " restart of all");
   }
 
   private void propose(List<Member> members, boolean open, String reason) {
-    propose(members, open, config.reopenedEpoch(), reason);
+    propose(members, open, config.reopenedEpoch(), config.lossEpoch(), reason);
   }
 
-  private void propose(List<Member> members, boolean open, long reopenedEpoch, String reason) {
+  private void propose(
+      List<Member> members, boolean open, long reopenedEpoch, long lossEpoch, String reason) {
     Check.that(
         members.stream().anyMatch(member -> member.mode() == MemberMode.RW),
         "set %d would lose its last member in step: %s",
@@ -578,7 +594,13 @@ public final class ReplicaSetController {
         members);
     SetConfig next =
         new SetConfig(
-            config.set(), config.epoch() + 1, config.minReplicas(), open, reopenedEpoch, members);
+            config.set(),
+            config.epoch() + 1,
+            config.minReplicas(),
+            open,
+            reopenedEpoch,
+            lossEpoch,
+            members);
     proposal = new SetEffect.Propose(config.epoch(), next, reason);
     effects.add(proposal);
   }

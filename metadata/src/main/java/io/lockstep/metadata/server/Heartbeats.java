@@ -99,7 +99,7 @@ final class Heartbeats {
             .setName(daemons.uniqueName(id, said.getName()))
             .setZone(context.level() < FeatureLevel.THIRD ? "" : said.getZone());
     if (said.hasMemory() && context.level() >= FeatureLevel.FOURTH) {
-      record.setMemory(said.getMemory());
+      record.setMemory(said.getMemory()).addAllOrderlyRuns(said.getOrderlyRunsList());
     }
     lead.stamps.beforeRegistration(id);
     context.log(

@@ -45,9 +45,9 @@ public final class ConfigCache {
     return view == null ? new SetView(UNKNOWN_CLOSED, Map.of()) : view;
   }
 
-  /** A number that rises whenever any known set reopens (P3). */
+  /** A number that rises whenever any known set reopens with a possible loss (P3). */
   public long reopenings() {
-    return views.values().stream().mapToLong(view -> view.config().reopenedEpoch()).sum();
+    return views.values().stream().mapToLong(view -> view.config().lossEpoch()).sum();
   }
 
   /**

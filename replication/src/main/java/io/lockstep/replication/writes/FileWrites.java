@@ -420,7 +420,7 @@ public final class FileWrites implements LeaseUser {
   }
 
   public void onConfigChanged(SetConfig config) {
-    if (cycles.durable().onOpenedAnew(config.reopenedEpoch())) {
+    if (cycles.durable().onOpenedAnew(config.lossEpoch())) {
       // The members may have lost those writes: the size and the pages here are outdated.
       losses.add(ErrorCode.IO_ERROR);
       cycles.durable().publish();

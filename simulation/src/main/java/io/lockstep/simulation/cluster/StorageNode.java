@@ -2,6 +2,7 @@ package io.lockstep.simulation.cluster;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.simulation.disk.SimDisk;
+import io.lockstep.simulation.world.PowerCut;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.SimNetwork;
 import io.lockstep.storage.server.ReplicaRules;
@@ -187,6 +188,19 @@ public final class StorageNode {
     losesPower = power;
     host.crash();
     losesPower = true;
+  }
+
+  /** Stops the process in order. With {@code power}, its machine is then switched off at once. */
+  public void stop(boolean power) {
+    if (daemon() == null) {
+      return;
+    }
+    try {
+      daemon.close();
+      kill(power);
+    } catch (PowerCut cut) {
+      kill(true);
+    }
   }
 
   /** Sets the listener that runs after each end of a run. */

@@ -2,6 +2,7 @@ package io.lockstep.storage.server;
 
 import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
@@ -34,12 +35,14 @@ import io.lockstep.storage.store.LayerRules;
 import io.lockstep.storage.store.Layers;
 import io.lockstep.storage.store.ObjectTable;
 import io.lockstep.storage.store.OpenFiles;
+import io.lockstep.storage.store.OrderlyRuns;
 import io.lockstep.storage.store.ReplicaDb;
 import io.lockstep.storage.store.ReplicaDirectory;
 import io.lockstep.storage.store.RocksRows;
 import io.lockstep.storage.store.RowStore;
 import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.storage.store.StoreFailure;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.DatedResponder;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerDirectory;
@@ -115,12 +118,17 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
   private volatile boolean registered;
   private volatile boolean oldCopy;
   private volatile boolean closing;
+  private volatile boolean failed;
 
   private StorageDaemon(
       DaemonContext context, StorageAgents agents, ReplicaRules rules, Consumer<Outcome> onFatal) {
     this.context = context;
     this.agents = agents;
-    this.onFatal = onFatal;
+    this.onFatal =
+        cause -> {
+          failed = true;
+          onFatal.accept(cause);
+        };
     this.master = new MasterLink(context);
     this.configs = new ConfigKeeper(context, master, this::onAdopted);
     this.quarantine = new QuarantineKeeper(context);
@@ -382,6 +390,9 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
 
   @Override
   public void close() {
+    if (closing) {
+      return;
+    }
     closing = true;
     context.toControl(
         () -> {
@@ -392,8 +403,27 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
         });
     agents.onClose().run();
     leftovers.close();
-    context.disks().forEach(DiskAgent::close);
+    boolean durable = true;
+    for (DiskAgent disk : context.disks()) {
+      durable &= disk.trySyncAtEnd();
+      disk.close();
+    }
+    // A run that the master has not accepted may be an old copy with the number of another (P30).
+    if (durable && registered && !failed && context.data().level() >= FeatureLevel.FOURTH) {
+      noteOrderlyStop();
+    }
     closeStore(context.db(), context.data());
+  }
+
+  private void noteOrderlyStop() {
+    try {
+      context.db().sync();
+      context.data().check();
+      new OrderlyRuns(context.data().root()).add(incarnation());
+      LOG.info("all writes are synced: this run has stopped in order");
+    } catch (IOException e) {
+      LOG.warn("this stop counts as a crash: {}", IoReason.withFile(e));
+    }
   }
 
   @Override
@@ -408,11 +438,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
       case ADOPT_CONFIG ->
           control(payload, responder, () -> adopt(request.getAdoptConfig(), responder));
       case CALL_BACK -> callBack(request.getCallBack(), payload, responder);
-      case ENSURE_REPLICA ->
-          control(
-              payload,
-              responder,
-              () -> replicas.ensure(request.getEnsureReplica(), onEnsured(request, responder)));
+      case ENSURE_REPLICA -> control(payload, responder, () -> ensure(request, responder));
       case DELETE_REPLICA ->
           control(
               payload,
@@ -559,6 +585,26 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
             context.toControl(() -> heal(set, epoch));
           }
         });
+  }
+
+  /**
+   * An old copy must not make the replica of a new set: the true directory would return without it,
+   * and count as in step (P30). A fallback, which wants that copy, names no run.
+   */
+  private void ensure(Request request, Responder responder) {
+    boolean isForAnother =
+        !registered
+            && request.getEnsureReplica().getConfig().getMembersList().stream()
+                .filter(member -> member.getDaemon().equals(Convert.message(daemon())))
+                .filter(
+                    member ->
+                        member.getMode() == MemberMode.RW.number() && member.getIncarnation() != 0)
+                .anyMatch(member -> oldCopy || member.getIncarnation() != incarnation());
+    if (isForAnother) {
+      responder.fail(ErrorCode.BUSY, "the master has not answered this daemon yet");
+    } else {
+      replicas.ensure(request.getEnsureReplica(), onEnsured(request, responder));
+    }
   }
 
   private BiConsumer<ErrorCode, String> onEnsured(Request request, Responder responder) {

@@ -203,13 +203,22 @@ public final class ObjectTable {
   /**
    * Keeps the unsynced writes of an object when the daemon stops. For a plain object, the kernel
    * does that. No sync of the object may be under way.
+   *
+   * @deprecated A daemon that stops syncs all its objects.
    */
+  @Deprecated
   public void saveMap(StoredObject object) throws IOException {
     BlockMap map = object.backing().map();
     if (map != null && object.failure() == null && object.exists() && map.seal()) {
       DurableFiles.sync(object.backing().path());
       layers.commit(map);
     }
+  }
+
+  /** Whether a copy in memory has failed a write or sync, and is not repaired yet (I14). */
+  public boolean hasBadCopies() {
+    return objects.values().stream()
+        .anyMatch(object -> object.failure() != null || object.marks().copy().isUntrusted());
   }
 
   public void closeAll() {

@@ -65,7 +65,7 @@ public final class ReplicaDb implements AutoCloseable {
   }
 
   /** Makes all commits so far durable. */
-  void sync() throws IOException {
+  public void sync() throws IOException {
     try (DbBatch batch = batch()) {
       batch.requireSync();
       commit(batch);

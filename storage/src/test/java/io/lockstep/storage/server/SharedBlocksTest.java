@@ -198,11 +198,12 @@ class SharedBlocksTest extends StorageCase {
   @Test
   void nextRunKnowsOfASyncThatFailedDuringTheStop() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 1).start()) {
-      writeAndKeep(cluster);
       cluster.writeAll(FILE, LATER, 1, 0, filled(2, 100));
-      Path away = Files.move(head(cluster), root.resolve("away"));
+      // The sync of a new file opens its directory.
+      Path directory = head(cluster).getParent();
+      Path away = Files.move(directory, root.resolve("away"));
       cluster.stopDaemon(1);
-      Files.move(away, head(cluster));
+      Files.move(away, directory);
       cluster.startDaemon(1);
       assertThat(cluster.marks(1, 0).getObjects(0).getHalfRepaired()).isTrue();
     }

@@ -1,5 +1,6 @@
 package io.lockstep.metadata.server.sets;
 
+import io.lockstep.core.Member;
 import io.lockstep.metadata.catalogue.PlacementOperations;
 import io.lockstep.metadata.catalogue.PlacementRules;
 import io.lockstep.metadata.placement.Disk;
@@ -415,6 +416,12 @@ public final class Daemons {
   /** The daemon, or null if it never registered. */
   public Daemon get(UUID id) {
     return daemons.get(id);
+  }
+
+  /** Whether the run that the member names has synced all its writes before it ended (P3). */
+  boolean hasStoppedInOrder(Member member) {
+    Daemon daemon = daemons.get(member.daemon());
+    return daemon != null && daemon.record.getOrderlyRunsList().contains(member.incarnation());
   }
 
   /** The least free space of all daemons. Ignores daemons that never reported theirs. */

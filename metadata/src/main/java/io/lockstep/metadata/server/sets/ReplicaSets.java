@@ -360,7 +360,13 @@ public final class ReplicaSets {
                 runIfKept(
                     set,
                     kept.keeper(),
-                    () -> kept.keeper().onSettled(settle.round(), complete, ports.nowNs())));
+                    () ->
+                        kept.keeper()
+                            .onSettled(
+                                settle.round(),
+                                complete,
+                                daemons::hasStoppedInOrder,
+                                ports.nowNs())));
       }
     }
   }

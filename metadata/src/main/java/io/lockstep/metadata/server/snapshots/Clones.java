@@ -234,6 +234,7 @@ public final class Clones {
               config.minReplicas(),
               true,
               config.reopenedEpoch(),
+              config.lossEpoch(),
               members);
       ChangeSet.Builder change =
           ChangeSet.newBuilder()

@@ -32,6 +32,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.locks.ReentrantLock;
@@ -78,8 +79,10 @@ public final class DiskAgent {
   private static final int INBOX_MAX = 4096;
   private static final int DRAIN_MAX = 256;
   private static final long WRITE_OUT_BYTES = 8 << 20;
+  private static final int MANY_FILES = 64;
 
   private enum SyncState {
+    WAITING,
     RUNNING,
     SUCCEEDED,
     FAILED
@@ -91,7 +94,12 @@ public final class DiskAgent {
     boolean nextTimes;
 
     /** Set by the I/O thread, because a closing agent may never see the completion. */
-    volatile SyncState state = SyncState.RUNNING;
+    volatile SyncState state = SyncState.WAITING;
+
+    boolean isHarmless() {
+      SyncState now = state;
+      return now == SyncState.WAITING || now == SyncState.SUCCEEDED;
+    }
   }
 
   private final Agent agent;
@@ -109,6 +117,12 @@ public final class DiskAgent {
 
   @GuardedBy("lock")
   private boolean scheduled;
+
+  @GuardedBy("lock")
+  private boolean draining;
+
+  @GuardedBy("lock")
+  private boolean ended;
 
   public DiskAgent(Agent agent, ObjectTable table, Tools tools) {
     this.agent = agent;
@@ -254,9 +268,14 @@ public final class DiskAgent {
     return tools.data().level() >= FeatureLevel.SECOND;
   }
 
-  private List<DiskOperation> take() {
+  /** Null after the end. */
+  private @Nullable List<DiskOperation> take() {
     lock.lock();
     try {
+      if (ended) {
+        return null;
+      }
+      draining = true;
       int count = Math.min(DRAIN_MAX, inbox.size());
       List<DiskOperation> taken = new ArrayList<>(count);
       for (int i = 0; i < count; i++) {
@@ -269,8 +288,12 @@ public final class DiskAgent {
   }
 
   private void drain() {
+    List<DiskOperation> operations = take();
+    if (operations == null) {
+      return;
+    }
     try {
-      runBatch(take());
+      runBatch(operations);
       for (StoredObject due : table.dueForSync()) {
         if (!isSyncing(due)) {
           startSync(due, false, List.of(), true);
@@ -286,6 +309,7 @@ public final class DiskAgent {
       try {
         more = !inbox.isEmpty();
         scheduled = more;
+        draining = false;
       } finally {
         lock.unlock();
       }
@@ -435,7 +459,7 @@ public final class DiskAgent {
     try {
       tools.io().execute(() -> runSync(object, sync, job));
     } catch (RejectedExecutionException e) {
-      // The disk has not failed, so the object must not stop: close() keeps its writes.
+      // The disk has not failed, so the object must not stop: the daemon syncs it at its end.
       syncs.remove(object);
       sync.release();
       Stream.concat(job.served.stream(), job.next.stream())
@@ -444,6 +468,7 @@ public final class DiskAgent {
   }
 
   private void runSync(StoredObject object, ObjectSync sync, SyncJob job) {
+    job.state = SyncState.RUNNING;
     IOException failure = null;
     try {
       sync.run();
@@ -506,29 +531,59 @@ public final class DiskAgent {
     }
   }
 
-  /** Keeps the writes that are not synced, and closes all files. The agent has ended before. */
-  public void close() {
-    for (StoredObject object : table.unsynced()) {
-      SyncJob job = syncs.get(object);
-      SyncState last = job == null ? SyncState.SUCCEEDED : job.state;
-      // A sync that still runs may fail unnoticed, so its object is left as after a crash.
-      if (last == SyncState.FAILED || (last == SyncState.SUCCEEDED && !trySaveMap(object))) {
-        storeLost(object);
+  /**
+   * Takes no more operations, and syncs all objects. Called after the agent was told to end.
+   *
+   * @return whether every change that this agent has ever confirmed is durable (P3)
+   */
+  public boolean trySyncAtEnd() {
+    lock.lock();
+    try {
+      ended = true;
+      if (draining) {
+        // The agent hangs in the disk, and still owns its objects.
+        return false;
+      }
+    } finally {
+      lock.unlock();
+    }
+    List<StoredObject> unsynced = table.unsynced();
+    if (filesystem != null && unsynced.size() >= MANY_FILES) {
+      try {
+        // Only for speed: the sync of each file says whether it has failed.
+        filesystem.run();
+      } catch (IOException e) {
+        LOG.warn("the disk cannot be synced as a whole: {}", IoReason.of(e));
       }
     }
+    boolean durable = true;
+    for (StoredObject object : unsynced) {
+      durable &= tryLastSync(object);
+    }
+    return durable && !table.hasBadCopies();
+  }
+
+  /** An earlier sync may take the kernel's only report of a failure, even during this one. */
+  private boolean tryLastSync(StoredObject object) {
+    SyncJob earlier = Objects.requireNonNullElseGet(syncs.remove(object), SyncJob::new);
+    try {
+      if (earlier.isHarmless() && tryBringToRest(object) && earlier.isHarmless()) {
+        return true;
+      }
+    } catch (Outcome e) {
+      LOG.error("object {} cannot be synced: {}", object.key(), e.getMessage());
+    }
+    if (earlier.state == SyncState.FAILED) {
+      storeLost(object);
+    }
+    return false;
+  }
+
+  /** Closes all files. Follows {@link #trySyncAtEnd}. */
+  public void close() {
     table.closeAll();
     if (filesystem != null) {
       filesystem.close();
-    }
-  }
-
-  private boolean trySaveMap(StoredObject object) {
-    try {
-      table.saveMap(object);
-      return true;
-    } catch (IOException e) {
-      LOG.error("object {} cannot be synced: {}", object.key(), IoReason.of(e));
-      return false;
     }
   }
 

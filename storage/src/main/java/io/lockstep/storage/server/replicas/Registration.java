@@ -8,6 +8,7 @@ import io.lockstep.core.RetryPause;
 import io.lockstep.storage.server.StorageDaemonOptions;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskLog;
+import io.lockstep.storage.store.OrderlyRuns;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.DirectoryAges;
 import io.lockstep.wire.Replies;
@@ -157,6 +158,7 @@ public final class Registration {
                 said.setDaemon(Convert.message(context.data().daemon()))
                     .setIncarnation(context.data().incarnation())
                     .setAddress(address)
+                    .addAllOrderlyRuns(new OrderlyRuns(context.data().root()).read())
                     .setVersion(Build.current(options.version()).text())
                     .setLevel(context.data().level())
                     .setName(options.name())
