@@ -29,6 +29,9 @@ public final class UnreportedLosses {
   @GuardedBy("lock")
   private final Map<Long, Set<Occasion>> unreported = new LinkedHashMap<>();
 
+  @GuardedBy("lock")
+  private long count;
+
   UnreportedLosses(BehindRules rules) {
     this.rules = rules;
   }
@@ -37,6 +40,7 @@ public final class UnreportedLosses {
     lock.lock();
     try {
       if (rules.reportsLoss()) {
+        count++;
         unreported.put(inode, EnumSet.allOf(Occasion.class));
       }
       if (unreported.size() > INODES_MAX) {
@@ -57,6 +61,16 @@ public final class UnreportedLosses {
         unreported.remove(inode);
       }
       return found;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** How many losses there have been, reported or not. */
+  public long count() {
+    lock.lock();
+    try {
+      return count;
     } finally {
       lock.unlock();
     }

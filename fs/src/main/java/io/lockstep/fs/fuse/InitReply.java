@@ -61,6 +61,9 @@ final class InitReply {
   /** In that word, from Linux 6.12 on: mounts may map owners. Most requests then name no user. */
   private static final int ALLOW_IDMAP = 1 << 8;
 
+  /** In that word, from protocol 7.47 on, and only for root: the kernel passes syncfs(2) on. */
+  private static final int HAS_SYNCFS = 1 << 12;
+
   /** SETXATTR says whether an access control list removes setgid. */
   private static final int SETXATTR_EXT = 1 << 29;
 
@@ -96,7 +99,7 @@ final class InitReply {
     // Below that level, a successor may be of a release that knows neither of these (P17).
     boolean mapsOwners = !vfs.options().hasHandover() || vfs.level() >= FeatureLevel.THIRD;
     this.flags = request.offeredFlags() & (wanted(vfs.options()) | (mapsOwners ? SETXATTR_EXT : 0));
-    int wanted2 = DIRECT_IO_ALLOW_MMAP | (mapsOwners ? ALLOW_IDMAP : 0);
+    int wanted2 = DIRECT_IO_ALLOW_MMAP | HAS_SYNCFS | (mapsOwners ? ALLOW_IDMAP : 0);
     this.flags2 = (flags & INIT_EXT) == 0 ? 0 : request.offeredFlags2() & wanted2;
     this.minor = Math.min(request.offeredMinor(), MINOR);
   }

@@ -58,6 +58,7 @@ public class KernelRequest {
   static final int READDIRPLUS = 44;
   static final int RENAME2 = 45;
   static final int LSEEK = 46;
+  static final int SYNCFS = 50;
   static final int TMPFILE = 51;
   static final int STATX = 52;
 

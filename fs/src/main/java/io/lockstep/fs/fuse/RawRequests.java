@@ -5,7 +5,6 @@ import io.lockstep.core.Outcome;
 import io.lockstep.fs.kernel.KernelCaches;
 import io.lockstep.fs.kernel.KernelCaches.Answer;
 import io.lockstep.fs.kernel.KernelCaches.Name;
-import io.lockstep.fs.vfs.Directories;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.Vfs;
 import java.nio.ByteBuffer;
@@ -28,7 +27,7 @@ final class RawRequests {
   private final Pointer channel;
   private final RequestFrame frame;
   private final KernelCaches caches;
-  private final Directories directories;
+  private final Vfs vfs;
   private final FlagOperations flags;
 
   RawRequests(FuseLibrary fuse, Pointer channel, RequestFrame frame, KernelCaches caches, Vfs vfs) {
@@ -36,7 +35,7 @@ final class RawRequests {
     this.channel = channel;
     this.frame = frame;
     this.caches = caches;
-    this.directories = vfs.directories();
+    this.vfs = vfs;
     this.flags = new FlagOperations(vfs, caches);
   }
 
@@ -47,6 +46,7 @@ final class RawRequests {
       case KernelRequest.RENAME2 -> serve(Kind.RENAME, request, this::rename2);
       case KernelRequest.LSEEK -> serve(Kind.LSEEK, request, this::lseek);
       case KernelRequest.STATX -> serve(Kind.GETATTR, request, this::statx);
+      case KernelRequest.SYNCFS -> serve(Kind.FSYNCDIR, request, this::syncfs);
       case KernelRequest.IOCTL -> {
         return tryIoctl(request);
       }
@@ -71,8 +71,13 @@ final class RawRequests {
   private void readdirplus(FuseThread t, FuseRequest request) throws Outcome {
     DirectoryPlusBuffer entries =
         new DirectoryPlusBuffer(request.data(request.askedBytes()), caches);
-    directories.read(request.handle(), request.offset(), false, entries);
+    vfs.directories().read(request.handle(), request.offset(), false, entries);
     reply(t, entries.finish(request.node()));
+  }
+
+  private void syncfs(FuseThread t, FuseRequest request) throws Outcome {
+    vfs.syncFilesystem();
+    reply(t, 0);
   }
 
   private void rename2(FuseThread t, FuseRequest request) throws Outcome {

@@ -48,6 +48,11 @@ public interface Contents {
       }
 
       @Override
+      public long syncAll() throws Outcome {
+        return client.syncAll();
+      }
+
+      @Override
       public boolean tryAnnounceChanges(LongConsumer listener) {
         client.changeListener(listener);
         return true;
@@ -175,6 +180,11 @@ public interface Contents {
 
   /** Waits until the count of blocks has all earlier writes. */
   default void countBlocks(long inode) throws Outcome {}
+
+  /** Waits until all earlier writes are durable or lost. The result rises with each loss. */
+  default long syncAll() throws Outcome {
+    return 0;
+  }
 
   /**
    * Has the listener called after each change of what {@link #overlay} adds. If this returns false,

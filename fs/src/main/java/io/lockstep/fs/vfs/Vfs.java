@@ -59,6 +59,11 @@ public final class Vfs implements AutoCloseable {
   private final Lookups lookups;
   private final NameChanges changes;
   private final WriteBehind behind;
+  private final MountSync rootSync;
+
+  /** Reports losses on its own, because sync(2) comes this way, too, and ignores errors. */
+  private final MountSync filesystemSync;
+
   private final XattrCalls xattrs;
   private final PrivilegeRemoval privileges;
   private final AccessTimes accessTimes;
@@ -94,6 +99,8 @@ public final class Vfs implements AutoCloseable {
     this.inodes = lookups.inodes();
     this.changes = new NameChanges(this.master, names);
     this.behind = new WriteBehind(this.master, contents, names, inodes, changes);
+    this.rootSync = new MountSync(behind, contents, options.root());
+    this.filesystemSync = new MountSync(behind, contents, options.root());
     Opener opener = new Opener(this.master, contents, lookups, names, changes, behind, openInodes);
     this.files = new Files(this.master, contents, names, behind, opener, openInodes, options);
     this.directories = new Directories(lookups, options);
@@ -518,11 +525,23 @@ public final class Vfs implements AutoCloseable {
     xattrs.remove(caller, inode, name);
   }
 
-  /** fsync(2) of a directory: all changes of names that this mount has answered are durable. */
+  /**
+   * fsync(2) of a directory: all changes of names that this mount has answered are durable. For the
+   * root, so are all its writes.
+   */
   public void fsyncDirectory(long inode) throws Outcome {
+    if (inode == options.root()) {
+      rootSync.run();
+      return;
+    }
     behind.awaitAll();
     behind.onSynced(inode);
     behind.checkNotLostAtFsync(inode);
+  }
+
+  /** syncfs(2): as fsync(2) of the root. */
+  public void syncFilesystem() throws Outcome {
+    filesystemSync.run();
   }
 
   /**

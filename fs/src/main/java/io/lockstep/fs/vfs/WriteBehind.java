@@ -467,6 +467,11 @@ final class WriteBehind {
     }
   }
 
+  /** A number that rises with each loss. */
+  long losses() {
+    return queue == null ? 0 : queue.losses().count();
+  }
+
   /** Whether {@link #checkNotLost} may fail for any inode. */
   boolean hasLosses() {
     return queue != null && !queue.losses().isEmpty();

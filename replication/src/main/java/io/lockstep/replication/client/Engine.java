@@ -16,6 +16,7 @@ import io.lockstep.replication.reads.ReadSource;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.SharedWrites;
+import io.lockstep.replication.writes.WrittenFiles;
 import io.lockstep.wire.PeerDirectory;
 import java.util.LinkedHashSet;
 import java.util.Set;
@@ -34,6 +35,7 @@ final class Engine {
   final Transactions transactions;
   final LeaseChannel leases;
   final SharedWrites writes;
+  final WrittenFiles writtenSoFar;
 
   /** Files that have operations, or had some at the last tick. */
   final Set<FileWrites> busy = new LinkedHashSet<>();
@@ -59,6 +61,7 @@ final class Engine {
       LongConsumer onConfigChanged) {
     this.session = session;
     this.hooks = hooks;
+    this.writtenSoFar = new WrittenFiles(session);
     this.directBudget = new BufferBudget(session.options().bufferBytesMax(), session.waits());
     this.onConfigChanged = onConfigChanged;
     this.members =
@@ -82,6 +85,7 @@ final class Engine {
     KernelPages pages = new KernelPages(session, hooks.coherence(), file.inode(), caches);
     FileLease lease = new FileLease(session, leases, hooks, file, pages, leaseBase);
     FileWrites written = new FileWrites(writes, lease, pages, busy);
+    written.beforeChanges(writtenSoFar::add);
     ReadSource source =
         new ReadSource(session, members, lease, written.buffer(), chunks, writtenFiles);
     FileReads reads = new FileReads(source, pages, hooks.coherence());

@@ -26,6 +26,7 @@ import io.lockstep.replication.session.Waits;
 import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.NewFile;
 import io.lockstep.replication.writes.OwnershipEnds;
+import io.lockstep.replication.writes.WrittenFiles;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.SessionEvents;
@@ -458,6 +459,11 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     }
   }
 
+  /** Internal. See {@link WrittenFiles#syncAll}. */
+  public long syncAll() throws Outcome {
+    return engine.writtenSoFar.syncAll();
+  }
+
   /** By any thread. Whether any file has writes that not all members have received. */
   public boolean hasUnsentWrites() {
     return entries.values().stream().anyMatch(entry -> entry.content.hasUnsentWrites());
@@ -646,6 +652,9 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     }
     if (entry.users == 0 && file.isIdle()) {
       forget(file.lease());
+      if (find(file.buffer().inode()) != file) {
+        engine.writtenSoFar.onForgotten(file);
+      }
     }
   }
 

@@ -53,6 +53,10 @@ public final class Counters {
     counts.get(phase).add(times);
   }
 
+  public long count(Phase phase) {
+    return counts.get(phase).sum();
+  }
+
   public Map<String, Long> snapshot() {
     Map<String, Long> all = new TreeMap<>();
     counts.forEach((phase, count) -> all.put(phase.name().toLowerCase(Locale.ROOT), count.sum()));

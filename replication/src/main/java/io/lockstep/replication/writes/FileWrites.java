@@ -51,6 +51,7 @@ public final class FileWrites implements LeaseUser {
   private final WriteCycles cycles;
   private final WriteBack writeBack;
   private volatile long throughUntilNs;
+  private volatile Consumer<FileWrites> beforeChanges = file -> {};
 
   /** Whether the file may have had setuid or setgid under its latest lease. */
   private volatile boolean setuid;
@@ -119,6 +120,11 @@ public final class FileWrites implements LeaseUser {
     return writeBack;
   }
 
+  /** Sets who hears that the file may change from now on. Called before the first operation. */
+  public void beforeChanges(Consumer<FileWrites> listener) {
+    beforeChanges = listener;
+  }
+
   /** By any thread. Sets who hears of this inode as a piece of a large file. */
   public void listen(PieceEvents listener) {
     cycles.listen(listener);
@@ -158,6 +164,7 @@ public final class FileWrites implements LeaseUser {
   public void onCreated(NewFile created) {
     setuid = Inodes.hasSetId(created.attributes().getMode());
     unleased = created;
+    beforeChanges.accept(this);
     buffer.granted(created.attributes(), Token.NONE, true);
     owner.begin(Token.NONE);
     buffer.open();
@@ -256,6 +263,7 @@ public final class FileWrites implements LeaseUser {
       buffer.grantedFirst(attributes, token);
     }
     if (exclusive) {
+      beforeChanges.accept(this);
       owner.begin(token);
     }
   }
@@ -438,6 +446,7 @@ public final class FileWrites implements LeaseUser {
 
   /** An earlier process of the mount has left such a write, for which no post-op follows (P17). */
   public void inheritUnsynced(long epoch) {
+    beforeChanges.accept(this);
     cycles.durable().onWritten(epoch);
     cycles.durable().onUncleanEnd();
   }

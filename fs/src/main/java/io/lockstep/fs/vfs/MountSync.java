@@ -1,0 +1,35 @@
+package io.lockstep.fs.vfs;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * Makes all that a mount has accepted durable. A loss fails the calls that are under way when one
+ * of them finds it, and no later one. Guarded by its atomic counter.
+ */
+final class MountSync {
+  private final WriteBehind behind;
+  private final Contents contents;
+  private final long root;
+  private final AtomicLong reported = new AtomicLong();
+
+  MountSync(WriteBehind behind, Contents contents, long root) {
+    this.behind = behind;
+    this.contents = contents;
+    this.root = root;
+  }
+
+  void run() throws Outcome {
+    long known = reported.get();
+    behind.awaitAll();
+    OperationLog.phase("content");
+    long losses = contents.syncAll() + behind.losses();
+    behind.onSynced(root);
+    if (losses > known) {
+      reported.accumulateAndGet(losses, Math::max);
+      behind.checkNotLostAtFsync(root);
+      throw new Outcome(ErrorCode.IO_ERROR, "this mount has lost changes since its last sync");
+    }
+  }
+}

@@ -1,0 +1,150 @@
+package io.lockstep.replication.writes;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.replication.session.Counters;
+import io.lockstep.replication.session.MountSession;
+import io.lockstep.wire.Gather;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+
+/**
+ * The files and segments that this mount may have changed, for a sync of the whole mount. That sync
+ * visits each of them once, so it ends although programs keep writing.
+ *
+ * <p>Confined to the replication agent, but for what says otherwise.
+ */
+public final class WrittenFiles {
+  private static final int SYNCS_AT_ONCE = 64;
+
+  /** Forgotten files are synced in the background whenever so many more have gathered. */
+  private static final int FORGOTTEN_BATCH = 256;
+
+  private final MountSession session;
+  private final Set<FileWrites> files = ConcurrentHashMap.newKeySet();
+
+  /** Closed files whose writes were left to settling. The mount does not hear when that ends. */
+  private final Set<FileWrites> forgotten = new LinkedHashSet<>();
+
+  /** For each file whose replicas have failed a sync: how many writes that has concerned. */
+  private final Map<FileWrites, Long> failed = new HashMap<>();
+
+  private final AtomicLong ownLosses = new AtomicLong();
+
+  public WrittenFiles(MountSession session) {
+    this.session = session;
+  }
+
+  /** By any thread, before the file's first change. */
+  public void add(FileWrites file) {
+    files.add(file);
+  }
+
+  /** The mount has no other use for this file. */
+  public void onForgotten(FileWrites file) {
+    if (file.unsyncedEpoch() == 0) {
+      remove(file);
+    } else if (forgotten.add(file) && forgotten.size() % FORGOTTEN_BATCH == 0) {
+      List.copyOf(forgotten).forEach(each -> sync(each, code -> {}));
+    }
+  }
+
+  private void remove(FileWrites file) {
+    files.remove(file);
+    forgotten.remove(file);
+    failed.remove(file);
+  }
+
+  /**
+   * By a caller's thread. Blocks until all earlier writes are durable or lost. Sends nothing if
+   * they are already.
+   *
+   * @return a number that rises with each loss
+   */
+  public long syncAll() throws Outcome {
+    List<FileWrites> due =
+        files.stream()
+            .filter(WrittenFiles::isDue)
+            .sorted(Comparator.comparingLong((FileWrites file) -> file.buffer().inode()))
+            .toList();
+    for (int from = 0; from < due.size(); from += SYNCS_AT_ONCE) {
+      syncTogether(due.subList(from, Math.min(due.size(), from + SYNCS_AT_ONCE)));
+    }
+    return ownLosses.get() + session.counters().count(Counters.Phase.LOSSES);
+  }
+
+  /** The buffer first: bytes leave it only when they count as unsynced or lost. */
+  private static boolean isDue(FileWrites file) {
+    return hasUnsent(file) || file.unsyncedEpoch() != 0;
+  }
+
+  private static boolean hasUnsent(FileWrites file) {
+    return !file.buffer().isEmpty() || file.buffer().timesNeedMaster();
+  }
+
+  private void syncTogether(List<FileWrites> some) throws Outcome {
+    for (FileWrites file : some) {
+      file.awaitFirstLease();
+    }
+    CompletableFuture<List<ErrorCode>> synced = new CompletableFuture<>();
+    session.run(
+        () -> {
+          Gather<ErrorCode> all = new Gather<>(some.size(), synced::complete);
+          for (int i = 0; i < some.size(); i++) {
+            sync(some.get(i), all.part(i));
+          }
+        });
+    for (ErrorCode code : session.await(synced)) {
+      if (!code.isOk()) {
+        throw new Outcome(code, "a file of this mount is not synced");
+      }
+    }
+  }
+
+  private void sync(FileWrites file, Consumer<ErrorCode> then) {
+    long writes = file.cycles().durable().done();
+    long epoch = file.unsyncedEpoch();
+    if (!hasUnsent(file) && (epoch == 0 || failed.getOrDefault(file, -1L) == writes)) {
+      maybeRemove(file);
+      then.accept(ErrorCode.OK);
+      return;
+    }
+    file.sync(
+        file.buffer().lastWrite(),
+        /* times= */ true,
+        code -> {
+          // Damage counts as one loss. Otherwise one bad file would fail every later sync.
+          boolean damaged = code == ErrorCode.IO_ERROR || code == ErrorCode.CORRUPT;
+          if (damaged && files.contains(file)) {
+            failed.put(file, writes);
+          }
+          if (damaged || (code.isOk() && hasMissedLoss(file, epoch))) {
+            ownLosses.incrementAndGet();
+          }
+          if (damaged || code.isOk()) {
+            maybeRemove(file);
+          }
+          then.accept(damaged ? ErrorCode.OK : code);
+        });
+  }
+
+  /** A forgotten file hears of no reopening (P3). */
+  private boolean hasMissedLoss(FileWrites file, long epoch) {
+    return forgotten.contains(file)
+        && epoch < file.shared().transactions().config(file.lease().file().set()).lossEpoch();
+  }
+
+  private void maybeRemove(FileWrites file) {
+    if (forgotten.contains(file)) {
+      remove(file);
+    }
+  }
+}
