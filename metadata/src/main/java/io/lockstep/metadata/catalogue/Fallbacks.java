@@ -8,6 +8,7 @@ import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.wire.Convert;
+import io.lockstep.wire.EpochJumps;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.FallBack;
 import io.lockstep.wire.message.Reply;
@@ -84,7 +85,7 @@ public final class Fallbacks {
     SetConfig next =
         new SetConfig(
             former.set(),
-            former.epoch() + 1,
+            former.epoch() + EpochJumps.LENGTH,
             former.minReplicas(),
             false,
             former.reopenedEpoch(),
@@ -97,6 +98,7 @@ public final class Fallbacks {
             .setRestoredEpoch(next.epoch())
             .clearFoundEpoch()
             .clearFoundStamp()
+            .clearFoundHistory()
             .setRestoredNs(nowNs)
             .build());
   }

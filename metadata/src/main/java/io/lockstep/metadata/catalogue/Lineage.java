@@ -40,9 +40,14 @@ public final class Lineage {
         .build();
   }
 
-  /** Whether this operation changes the lineage. A raise of the level begins it. */
+  /**
+   * Whether this operation changes the lineage. A raise of the level begins it. A leader that is
+   * resumed from a snapshot with its memory begins no term, but it misses the current daemons.
+   */
   public static boolean isStart(LogOperation operation) {
-    return operation.hasStartLockd() || operation.hasRaiseLevel();
+    return operation.hasStartLockd()
+        || operation.hasRaiseLevel()
+        || operation.getNoteStamps().getOtherDaemons();
   }
 
   static void onStart(KvTransaction state, long index, long nowNs) {
@@ -64,11 +69,20 @@ public final class Lineage {
     }
   }
 
-  /** Only the last start up to this entry, which is enough to recognize the entry. */
+  /** The starts up to this entry. */
   public static LineageRecord at(KvReader state, long index) {
     LineageRecord all = of(state);
-    int count = countUpTo(all, index);
-    return part(all, count - 1, count).build();
+    return part(all, 0, countUpTo(all, index)).build();
+  }
+
+  /** Whether one of the two is known to continue the other. */
+  public static boolean areOneHistory(LogPosition one, LogPosition other) {
+    return overlap(one, other) && !haveForked(one, other);
+  }
+
+  private static boolean overlap(LogPosition one, LogPosition other) {
+    long to = Math.min(one.getApplied(), other.getApplied());
+    return countUpTo(one.getLineage(), to) > 0 && countUpTo(other.getLineage(), to) > 0;
   }
 
   /** Whether the two have executed different entries at some index. If that is not known: no. */

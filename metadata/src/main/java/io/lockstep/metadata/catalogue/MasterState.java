@@ -110,6 +110,9 @@ public final class MasterState {
           operation.getSession() == 0
               ? execute(state, operation, 0, index)
               : once(state, operation, index));
+      if (Lineage.isStart(operation) || operation.hasNoteStamps()) {
+        InodeOrigins.note(state, namespace.nextInode(state), index - 1);
+      }
       if (Lineage.isStart(operation)) {
         Lineage.onStart(state, index, operation.getWallTimeNs());
       }
@@ -399,6 +402,9 @@ public final class MasterState {
                 .build();
       } catch (Outcome e) {
         return Replies.failure(e.code(), e.getMessage());
+      }
+      if (change.hasFoundHistory()) {
+        now = now.toBuilder().setFoundHistory(change.getFoundHistory()).build();
       }
       now = counts.onChanged(state, former, PlacementOperations.changed(former, now));
       Catalogue.put(state, now);

@@ -35,18 +35,24 @@ public final class OldCopyRules {
   /**
    * @param copy what the old directory has of this set, or null
    * @param hasSource whether another member in step is heard, and so is no old copy itself
+   * @param mayHaveForked whether the copy was in step under a log that this one does not recognize
    */
   public static Step next(
-      SetRecord set, Member member, @Nullable ReplicaRow copy, boolean hasSource) {
+      SetRecord set,
+      Member member,
+      @Nullable ReplicaRow copy,
+      boolean hasSource,
+      boolean mayHaveForked) {
     if (Fallbacks.isAccepted(set)) {
       return copy == null ? Step.CREATE : Step.NONE;
     }
-    Step needed = needed(set, member, copy);
+    Step needed = needed(set, member, copy, mayHaveForked);
     boolean costsCopy = member.mode() == MemberMode.RW || needed == Step.PUT_ASIDE;
     return costsCopy && !hasSource ? Step.WAIT : needed;
   }
 
-  private static Step needed(SetRecord set, Member member, @Nullable ReplicaRow copy) {
+  private static Step needed(
+      SetRecord set, Member member, @Nullable ReplicaRow copy, boolean mayHaveForked) {
     if (set.getConfig().getEpoch() == 0) {
       // The restore compares the stamps of the replicas itself.
       return Step.NONE;
@@ -56,7 +62,9 @@ public final class OldCopyRules {
     }
     // A copy from before a restore or fallback may be ahead of its set, and heal undoes no
     // deletion.
-    return copy != null && copy.getEpoch() < set.getRestoredEpoch() ? Step.PUT_ASIDE : Step.NONE;
+    return copy != null && (mayHaveForked || copy.getEpoch() < set.getRestoredEpoch())
+        ? Step.PUT_ASIDE
+        : Step.NONE;
   }
 
   /**

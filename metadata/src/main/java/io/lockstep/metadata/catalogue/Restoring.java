@@ -87,6 +87,7 @@ public final class Restoring {
   public void apply(KvTransaction state, Namespace namespace) {
     Catalogue catalogue = new Catalogue(state);
     long nextInode = namespace.nextInode(state);
+    InodeOrigins.onRestore(state, nextInode);
     namespace.skipInodes(state, raised(nextInode) - nextInode);
     raise(state, Tables.NEXT_ID);
     raise(state, Tables.LOCKD_TERM);
@@ -187,6 +188,7 @@ public final class Restoring {
         .setReason("restored from a backup")
         .clearFoundEpoch()
         .clearFoundStamp()
+        .clearFoundHistory()
         .clearFallbackEpoch()
         .setRestoredNs(takenNs)
         .setRestoredEpoch(raised(newest))

@@ -36,6 +36,7 @@ final class Tables {
   static final byte RESTORED_STAMP = (byte) 0xc1; // -> u64, the first stamp after the last restore
   static final byte DIRECTORY_AGE = (byte) 0xc2; // UUID -> DirectoryAge
   static final byte LINEAGE = (byte) 0xbc; // -> LineageRecord
+  static final byte INODE_ORIGINS = (byte) 0xc3; // -> InodeOriginsRecord
 
   static final byte LEVEL = StoredLevel.TABLE; // -> u64, the feature level; absent = 1
 

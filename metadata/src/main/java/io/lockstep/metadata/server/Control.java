@@ -112,13 +112,14 @@ final class Control {
                   name.version(),
                   name.address().get(),
                   lead.sizes.rows(),
-                  lead.restored.awaited()));
+                  lead.restored));
       case RETIRE_DAEMON ->
           lead.placement.retire(
               request.getRetireDaemon(),
               reply -> then.accept(lead.restored.onRetired(request.getRetireDaemon(), reply)));
       case CONFIGURE_DAEMON -> lead.placement.configure(request.getConfigureDaemon(), then);
       case ACCEPT_OLD_COPIES -> lead.replicaOrders.accept(request.getAcceptOldCopies(), then);
+      case CHOOSE_HISTORY -> then.accept(lead.restored.forks().choose(request.getChooseHistory()));
       case REBUILD_REPLICAS -> lead.replicaOrders.rebuild(request.getRebuildReplicas(), then);
       case FORGET_DAEMON -> lead.placement.forget(request.getForgetDaemon(), then);
       case SET_REPAIR -> lead.placement.set(request.getSetRepair(), then);

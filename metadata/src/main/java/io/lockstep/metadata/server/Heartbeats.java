@@ -14,6 +14,7 @@ import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.RegisterDaemon;
 import io.lockstep.wire.message.RegisterDaemonReply;
+import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.ReportDown;
 import java.util.UUID;
@@ -73,10 +74,17 @@ final class Heartbeats {
       register(id, said, then);
       return;
     }
-    if (lead.oldCopies.tryDistrust(said)) {
-      refusal.getRegisterDaemonBuilder().setPardon(lead.stamps.of(id)).setLevel(context.level());
-    }
-    then.accept(refusal.build());
+    lead.oldCopies.distrust(
+        said,
+        pardoned -> {
+          if (pardoned) {
+            refusal
+                .getRegisterDaemonBuilder()
+                .setPardon(lead.stamps.of(id))
+                .setLevel(context.level());
+          }
+          then.accept(refusal.build());
+        });
   }
 
   /** A daemon knows a later state of the log than this master has (P30). */
@@ -113,7 +121,10 @@ final class Heartbeats {
           if (reply.getRegisterDaemon().getOldLog()) {
             onOldLog(said);
           }
-          Reply admitted = Replies.isOk(reply) ? newer.putAside(id, said.getReplicasList()) : reply;
+          Reply admitted =
+              Replies.isOk(reply)
+                  ? newer.putAside(id, said.getReplicasList(), said.getHistoriesList())
+                  : reply;
           if (!Replies.isOk(admitted)) {
             then.accept(admitted);
             return;
@@ -151,7 +162,7 @@ final class Heartbeats {
       lead.callBacks.call(
           id, daemons.address(id), why -> daemons.onCalled(id, why, context.nowNs()));
     }
-    if (newer.isAmong(said.getReplicasList())) {
+    if (newer.isAmong(id, said.getReplicasList(), said.getHistoriesList())) {
       then.accept(
           Reply.newBuilder()
               .setDaemonHeartbeat(DaemonHeartbeatReply.newBuilder().setRegister(true))
@@ -180,9 +191,12 @@ final class Heartbeats {
       // A daemon that has run since before the backup does not register with a restored master.
       lead.upgrades.raise(said.getLevel(), raised -> {});
       lead.settler.maybeFetchMissing(said.getReplicasList());
-      said.getReplicasList().stream()
-          .filter(replica -> lead.sets.epoch(replica.getSet()) == 0)
-          .forEach(replica -> lead.restored.onFound(id, replica));
+      for (ReplicaRow replica : said.getReplicasList()) {
+        if (lead.sets.epoch(replica.getSet()) == 0) {
+          lead.restored.forks().onFound(id, replica.getSet(), said.getHistoriesList());
+          lead.restored.onFound(id, replica);
+        }
+      }
       lead.sets.onHeard(id, said.getIncarnation(), said.getReplicasList());
     }
     reply.addAllEpochs(lead.sets.epochsOf(id));

@@ -99,6 +99,9 @@ final class Leadership {
   List<String> revoked = List.of();
   long healBytesPerSecond;
 
+  /** Whether a fallback has brought back files that this term of lockd has seen deleted. */
+  private boolean needsTerm;
+
   Leadership(LastingParts lasting) {
     this.lasting = lasting;
     KeeperTimes times = lasting.options().keeperTimes();
@@ -135,7 +138,7 @@ final class Leadership {
     callBacks = new CallBacks(context);
     stamps = new Stamps(context, times.stampNs());
     oldCopies = new OldCopies(context, daemons);
-    replicaOrders = new ReplicaOrders(context, daemons, oldCopies, lockdHost::beginTerm);
+    replicaOrders = new ReplicaOrders(context, daemons, oldCopies);
     reports = new MountReports(context, callBacks, sets, daemons, sessions, new BadPaths(rules));
     reaper = new Reaper(context, namespace, lasting.openTable(), sets, daemons, lockd);
     orphans = new OrphanMarks(context, namespace, sets, settler, lockd);
@@ -175,6 +178,10 @@ final class Leadership {
     sessions.expired(context.nowNs()).forEach(this::expire);
     for (long session : lasting.delegations().stubborn()) {
       lockdHost.dismiss(session, "a delegation was recalled in vain");
+    }
+    if (needsTerm) {
+      needsTerm = false;
+      lockdHost.beginTerm();
     }
     sets.tick();
     growth.tick();
@@ -241,7 +248,10 @@ final class Leadership {
                   catalogue.daemon(Convert.uuid(operation.getRegisterDaemon().getDaemon())))
               .ifPresent(daemons::onRegistered);
       case RETIRE_DAEMON, CONFIGURE_DAEMON, FORGET_DAEMON -> daemons.onChanged(catalogue.daemons());
-      case CHANGE_SET, FALL_BACK -> onSetChanged(reply.getSetConfigs().getSets(0));
+      case CHANGE_SET, FALL_BACK -> {
+        needsTerm |= operation.hasFallBack();
+        onSetChanged(reply.getSetConfigs().getSets(0));
+      }
       case RAISE_LEVEL -> setLists.onLevelRaised();
       case PUBLISH_SET -> onSetAdded(catalogue.set(operation.getPublishSet().getSet()));
       case ADOPT_SET -> onSetAdded(catalogue.set(operation.getAdoptSet().getSet()));

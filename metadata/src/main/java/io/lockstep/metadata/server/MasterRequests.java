@@ -67,6 +67,7 @@ final class MasterRequests {
           BodyCase.CONFIGURE_DAEMON,
           BodyCase.ACCEPT_OLD_COPIES,
           BodyCase.REBUILD_REPLICAS,
+          BodyCase.CHOOSE_HISTORY,
           BodyCase.GIVE_UP_SETS,
           BodyCase.FORGET_DAEMON,
           BodyCase.LIST_MOVES,

@@ -11,8 +11,8 @@ import io.lockstep.metadata.server.sessions.OpenTable;
 import io.lockstep.metadata.server.sessions.Sessions;
 import io.lockstep.metadata.server.sets.Daemons;
 import io.lockstep.metadata.server.sets.Growth;
+import io.lockstep.metadata.server.sets.RestoredSets;
 import io.lockstep.wire.Replies;
-import io.lockstep.wire.message.AwaitedDaemon;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.ListVolumesReply;
 import io.lockstep.wire.message.Reply;
@@ -58,7 +58,7 @@ final class Status {
       String version,
       String leader,
       List<WrongSizeRow> wrongSizes,
-      List<AwaitedDaemon> awaited) {
+      RestoredSets restored) {
     long nowNs = ports.nowNs();
     Reply reply =
         ports.read(
@@ -77,7 +77,8 @@ final class Status {
                       .addAllForeignDaemons(daemons.foreign().rows(nowNs))
                       .addAllSettleStalls(ports.stalls().rows(nowNs))
                       .addAllWrongSizes(wrongSizes)
-                      .addAllAwaitedDaemons(awaited)
+                      .addAllAwaitedDaemons(restored.awaited())
+                      .addAllForkedReplicas(restored.forks().rows())
                       .addAllVolumes(volumes.all(state));
               for (SessionRecord session : catalogue.sessions()) {
                 status.addSessions(row(catalogue, session, nowNs));

@@ -19,11 +19,17 @@ class OldDiskMutantsTest {
     KEEPS_DELETED_OBJECTS(
         "storage.heal.Healer", "ListOwn(sweep, cursor, listsAll)", "ListOwn(sweep, cursor)"),
     NEEDS_NO_SOURCE("metadata.catalogue.OldCopyRules", "costsCopy && !hasSource", "false"),
-    OVERWRITES_NEWER_COPY(
-        "metadata.catalogue.OldCopyRules", "copy.getEpoch() < set.getRestoredEpoch()", "false"),
+    OVERWRITES_UNKNOWN_COPY("metadata.catalogue.OldCopyRules", "mayHaveForked ||", ""),
     OVERWRITES_LATE_REPLICA(
-        "metadata.server.sets.NewerReplicas", "set.getFoundEpoch() != 0", "false"),
-    REMEMBERS_DELETIONS("metadata.server.sets.ReplicaOrders", "beginTerm.run();", ""),
+        "metadata.server.sets.NewerReplicas", "set.getRestoredEpoch() == 0", "true"),
+    CHOOSES_A_HISTORY("metadata.server.sets.RestoredSets", "forks.needsChoice(set)", "false"),
+    IGNORES_FORKED_NAMES("metadata.server.sets.Forks", "hasRival(choice, ofNames)", "false"),
+    OVERWRITES_LATE_HISTORY("metadata.catalogue.Lineage", "&& !haveForked(one, other)", ""),
+    ADOPTS_UNJUDGED(
+        "storage.server.replicas.ConfigKeeper",
+        "EpochJumps.isBetween(replica.view().epoch(), message.getEpoch())",
+        "false"),
+    REMEMBERS_DELETIONS("metadata.server.Leadership", "operation.hasFallBack()", "false"),
     COMPARES_ONCE(
         "metadata.server.sets.RestoredObjects",
         "Pass(config.set(), record.getRestoredEpoch(),",
@@ -48,10 +54,14 @@ class OldDiskMutantsTest {
       case IGNORES_REPEATED_RUN -> OldDiskTest::copyFromBeforeTheLastStartIsKnownAtOnce;
       case KEEPS_POSITION_OF_HEAL -> OldDiskTest::replicaIsRebuiltOnRequestUnlessItIsTheLast;
       case NEEDS_NO_SOURCE -> OldDiskTest::lastCopyWaitsUntouchedAndTheTrueDiskCanReturn;
-      case OVERWRITES_NEWER_COPY ->
-          OldDiskTest::newestOfSeveralOldCopiesIsAcceptedAndNewerBytesGoToQuarantine;
+      case OVERWRITES_UNKNOWN_COPY -> OldDiskTest::copyThatIsOlderThanTheLineageGoesToQuarantine;
       case OVERWRITES_LATE_REPLICA ->
           OldDiskTest::replicaThatARestoreCouldNotKnowOfGoesToQuarantine;
+      case CHOOSES_A_HISTORY -> unused -> new ForkTest().restoreWaitsForTheOperatorsChoice();
+      case IGNORES_FORKED_NAMES ->
+          unused -> new ForkTest().trueHistoryCanBeChosenWithNamesFromBeforeTheFork();
+      case OVERWRITES_LATE_HISTORY, ADOPTS_UNJUDGED ->
+          unused -> new ForkTest().lateDiskOfTheOtherHistoryGoesToQuarantineThoughItIsScrubbed();
       case KEEPS_NEWER_SIZES, REMEMBERS_DELETIONS, COMPARES_ONCE ->
           OldDiskTest::acceptedCopyGivesTheFilesItsSizes;
     };

@@ -3,10 +3,13 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.metadata.catalogue.StampTable;
 import io.lockstep.simulation.disk.SimDisk;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ChangeVolume;
+import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.ListEvents;
+import io.lockstep.wire.message.RegisterDaemon;
 import io.lockstep.wire.message.Request;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -79,6 +82,59 @@ class OldDiskTest {
       it.startFrom(1, copy);
       it.awaitWhole();
 
+      assertThat(it.objects(1, "replicas")).containsExactly("new");
+    }
+  }
+
+  @Test
+  void copyThatIsOlderThanTheLineageGoesToQuarantine() {
+    try (RollbackCase it = new RollbackCase(2)) {
+      SimDisk.Image copy = copyAndGoOn(it);
+      it.unmount();
+      MasterNode master = it.cluster.masters().nodes().get(0);
+      for (int term = 0; term < 65; term++) {
+        master.host().crash();
+        master.start();
+        it.awaitWhole();
+        it.pass(1);
+      }
+
+      it.startFrom(1, copy);
+      it.awaitWhole();
+
+      assertThat(it.objects(1, "quarantine")).containsExactly("deleted", "old");
+    }
+  }
+
+  /** The simulator cannot copy a process, so the test tells the leader of the later run. */
+  @Test
+  void daemonThatIsResumedWithItsMemoryEndsAndHealsAtItsNextStart() {
+    try (RollbackCase it = new RollbackCase(3)) {
+      it.write("file", "old");
+      StorageNode node = it.storage(1);
+
+      DaemonRecord known = it.cluster.masters().catalogue(catalogue -> catalogue.daemon(node.id()));
+      RegisterDaemon.Builder later =
+          RegisterDaemon.newBuilder()
+              .setDaemon(known.getDaemon())
+              .setIncarnation(known.getIncarnation() + 1)
+              .setAddress(known.getAddress())
+              .setVersion(known.getVersion());
+      later
+          .getMemoryBuilder()
+          .getOwnBuilder()
+          .setIncarnation(later.getIncarnation())
+          .setStartedNs(1)
+          .setStamp(it.cluster.masters().read(state -> new StampTable(state).number()));
+      assertThat(Replies.code(it.ask(Request.newBuilder().setRegisterDaemon(later))))
+          .isEqualTo(ErrorCode.OK);
+
+      it.cluster.await("the daemon to end", 10, () -> !node.host().isUp());
+      it.write("file", "new");
+      node.start();
+      it.awaitWhole();
+
+      assertThat(node.daemon().isOldCopy()).isTrue();
       assertThat(it.objects(1, "replicas")).containsExactly("new");
     }
   }

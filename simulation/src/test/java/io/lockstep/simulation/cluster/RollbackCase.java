@@ -11,11 +11,14 @@ import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.simulation.disk.SimDisk;
 import io.lockstep.wire.Convert;
+import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AcceptOldCopies;
 import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.ChooseHistory;
 import io.lockstep.wire.message.RebuildReplicas;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.ScrubReplicas;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -92,6 +95,10 @@ final class RollbackCase implements AutoCloseable {
         });
   }
 
+  void create(String name) {
+    run(() -> files().release(open(name)));
+  }
+
   String read(String name) {
     return read(inode(name));
   }
@@ -159,6 +166,16 @@ final class RollbackCase implements AutoCloseable {
             .setAcceptOldCopies(AcceptOldCopies.newBuilder().setVolume(Cluster.VOLUME)));
   }
 
+  ErrorCode choose(int number) {
+    return Replies.code(
+        ask(
+            Request.newBuilder()
+                .setChooseHistory(
+                    ChooseHistory.newBuilder()
+                        .setVolume(Cluster.VOLUME)
+                        .setDaemon(Convert.message(storage(number).id())))));
+  }
+
   Reply rebuild(int number) {
     return ask(
         Request.newBuilder()
@@ -173,6 +190,14 @@ final class RollbackCase implements AutoCloseable {
     cluster.ask(cluster.masters().leaderAddress(), request.build(), reply -> answer[0] = reply);
     cluster.await("an answer", 5, () -> answer[0] != null);
     return answer[0];
+  }
+
+  /** Makes the daemon ask the leader for its configurations. */
+  void scrub(int number) {
+    cluster.ask(
+        storage(number).address(),
+        Request.newBuilder().setScrubReplicas(ScrubReplicas.newBuilder().setStart(true)).build(),
+        reply -> {});
   }
 
   private MountNode mount() {

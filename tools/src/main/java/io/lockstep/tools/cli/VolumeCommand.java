@@ -39,7 +39,8 @@ import picocli.CommandLine.Spec;
 /** {@code lockstep volume ...}. Confined to the main thread. */
 @Command(
     name = "volume",
-    description = "Volumes: create, list, info, set, delete, check, rebuild, accept-old.",
+    description =
+        "Volumes: create, list, info, set, delete, check, rebuild, accept-old, choose-history.",
     subcommands = {
       VolumeCommand.Create.class,
       VolumeCommand.ListAll.class,
@@ -49,6 +50,7 @@ import picocli.CommandLine.Spec;
       VolumeCheckCommand.class,
       VolumeRebuildCommand.class,
       VolumeAcceptCommand.class,
+      VolumeChooseCommand.class,
     },
     footer = {"", "Example: lockstep volume create photos --replicas 3"})
 final class VolumeCommand extends CommandGroup {

@@ -43,7 +43,7 @@ class MainTest {
         "snapshot restore v s | did you mean revert?",
         "cluster join x | did you mean lockstep join?",
         "mount demo | Missing required parameter: 'DIR' (see: lockstep help mount)",
-        "volume | which command? one of: create, list, info, set, delete, check, rebuild, accept-old (see: lockstep help"
+        "volume | which command? one of: create, list, info, set, delete, check, rebuild, accept-old, choose-history (see: lockstep help"
             + " volume)",
         "volume create a/b --master x:1 --secret-file s | volume name \"a/b\": expected",
         "volume create a --replicas 8 --master x:1 --secret-file s | --replicas is 8, expected 1 to"

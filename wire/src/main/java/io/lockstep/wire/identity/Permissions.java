@@ -133,6 +133,7 @@ public final class Permissions {
           CONFIGURE_DAEMON,
           ACCEPT_OLD_COPIES,
           REBUILD_REPLICAS,
+          CHOOSE_HISTORY,
           GIVE_UP_SETS,
           FORGET_DAEMON,
           LIST_MOVES,

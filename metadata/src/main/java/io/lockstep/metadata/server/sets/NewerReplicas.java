@@ -1,11 +1,18 @@
 package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Member;
+import io.lockstep.core.MemberMode;
+import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.EventOperations;
 import io.lockstep.metadata.catalogue.EventTable;
+import io.lockstep.metadata.catalogue.Lineage;
 import io.lockstep.metadata.catalogue.RestoreQuorum;
 import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.wire.EpochJumps;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.LogPosition;
+import io.lockstep.wire.message.ReplicaHistory;
 import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SetRecord;
@@ -13,17 +20,18 @@ import java.util.List;
 import java.util.UUID;
 
 /**
- * Saves a replica that was away during a restore, and is newer than all that the restore has found
- * (P31). Its set has gone on without its writes, so a heal would overwrite them. Confined to the
- * master agent.
+ * Saves a replica that may have writes which the sources of a restore lacked: it is newer, or of
+ * another history (P31). Its set has gone on without its writes, so a heal would overwrite them.
+ * Confined to the master agent.
  */
 public record NewerReplicas(MasterContext context, Daemons daemons, ReplicaSets sets) {
   /**
-   * Has such replicas moved to quarantine. Until this returns OK, their daemon must not learn the
-   * present configuration: its own epoch is the only evidence.
+   * Has such replicas moved to quarantine. Until this returns OK, their daemon must not be
+   * registered, because it would adopt the present configuration.
    */
-  public Reply putAside(UUID daemon, List<ReplicaRow> replicas) {
-    List<ReplicaRow> newer = replicas.stream().filter(this::isNewer).toList();
+  public Reply putAside(UUID daemon, List<ReplicaRow> replicas, List<ReplicaHistory> histories) {
+    List<ReplicaRow> newer =
+        replicas.stream().filter(replica -> isNewer(daemon, replica, histories)).toList();
     for (ReplicaRow replica : newer) {
       warn(daemon, replica);
       context.ask(daemon, OldCopies.putAside(replica), context.times().memberCallNs(), reply -> {});
@@ -35,27 +43,37 @@ public record NewerReplicas(MasterContext context, Daemons daemons, ReplicaSets 
             "a replica that is newer than its restored set goes to quarantine first");
   }
 
-  public boolean isAmong(List<ReplicaRow> replicas) {
-    return replicas.stream().anyMatch(this::isNewer);
+  public boolean isAmong(UUID daemon, List<ReplicaRow> replicas, List<ReplicaHistory> histories) {
+    return replicas.stream().anyMatch(replica -> isNewer(daemon, replica, histories));
   }
 
-  private boolean isNewer(ReplicaRow replica) {
-    if (replica.getEpoch() >= sets.epoch(replica.getSet())) {
+  private boolean isNewer(UUID daemon, ReplicaRow replica, List<ReplicaHistory> histories) {
+    if (!EpochJumps.isBetween(replica.getEpoch(), sets.epoch(replica.getSet()))) {
       return false;
     }
     SetRecord set = context.catalogue(catalogue -> catalogue.set(replica.getSet()));
-    return set != null
-        && set.getFoundEpoch() != 0
-        && (replica.getEpoch() > set.getFoundEpoch()
-            || replica.getInStepStamp() - set.getFoundStamp() > RestoreQuorum.LAG_MAX)
-        && replica.getEpoch() < set.getRestoredEpoch();
+    if (set == null || set.getRestoredEpoch() == 0) {
+      return false;
+    }
+    Member member = Catalogue.config(set).memberOn(daemon);
+    if (member != null && member.mode() == MemberMode.RW) {
+      return false;
+    }
+    LogPosition history = Forks.historyOf(replica.getSet(), histories);
+    if (set.getFoundEpoch() == 0) {
+      // A backup from below feature level 4 could not log what its restore has found.
+      return member != null && history.hasLineage();
+    }
+    return replica.getEpoch() > set.getFoundEpoch()
+        || replica.getInStepStamp() - set.getFoundStamp() > RestoreQuorum.LAG_MAX
+        || (history.hasLineage() && !Lineage.areOneHistory(history, set.getFoundHistory()));
   }
 
   private void warn(UUID id, ReplicaRow replica) {
     Daemons.Daemon daemon = daemons.get(id);
     String name = daemon == null ? id.toString() : daemon.name();
     String text =
-        "disk %s was away during the restore, and may have newer bytes than set %d serves; see lockstep storage quarantine"
+        "disk %s may have bytes that set %d lacks since the restore; see lockstep storage quarantine"
             .formatted(name, replica.getSet());
     context.log(
         EventOperations.once(

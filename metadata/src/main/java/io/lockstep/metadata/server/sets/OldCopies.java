@@ -7,18 +7,21 @@ import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.EventOperations;
 import io.lockstep.metadata.catalogue.EventTable;
+import io.lockstep.metadata.catalogue.Lineage;
 import io.lockstep.metadata.catalogue.OldCopyRules;
 import io.lockstep.metadata.catalogue.OldCopyRules.Step;
 import io.lockstep.metadata.catalogue.StampTable;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.wire.Convert;
+import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ChangeSet;
 import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.DeleteReplica;
 import io.lockstep.wire.message.DownReason;
 import io.lockstep.wire.message.EnsureReplica;
 import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.LogPosition;
 import io.lockstep.wire.message.RegisterDaemon;
 import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.ReportDown;
@@ -29,13 +32,16 @@ import io.lockstep.wire.message.VolumeRecord;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,7 +53,7 @@ public final class OldCopies {
   /** A daemon that waits asks every second. */
   private static final long HEARD_NS = TimeUnit.SECONDS.toNanos(10);
 
-  private record Waiting(RegisterDaemon said, long heardNs) {}
+  private record Waiting(RegisterDaemon said, List<Long> sets, long heardNs) {}
 
   private final MasterContext context;
   private final Daemons daemons;
@@ -58,16 +64,42 @@ public final class OldCopies {
     this.daemons = daemons;
   }
 
-  /** Returns true if the daemon may be pardoned. Otherwise begins what must happen before. */
-  public boolean tryDistrust(RegisterDaemon said) {
+  /** Passes true if the daemon may be pardoned. Otherwise begins what must happen before. */
+  public void distrust(RegisterDaemon said, Consumer<Boolean> then) {
+    if (tryDistrust(said)) {
+      // The daemon asks until it is pardoned, so the event cannot get lost.
+      context.log(pardonEvent(said), reply -> then.accept(Replies.isOk(reply)));
+    } else {
+      then.accept(false);
+    }
+  }
+
+  /** A wait may last for days, so it reads only the sets that are its reason. */
+  private Plan plan(RegisterDaemon said, KvReader state) {
+    Catalogue catalogue = new Catalogue(state);
+    Waiting former = waiting.get(Convert.uuid(said.getDaemon()));
+    if (former != null) {
+      Plan part =
+          new Plan(
+              said,
+              state,
+              former.sets().stream().map(catalogue::set).filter(Objects::nonNull).toList());
+      if (!part.waitingSets.isEmpty()) {
+        return part;
+      }
+    }
+    return new Plan(said, state, catalogue.sets());
+  }
+
+  private boolean tryDistrust(RegisterDaemon said) {
     UUID id = Convert.uuid(said.getDaemon());
-    Plan plan = context.read(state -> new Plan(said, state));
+    Plan plan = context.read(state -> plan(said, state));
     if (plan == null || daemons.get(id) == null) {
       return false;
     }
     if (!plan.waitingVolumes.isEmpty()) {
       RareBranch.OLD_COPY_WAITS.reach();
-      waiting.put(id, new Waiting(said, context.nowNs()));
+      waiting.put(id, new Waiting(said, plan.waitingSets, context.nowNs()));
       tellWait(said, List.copyOf(plan.waitingVolumes));
       return false;
     }
@@ -81,7 +113,7 @@ public final class OldCopies {
       return false;
     }
     RareBranch.OLD_COPY_PARDONED.reach();
-    tellPardon(said);
+
     return true;
   }
 
@@ -150,32 +182,36 @@ public final class OldCopies {
     }
   }
 
-  private void tellPardon(RegisterDaemon said) {
+  private LogOperation.Builder pardonEvent(RegisterDaemon said) {
     String name = daemons.get(Convert.uuid(said.getDaemon())).name();
     String text =
         "disk %s has started from %s; its replicas are compared in full before they serve"
             .formatted(name, describe(said));
-    context.log(
-        EventOperations.once(
-            EventTable.warning("disk-rolled-back", name, text),
-            said.getMemory().getOwn().getStartedNs(),
-            context.wallTimeNs()),
-        reply -> {});
+    return EventOperations.once(
+        EventTable.warning("disk-rolled-back", name, text),
+        said.getMemory().getOwn().getStartedNs(),
+        context.wallTimeNs());
   }
 
   /** What the sets of one old copy need now. Confined to the master agent. */
   private final class Plan {
     final Set<String> waitingVolumes = new TreeSet<>();
+    final List<Long> waitingSets = new ArrayList<>();
     final List<ChangeSet> changes = new ArrayList<>();
     final List<Request> requests = new ArrayList<>();
+    private final Set<Long> mayHaveForked = new HashSet<>();
 
-    Plan(RegisterDaemon said, KvReader state) {
+    Plan(RegisterDaemon said, KvReader state, List<SetRecord> sets) {
+      LogPosition own = Lineage.position(state, context.appliedIndex());
+      said.getHistoriesList().stream()
+          .filter(history -> !Lineage.areOneHistory(history.getLog(), own))
+          .forEach(history -> mayHaveForked.addAll(history.getSetsList()));
       Catalogue catalogue = new Catalogue(state);
       Map<Long, ReplicaRow> copies = new TreeMap<>();
       said.getReplicasList().stream()
           .filter(row -> row.getEpoch() != 0)
           .forEach(row -> copies.put(row.getSet(), row));
-      for (SetRecord set : catalogue.sets()) {
+      for (SetRecord set : sets) {
         Member member = Catalogue.config(set).memberOn(Convert.uuid(said.getDaemon()));
         if (member != null) {
           add(
@@ -203,10 +239,18 @@ public final class OldCopies {
       // A clone under way trusts its members across restarts (P16). It fails without this one.
       Step step =
           volume.getState() == VolumeRecord.State.LIVE
-              ? OldCopyRules.next(set, member, copy, hasSource(Catalogue.config(set), member))
+              ? OldCopyRules.next(
+                  set,
+                  member,
+                  copy,
+                  hasSource(Catalogue.config(set), member),
+                  mayHaveForked.contains(set.getConfig().getSet()))
               : Step.WAIT;
       switch (step) {
-        case WAIT -> waitingVolumes.add(volume.getName());
+        case WAIT -> {
+          waitingVolumes.add(volume.getName());
+          waitingSets.add(set.getConfig().getSet());
+        }
         case RENUMBER ->
             changes.add(
                 OldCopyRules.renumber(set, member, "member " + member.id() + " is an old copy"));

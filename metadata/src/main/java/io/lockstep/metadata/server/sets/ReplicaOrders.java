@@ -34,12 +34,8 @@ import java.util.function.Consumer;
 /**
  * Serves the two commands by which an operator says which replica is right (P30). Confined to the
  * master agent.
- *
- * @param beginTerm makes lockd forget the files that it has seen deleted, which a fallback brings
- *     back
  */
-public record ReplicaOrders(
-    MasterContext context, Daemons daemons, OldCopies oldCopies, Runnable beginTerm) {
+public record ReplicaOrders(MasterContext context, Daemons daemons, OldCopies oldCopies) {
   /** Has the replicas of one daemon healed in full, unless one of them may be a last copy. */
   public void rebuild(RebuildReplicas order, Consumer<Reply> then) {
     try {
@@ -111,15 +107,7 @@ public record ReplicaOrders(
       if (order.getDryRun()) {
         then.accept(done);
       } else {
-        logAll(
-            fallbacks.iterator(),
-            done,
-            then.andThen(
-                reply -> {
-                  if (Replies.isOk(reply)) {
-                    beginTerm.run();
-                  }
-                }));
+        logAll(fallbacks.iterator(), done, then);
       }
     } catch (Outcome e) {
       then.accept(Replies.failure(e.code(), e.getMessage()));

@@ -260,6 +260,7 @@ final class RestoredObjects {
             Boolean.TRUE.equals(
                 ports.catalogue(catalogue -> catalogue.isDead(config.set(), object.getInode())));
         if (!dead
+            && !isOfOtherSet(object)
             && (object.getExists()
                 || object.hasLabel()
                 || size(object) > 0
@@ -270,6 +271,19 @@ final class RestoredObjects {
         }
       }
       return adopt.build();
+    }
+
+    /** Two forked logs have given out this number (P31). The other file must keep its size. */
+    private boolean isOfOtherSet(ObjectState object) {
+      Attributes known = ports.read(state -> namespace.attributes(state, object.getInode()));
+      boolean taken = known != null && known.getSet() != config.set();
+      if (taken) {
+        LOG.warn(
+            "restored set {}: object {} gets no name, because another file has its number",
+            config.set(),
+            object.getInode());
+      }
+      return taken;
     }
 
     private ListSetInodesReply inodes(long after) {

@@ -12,11 +12,11 @@ import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.MissingSets;
 import io.lockstep.metadata.catalogue.PlacementOperations;
 import io.lockstep.metadata.catalogue.RestoreQuorum;
-import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.catalogue.SetOperations;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.wire.Convert;
+import io.lockstep.wire.EpochJumps;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AdoptSet;
 import io.lockstep.wire.message.AwaitedDaemon;
@@ -34,6 +34,7 @@ import io.lockstep.wire.message.VolumeRecord;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -44,6 +45,7 @@ import java.util.TreeSet;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -74,6 +76,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
 
   private final MasterContext ports;
   private final RestoredObjects objects;
+  private final Forks forks;
   private final ReplicaSets.SettleAll settler;
   private final long gatherNs;
 
@@ -112,6 +115,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
     this.gatherNs = gatherNs;
     this.beganNs = ports.nowNs();
     this.ports = ports;
+    this.forks = new Forks(ports);
     this.objects = new RestoredObjects(ports, namespace, lockd, settler);
     this.settler = settler;
     ports.after(PRUNE_NS, this::prune);
@@ -128,6 +132,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
                 .removeIf(
                     report -> ports.nowNs() - report.heardNs() >= PRUNE_NS && !isWaiting(set)));
     reports.values().removeIf(Map::isEmpty);
+    forks.retain(reports.keySet());
     ports.after(PRUNE_NS, this::prune);
   }
 
@@ -203,6 +208,10 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
     findNewest(record, Catalogue.config(record), seed, Set.of(), opens -> examining.remove(found));
   }
 
+  public Forks forks() {
+    return forks;
+  }
+
   /** The daemons for which restored sets wait. */
   public List<AwaitedDaemon> awaited() {
     return awaited.values().stream()
@@ -250,7 +259,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
           SetConfig found = newest;
           for (Member member : newest.members()) {
             SetConfig own = configIn(replies.get(member.id()));
-            if (own != null) {
+            if (own != null && !forks.isRejected(restored.set(), member.daemon())) {
               answered.add(member.daemon());
               found = own.epoch() > found.epoch() ? own : found;
             }
@@ -265,7 +274,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
             RareBranch.RESTORE_FOLLOWS_MOVED_SET.reach();
             findNewest(record, restored, found, answered, then);
           } else {
-            takeOver(record, restored, found, answered, then);
+            takeOver(restored, found, answered, then);
           }
         });
   }
@@ -318,19 +327,25 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
   }
 
   private void takeOver(
-      SetRecord record,
-      SetConfig restored,
-      SetConfig newest,
-      Set<UUID> answered,
-      Consumer<Boolean> then) {
+      SetConfig restored, SetConfig newest, Set<UUID> answered, Consumer<Boolean> then) {
     long set = restored.set();
     SetRecord now = ports.catalogue(catalogue -> catalogue.set(set));
     if (now == null || now.getConfig().getEpoch() != restored.epoch()) {
       then.accept(false);
       return;
     }
+    Predicate<UUID> rejected = daemon -> forks.isRejected(set, daemon);
+    // A search that a choice has overtaken may have followed the other history.
+    if (forks.needsChoice(set) || answered.stream().anyMatch(rejected)) {
+      LOG.info("restored set {} has a forked history: see lockstep doctor", set);
+      awaited.remove(set);
+      then.accept(false);
+      return;
+    }
     Set<UUID> gone =
-        daemons(newest.members()).stream().filter(this::isGone).collect(Collectors.toSet());
+        daemons(newest.members()).stream()
+            .filter(rejected.or(this::isGone))
+            .collect(Collectors.toSet());
     Map<UUID, Report> heard = reports.getOrDefault(set, Map.of());
     Map<UUID, Long> stamps =
         answered.stream()
@@ -339,6 +354,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
     RestoreQuorum quorum = new RestoreQuorum(newest, stamps, gone, clusterStamp);
     Set<UUID> missed = new TreeSet<>(quorum.awaited());
     missed.addAll(daemonsAbove(set, newest.epoch()));
+    missed.removeIf(rejected);
     awaited.put(set, missed.stream().map(daemon -> row(set, daemon, quorum)).toList());
     if (!quorum.hasSource() || !missed.isEmpty()) {
       RareBranch.RESTORE_WAITS_FOR_MEMBERS.reach();
@@ -357,20 +373,33 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
       return;
     }
 
+    logTakeOver(now, quorum, then);
+  }
+
+  private void logTakeOver(SetRecord record, RestoreQuorum quorum, Consumer<Boolean> then) {
+    SetConfig newest = quorum.newest();
+    Map<UUID, Long> stamps = quorum.answered();
     // An earlier restore may have had a clock that was ahead.
-    long epoch = Math.max(record.getRestoredEpoch(), newest.epoch() + Restoring.PER_SECOND);
+    long epoch = Math.max(record.getRestoredEpoch(), newest.epoch() + EpochJumps.LENGTH);
     List<Member> found =
         newest.members().stream().map(member -> member.with(member.mode(), 0)).toList();
     // A stamp shows that the cluster has reached that level, even if the backup has not.
     boolean renumbers =
         ports.level() >= FeatureLevel.FOURTH || Collections.max(stamps.values()) > 0;
-    List<Member> members = quorum.members(PlacementOperations.lastMember(now), renumbers);
+    List<Member> members = quorum.members(PlacementOperations.lastMember(record), renumbers);
     LogOperation.Builder takeOver = change(record, newest, epoch, members);
     if (ports.level() >= FeatureLevel.FOURTH) {
+      UUID latest =
+          newest.readers().stream()
+              .map(Member::daemon)
+              .filter(stamps::containsKey)
+              .max(Comparator.comparing(stamps::get))
+              .orElseThrow();
       takeOver
           .getChangeSetBuilder()
           .setFoundEpoch(newest.epoch())
-          .setFoundStamp(Collections.max(stamps.values()));
+          .setFoundStamp(quorum.latestStamp())
+          .setFoundHistory(forks.history(newest.set(), latest));
     }
     if (found.equals(members)) {
       ports.log(takeOver, reply -> then.accept(false));
@@ -378,7 +407,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
       // The log must see all members once: it infers the number of replicas (P25), and notes who
       // leaves.
       ports.log(
-          change(record, newest, restored.epoch(), found),
+          change(record, newest, record.getConfig().getEpoch(), found),
           noted -> {
             if (Replies.isOk(noted)) {
               ports.log(takeOver, reply -> then.accept(false));

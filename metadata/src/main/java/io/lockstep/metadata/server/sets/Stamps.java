@@ -12,7 +12,9 @@ import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.LogStamp;
 import io.lockstep.wire.message.NoteStamps;
 import io.lockstep.wire.message.Reply;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
@@ -27,6 +29,12 @@ public final class Stamps {
 
   /** The stamps that daemons have reported, until the log has them. */
   private final Map<UUID, Long> unlogged = new TreeMap<>();
+
+  /** The daemons that were heard since the last stamp. */
+  private final Set<UUID> heard = new HashSet<>();
+
+  /** Those of the last stamp that this leader has logged. */
+  private Set<UUID> heardBefore = Set.of();
 
   public Stamps(MasterContext context, long periodNs) {
     this.context = context;
@@ -55,6 +63,7 @@ public final class Stamps {
 
   public void onStored(UUID daemon, long stamp) {
     unlogged.put(daemon, stamp);
+    heard.add(daemon);
   }
 
   /** Lets the log judge the registration that follows by all that this leader has heard. */
@@ -92,6 +101,11 @@ public final class Stamps {
       return;
     }
     NoteStamps.Builder note = NoteStamps.newBuilder().setAdvance(advance);
+    Set<UUID> witnesses = Set.copyOf(heard);
+    if (advance) {
+      note.setOtherDaemons(!heardBefore.isEmpty() && !heardBefore.equals(witnesses));
+      heard.clear();
+    }
     unlogged.forEach(
         (daemon, stamp) ->
             note.addStoredBuilder().setDaemon(Convert.message(daemon)).setStamp(stamp));
@@ -101,6 +115,7 @@ public final class Stamps {
         reply -> {
           if (Replies.isOk(reply)) {
             sent.forEach(unlogged::remove);
+            heardBefore = advance ? witnesses : heardBefore;
           }
           then.run();
         });

@@ -6,6 +6,7 @@ import io.lockstep.core.RetryPause;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.EpochBarrier;
 import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.wire.EpochJumps;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.GetSetConfigs;
 import io.lockstep.wire.message.Reply;
@@ -59,6 +60,7 @@ public final class ConfigKeeper {
 
   private int waitingCount;
   private Renumbering renumbering = set -> {};
+  private Runnable register = () -> {};
 
   public ConfigKeeper(DaemonContext context, MasterLink master, Listener listener) {
     this.context = context;
@@ -70,11 +72,30 @@ public final class ConfigKeeper {
     renumbering = step;
   }
 
+  /** Sets how the daemon registers anew, when a replica has missed a restore. */
+  void whenRestored(Runnable step) {
+    register = step;
+  }
+
   /**
    * Adopts a configuration unless the replica has a newer one. Calls {@code onDone} on any agent,
    * with OK once older epochs are refused and no request under them can change an object.
+   *
+   * <p>Refuses one from beyond a restore or fallback (P31). The replica may have bytes that its set
+   * lacks, and only its own epoch keeps it from being healed or deleted.
    */
   public void adopt(SetConfigMessage message, BiConsumer<ErrorCode, String> onDone) {
+    Replica replica = context.replicas().get(message.getSet());
+    if (replica != null && EpochJumps.isBetween(replica.view().epoch(), message.getEpoch())) {
+      register.run();
+      onDone.accept(ErrorCode.BUSY, "the set was restored, so this daemon registers first");
+    } else {
+      adoptJudged(message, onDone);
+    }
+  }
+
+  /** The same for the answer to a registration, in which the leader has judged each replica. */
+  void adoptJudged(SetConfigMessage message, BiConsumer<ErrorCode, String> onDone) {
     Replica replica = context.replicas().get(message.getSet());
     if (replica == null) {
       onDone.accept(ErrorCode.NO_REPLICA, "no replica of this set is here");

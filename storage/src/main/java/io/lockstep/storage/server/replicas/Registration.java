@@ -120,6 +120,7 @@ public final class Registration {
   }
 
   public void start() {
+    configs.whenRestored(this::register);
     register();
   }
 
@@ -164,6 +165,7 @@ public final class Registration {
                     .setName(options.name())
                     .setMachine(options.machine())
                     .setZone(options.zone())
+                    .addAllHistories(stamps.histories())
                     .addAllReplicas(rows.get())
                     .setCapacityBytes(context.space().capacityBytes())
                     .setFreeBytes(context.space().availableBytes(context.nowNs()))
@@ -206,7 +208,7 @@ public final class Registration {
     pauses.onDone();
     context.healRate().set(reply.getRegisterDaemon().getHealBytesPerSecond());
     for (SetConfigMessage config : reply.getRegisterDaemon().getSetsList()) {
-      configs.adopt(config, (ignored, message) -> {});
+      configs.adoptJudged(config, (ignored, message) -> {});
     }
     boolean first = !known;
     known = true;
@@ -308,6 +310,7 @@ public final class Registration {
                     .setZone(context.options().zone())
                     .setLevel(context.data().level())
                     .setMemory(stamps.memory())
+                    .addAllHistories(stamps.histories())
                     .setClockMs(context.control().clock().wallTimeNs() / 1_000_000)
                     .addAllReplicas(rows.get()))
             .build(),

@@ -11,12 +11,15 @@ import io.lockstep.wire.message.DaemonMemory;
 import io.lockstep.wire.message.DirectoryAge;
 import io.lockstep.wire.message.LogStamp;
 import io.lockstep.wire.message.RegisterDaemonReply;
+import io.lockstep.wire.message.ReplicaHistory;
 import io.lockstep.wire.message.SetEpoch;
 import io.lockstep.wire.message.StoredStamp;
 import java.io.IOException;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
-import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -69,6 +72,10 @@ public final class StampKeeper {
     return stored.getInStepOrDefault(set, 0);
   }
 
+  List<ReplicaHistory> histories() {
+    return stored.getHistoriesList();
+  }
+
   /** Takes the stamp from the answer to a heartbeat, which never waits for the disk. */
   void onStamp(LogStamp stamp, List<SetEpoch> epochs) {
     if (stamp.getIndex() > heard.getIndex()) {
@@ -93,23 +100,38 @@ public final class StampKeeper {
   }
 
   private StoredStamp withReplicas(LogStamp stamp, List<SetEpoch> epochs) {
-    // A restored master knows no epoch of a set until it has compared the stamps of its members.
-    Set<Long> known =
-        epochs.stream()
-            .filter(each -> each.getEpoch() != 0)
-            .map(SetEpoch::getSet)
-            .collect(Collectors.toSet());
+    Map<Long, Long> told = new HashMap<>();
+    epochs.forEach(each -> told.put(each.getSet(), each.getEpoch()));
     StoredStamp.Builder next = StoredStamp.newBuilder().setLog(stamp);
+    ReplicaHistory.Builder present = ReplicaHistory.newBuilder();
+    present.getLogBuilder().setLineage(stamp.getLineage()).setApplied(stamp.getIndex());
+    Set<Long> others = new HashSet<>();
     for (Replica replica : context.replicas().values()) {
-      Replica.View view = replica.view();
-      boolean inStep =
-          known.contains(replica.set)
-              && view.mode() == MemberMode.RW
-              && view.config().open()
-              && !replica.isLost();
-      next.putInStep(replica.set, inStep ? stamp.getNumber() : inStepAt(replica.set));
+      if (isInStep(replica, told.getOrDefault(replica.set, 0L))) {
+        next.putInStep(replica.set, stamp.getNumber());
+        present.addSets(replica.set);
+      } else {
+        next.putInStep(replica.set, inStepAt(replica.set));
+        others.add(replica.set);
+      }
     }
-    return next.build();
+    for (ReplicaHistory former : histories()) {
+      List<Long> sets = former.getSetsList().stream().filter(others::contains).toList();
+      if (!sets.isEmpty()) {
+        next.addHistories(former.toBuilder().clearSets().addAllSets(sets));
+      }
+    }
+    return next.addHistories(present).build();
+  }
+
+  /** A restored master knows no epoch of a set until it has compared the stamps of its members. */
+  private static boolean isInStep(Replica replica, long leadersEpoch) {
+    Replica.View view = replica.view();
+    return leadersEpoch != 0
+        && leadersEpoch <= view.epoch()
+        && view.mode() == MemberMode.RW
+        && view.config().open()
+        && !replica.isLost();
   }
 
   /** Runs on an I/O thread. */

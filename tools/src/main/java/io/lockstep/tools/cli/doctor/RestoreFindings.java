@@ -5,11 +5,15 @@ import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.wire.message.AwaitedDaemon;
 import io.lockstep.wire.message.ClusterStatusReply;
+import io.lockstep.wire.message.ForkedReplica;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRow;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 
 /** Says what the volumes of a restored master wait for. Immutable. */
@@ -28,6 +32,13 @@ final class RestoreFindings {
           status.getAwaitedDaemonsList().stream()
               .filter(row -> sets.contains(row.getSet()))
               .toList();
+      List<ForkedReplica> forked =
+          status.getForkedReplicasList().stream()
+              .filter(row -> sets.contains(row.getSet()))
+              .toList();
+      if (!forked.isEmpty()) {
+        found.add(forked(volume, forked, cluster));
+      }
       if (!awaited.isEmpty()) {
         found.add(closed(volume, awaited, cluster));
       } else if (volume.getMissingSets() > 0) {
@@ -35,6 +46,35 @@ final class RestoreFindings {
       }
     }
     return found;
+  }
+
+  private static Finding forked(VolumeRow volume, List<ForkedReplica> replicas, String cluster) {
+    String histories =
+        replicas.stream()
+            .collect(
+                Collectors.groupingBy(ForkedReplica::getUsedNs, TreeMap::new, Collectors.toList()))
+            .values()
+            .stream()
+            .map(RestoreFindings::history)
+            .collect(Collectors.joining("; "));
+    return new Finding(
+        "volume " + volume.getName(),
+        "is closed, because the history of the cluster has forked",
+        "an old copy of the master has served: " + histories,
+        "name a disk with the bytes to keep, and replicas of another history go to quarantine: lockstep volume choose-history "
+            + volume.getName()
+            + " --of DAEMON"
+            + cluster);
+  }
+
+  private static String history(List<ForkedReplica> replicas) {
+    return "the history that was in use at "
+        + Instant.ofEpochSecond(TimeUnit.NANOSECONDS.toSeconds(replicas.get(0).getUsedNs()))
+        + " is on "
+        + Words.some(replicas.stream().map(ForkedReplica::getName).distinct().sorted().toList())
+        + (replicas.stream().anyMatch(ForkedReplica::getForeignNames)
+            ? ", and does not fit the restored metadata"
+            : "");
   }
 
   private static Finding incomplete(VolumeRow volume, String cluster) {
