@@ -13,8 +13,9 @@ import java.util.UUID;
 
 /**
  * Keeps members in their set while they may have the last good copy of a block (P23). A newcomer
- * has verified each block that it got, so a move or a repair needs no more. Otherwise the members
- * that stay must end a scrub first. A new leader knows no newcomers, and so asks for that scrub.
+ * verifies each block that it gets, and then reads all back, so a move or a repair needs no more.
+ * Otherwise the members that stay must end a scrub first. A new leader knows no newcomers, and so
+ * asks for that scrub.
  *
  * <p>Confined to the master agent.
  */
@@ -53,17 +54,22 @@ final class Departures {
         staying.stream()
             .filter(member -> layout.replica(set, member).scrubbed() != Disk.Scrubbed.WHOLE)
             .toList();
-    if (unproven.isEmpty() || staying.stream().anyMatch(member -> isFresh(layout, set, member))) {
+    List<Disk.Scrubbed> fresh =
+        staying.stream()
+            .filter(member -> newcomers(set).contains(member.daemon()))
+            .map(member -> layout.replica(set, member).scrubbed())
+            .filter(scrubbed -> scrubbed != Disk.Scrubbed.DAMAGED)
+            .toList();
+    if (unproven.isEmpty()
+        || fresh.stream().anyMatch(scrubbed -> scrubbed != Disk.Scrubbed.UNREAD)) {
       return leave;
     }
     List<Member> useless =
         leave.members().stream().filter(member -> hasNothingToGive(layout, set, member)).toList();
-    return useless.isEmpty() ? new Step.Scrub(unproven) : new Step.Leave(useless);
-  }
-
-  private boolean isFresh(Layout layout, PlacedSet set, Member member) {
-    return newcomers(set).contains(member.daemon())
-        && layout.replica(set, member).scrubbed() != Disk.Scrubbed.DAMAGED;
+    if (!useless.isEmpty()) {
+      return new Step.Leave(useless);
+    }
+    return fresh.isEmpty() ? new Step.Scrub(unproven) : PlacementRules.KEEP;
   }
 
   /** Other members that are silent or out of step may still mend a block (I14). */

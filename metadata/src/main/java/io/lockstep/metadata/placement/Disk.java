@@ -47,6 +47,8 @@ public record Disk(
   public enum Scrubbed {
     /** No recent scrub vouches for it. */
     UNKNOWN,
+    /** It was built anew, and has not been read back yet. */
+    UNREAD,
     /** It has blocks that it could not repair. */
     DAMAGED,
     /** A scrub has left it whole since members of its set began to wait for that. */

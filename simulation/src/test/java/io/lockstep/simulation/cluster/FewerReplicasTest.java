@@ -4,8 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.patch.Patch;
 import io.lockstep.simulation.disk.Damage;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.RetireDaemon;
+import io.lockstep.wire.message.Retirement;
 import io.lockstep.wire.message.ScrubReplicas;
 import io.lockstep.wire.message.ScrubRow;
 import java.util.List;
@@ -37,6 +40,47 @@ class FewerReplicasTest {
 
   private static ScrubRow scrub(StorageNode node) {
     return node.daemon().report().replicas().get(0).row().getScrub();
+  }
+
+  @Test
+  void moveKeepsTheOldReplicaUntilTheNewOneIsReadBack() {
+    try (SizeCase scene = new SizeCase(1, 2, 1, Variants.production())) {
+      scene.first.run(program -> program.append("x".repeat(4 << 20)).fsync());
+      scene.pass(8);
+      StorageNode from = members(scene).get(0);
+      StorageNode to =
+          scene.cluster.storages().stream().filter(node -> node != from).findAny().orElseThrow();
+      to.disk().byteNs(1000);
+
+      scene.order(
+          Request.newBuilder()
+              .setRetireDaemon(
+                  RetireDaemon.newBuilder()
+                      .setDaemon(Convert.message(from.id()))
+                      .setRetirement(Retirement.getDefaultInstance())));
+      scene.cluster.await(
+          "the copy", 90, () -> scene.cluster.masters().config().readers().size() == 2);
+      for (int page = 0; page < 8; page++) {
+        assertThat(to.disk().damage(Damage.ZEROED_PAGE)).isTrue();
+      }
+      scene.cluster.await(
+          "the move", 90, () -> members(scene).size() == 1 && !scrub(to).getRebuilt());
+
+      assertThat(scrub(to).getLostBlocks()).as("lost blocks").isZero();
+      assertThat(scrub(to).getRepairedBlocks()).isPositive();
+    }
+  }
+
+  @Test
+  void moveWithoutReadingBackIsCaught() {
+    assertThat(
+            Patch.of(
+                    "io.lockstep.metadata.placement.Departures",
+                    "scrubbed != Disk.Scrubbed.UNREAD",
+                    "true")
+                .assertCaughtBy(
+                    () -> new FewerReplicasTest().moveKeepsTheOldReplicaUntilTheNewOneIsReadBack()))
+        .contains("lost blocks");
   }
 
   @Test

@@ -259,6 +259,9 @@ public final class Daemons {
     if (row.getScrub().getLostBlocks() > 0) {
       return Disk.Scrubbed.DAMAGED;
     }
+    if (row.getScrub().getRebuilt()) {
+      return Disk.Scrubbed.UNREAD;
+    }
     return row.getProven() ? Disk.Scrubbed.WHOLE : Disk.Scrubbed.UNKNOWN;
   }
 

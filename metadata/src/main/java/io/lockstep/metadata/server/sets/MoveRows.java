@@ -85,6 +85,11 @@ final class MoveRows {
         row.setSuccessor(name(member.daemon()))
             .setObjectsDone(Math.min(objects, replica.getHealDone()))
             .setBytesDone(Math.min(bytes, Math.max(replica.getBytes(), replica.getHealBytes())));
+      } else if (row.getSuccessor().isEmpty()
+          && config.members().size() > change.set().replicas()
+          && replica(config, member).getScrub().getRebuilt()) {
+        // All is copied, and is being read back.
+        row.setSuccessor(name(member.daemon())).setObjectsDone(objects).setBytesDone(bytes);
       }
     }
     return row;
