@@ -391,20 +391,11 @@ class GrowingGroupTest {
   }
 
   /** Notes that a master has stopped. No entry has an operation. */
-  private record Stops(String name, List<String> stopped) implements RaftEvents {
+  private record Stops(String name, List<String> stopped) implements QuietEvents {
     @Override
     public List<Reply> apply(KvTransaction state, LogEntry entry, long index) {
       return List.of();
     }
-
-    @Override
-    public void onApplied(LogEntry entry, List<Reply> replies, long index) {}
-
-    @Override
-    public void onLeading() {}
-
-    @Override
-    public void onFollowing() {}
 
     @Override
     public void onFailure(String what, Throwable failure) {

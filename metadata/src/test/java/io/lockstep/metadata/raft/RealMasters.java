@@ -206,7 +206,7 @@ final class RealMasters implements AutoCloseable {
     DurableFiles.deleteTree(top);
   }
 
-  private final class Events implements RaftEvents {
+  private final class Events implements QuietEvents {
     private final MasterState operations = new MasterState(new Namespace());
     private final String name;
 
@@ -218,15 +218,6 @@ final class RealMasters implements AutoCloseable {
     public List<Reply> apply(KvTransaction state, LogEntry entry, long index) {
       return operations.apply(state, entry, index);
     }
-
-    @Override
-    public void onApplied(LogEntry entry, List<Reply> replies, long index) {}
-
-    @Override
-    public void onLeading() {}
-
-    @Override
-    public void onFollowing() {}
 
     @Override
     public void onFailure(String what, Throwable failure) {

@@ -58,20 +58,11 @@ class ReplicatedStateTest {
                 step -> {}));
   }
 
-  private final class Events implements RaftEvents {
+  private final class Events implements QuietEvents {
     @Override
     public List<Reply> apply(KvTransaction transaction, LogEntry entry, long index) {
       throw new AssertionError("executed");
     }
-
-    @Override
-    public void onApplied(LogEntry entry, List<Reply> replies, long index) {}
-
-    @Override
-    public void onLeading() {}
-
-    @Override
-    public void onFollowing() {}
 
     @Override
     public void onFailure(String what, Throwable failure) {

@@ -35,22 +35,16 @@ class RunningMasterCheckpointTest {
 
   private final CompletableFuture<Void> leading = new CompletableFuture<>();
 
-  private final class Events implements RaftEvents {
+  private final class Events implements QuietEvents {
     @Override
     public List<Reply> apply(KvTransaction state, LogEntry entry, long index) {
       return Collections.nCopies(entry.getOperationsCount(), Replies.OK);
     }
 
     @Override
-    public void onApplied(LogEntry entry, List<Reply> replies, long index) {}
-
-    @Override
     public void onLeading() {
       leading.complete(null);
     }
-
-    @Override
-    public void onFollowing() {}
 
     @Override
     public void onFailure(String what, Throwable failure) {

@@ -172,7 +172,7 @@ final class TestMaster implements AutoCloseable {
   }
 
   /** Entry i makes one name and deletes another. */
-  private static final class Events implements RaftEvents {
+  private static final class Events implements QuietEvents {
     @Override
     public List<Reply> apply(KvTransaction state, LogEntry entry, long index) {
       state.delete(bytes("name-" + index * 7 % NAMES));
@@ -180,15 +180,6 @@ final class TestMaster implements AutoCloseable {
       state.put(LAST, bytes(String.valueOf(index)));
       return List.of();
     }
-
-    @Override
-    public void onApplied(LogEntry entry, List<Reply> replies, long index) {}
-
-    @Override
-    public void onLeading() {}
-
-    @Override
-    public void onFollowing() {}
 
     @Override
     public void onFailure(String what, Throwable failure) {

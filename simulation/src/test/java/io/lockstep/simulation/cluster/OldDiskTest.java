@@ -5,13 +5,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.metadata.catalogue.StampTable;
 import io.lockstep.simulation.disk.SimDisk;
+import io.lockstep.simulation.world.SimNetwork;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.ListEvents;
 import io.lockstep.wire.message.RegisterDaemon;
 import io.lockstep.wire.message.Request;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 /** Tests the storage daemons' half of P30. */
@@ -126,8 +129,22 @@ class OldDiskTest {
           .setIncarnation(later.getIncarnation())
           .setStartedNs(1)
           .setStamp(it.cluster.masters().read(state -> new StampTable(state).number()));
-      assertThat(Replies.code(it.ask(Request.newBuilder().setRegisterDaemon(later))))
-          .isEqualTo(ErrorCode.OK);
+      SimNetwork.Who run =
+          new SimNetwork.Who(
+              node.host(),
+              Role.STORAGE,
+              () -> 0,
+              node.id(),
+              later.getIncarnation(),
+              (address, push) -> {});
+      it.cluster
+          .network()
+          .peers(run)
+          .peer(it.cluster.masters().leaderAddress())
+          .call(
+              Request.newBuilder().setRegisterDaemon(later).build(),
+              TimeUnit.SECONDS.toNanos(5),
+              (reply, payload) -> payload.release());
 
       it.cluster.await("the daemon to end", 10, () -> !node.host().isUp());
       it.write("file", "new");

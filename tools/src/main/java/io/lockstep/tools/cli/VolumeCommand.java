@@ -1,5 +1,6 @@
 package io.lockstep.tools.cli;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.Bounds;
@@ -19,6 +20,7 @@ import io.lockstep.tools.cli.views.VolumeViews.VolumeView;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.RootOwner;
 import io.lockstep.wire.message.CreateVolume;
+import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.DeleteVolume;
 import io.lockstep.wire.message.ListVolumes;
 import io.lockstep.wire.message.MemberMessage;
@@ -184,6 +186,7 @@ final class VolumeCommand extends CommandGroup {
       try (AdminConnection connection = cluster.connect()) {
         VolumeRow row = volume.name().find(connection);
         if (!output.isJson()) {
+          row = VolumeViews.withOldCopiesOut(row, daemons(connection));
           VolumeViews.table(List.of(row), wide).print(output.out());
           row.getBackupsList().forEach(each -> output.out().println(BackupViews.line(each)));
           if (row.getOptions().hasSegmentBytes()) {
@@ -201,6 +204,18 @@ final class VolumeCommand extends CommandGroup {
         }
       }
       return 0;
+    }
+
+    /** A certificate may allow reading a volume, but not the state of the cluster. */
+    private static List<DaemonRow> daemons(AdminConnection connection) throws Outcome {
+      try {
+        return connection.status(ClusterOptions.ASK_NS).getDaemonsList();
+      } catch (Outcome e) {
+        if (e.code() != ErrorCode.NOT_PERMITTED) {
+          throw e;
+        }
+        return List.of();
+      }
     }
 
     private Table members(List<SetConfigMessage> sets) {

@@ -104,6 +104,7 @@ class OldDiskIT {
 
       cluster.eventually(
           "advice", 30, () -> cluster.ask("doctor").out().contains("volume accept-old v"));
+      assertThat(cluster.ask("volume", "info", "v").out()).contains("ERR").doesNotContain("RW");
 
       TestCluster.Said dry = cluster.ask("volume", "accept-old", "v");
       assertThat(dry.exitCode()).isOne();

@@ -1,8 +1,12 @@
 package io.lockstep.tools.cli.views;
 
+import com.google.protobuf.ByteString;
+import io.lockstep.core.MemberMode;
 import io.lockstep.tools.cli.output.Table;
 import io.lockstep.tools.cli.output.WideOption;
 import io.lockstep.tools.cli.output.Words;
+import io.lockstep.wire.message.DaemonRow;
+import io.lockstep.wire.message.DownReason;
 import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRow;
@@ -74,6 +78,23 @@ public final class VolumeViews {
           row.getCreatedMs(),
           row.getSetsList().stream().map(SetView::of).toList());
     }
+  }
+
+  /**
+   * Shows a waiting old copy as ERR. The log calls it RW, so that the true disk can return (P30).
+   */
+  public static VolumeRow withOldCopiesOut(VolumeRow volume, List<DaemonRow> daemons) {
+    List<ByteString> old =
+        daemons.stream()
+            .filter(daemon -> daemon.getDown().getKind() == DownReason.Kind.OLD_COPY)
+            .map(DaemonRow::getDaemon)
+            .toList();
+    VolumeRow.Builder shown = volume.toBuilder();
+    shown.getSetsBuilderList().stream()
+        .flatMap(set -> set.getMembersBuilderList().stream())
+        .filter(member -> old.contains(member.getDaemon()))
+        .forEach(member -> member.setMode(MemberMode.ERR.number()));
+    return shown.build();
   }
 
   /** The members of a single set. Of several sets, their number and what is wrong with them. */
