@@ -9,6 +9,7 @@ import io.lockstep.simulation.world.SimNetwork;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.ChangeVolume;
+import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.ListEvents;
 import io.lockstep.wire.message.RegisterDaemon;
@@ -260,6 +261,23 @@ class OldDiskTest {
 
       assertThat(it.objects(1, "quarantine")).containsExactly("newer");
       assertThat(it.objects(1, "replicas")).isEqualTo(it.objects(2, "replicas"));
+    }
+  }
+
+  @Test
+  void fileThatSharesBlocksCanBePutTogetherInQuarantine() {
+    try (RollbackCase it = new RollbackCase(3)) {
+      it.write("shared", "x".repeat(9000));
+      it.ask(
+          Request.newBuilder()
+              .setCreateSnapshot(
+                  CreateSnapshot.newBuilder().setVolume(Cluster.VOLUME).setName("s")));
+      it.write("shared", "new");
+      long inode = it.inode("shared");
+
+      restoreAmongOldDisks(it);
+
+      assertThat(it.rescued(1, inode)).isEqualTo("new" + "x".repeat(8997));
     }
   }
 

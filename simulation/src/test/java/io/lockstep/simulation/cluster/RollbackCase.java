@@ -160,6 +160,28 @@ final class RollbackCase implements AutoCloseable {
     }
   }
 
+  /** The bytes that the extents of a daemon's quarantined replica list for this file. */
+  String rescued(int number, long inode) {
+    SimDisk disk = storage(number).disk();
+    try (Stream<Path> all = java.nio.file.Files.walk(disk.root().resolve("quarantine"))) {
+      Path list = all.filter(file -> file.toString().endsWith("extents")).findAny().orElseThrow();
+      return new String(disk.peek(list, 4096), UTF_8)
+          .lines()
+          .map(line -> line.split(" "))
+          .filter(words -> words[0].equals("%016x.0".formatted(inode)))
+          .map(
+              words ->
+                  new String(
+                      disk.peek(list.resolveSibling(words[3]), 1 << 16),
+                      Integer.parseInt(words[1]),
+                      Integer.parseInt(words[2]),
+                      UTF_8))
+          .collect(Collectors.joining());
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
   Reply accept() {
     return ask(
         Request.newBuilder()

@@ -12,6 +12,7 @@ import io.lockstep.storage.server.disk.EpochBarrier;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.disk.ScrubState;
 import io.lockstep.storage.server.replicas.QuarantineKeeper;
+import io.lockstep.storage.store.ExtentList;
 import io.lockstep.storage.store.ReplicaDirectory;
 import io.lockstep.wire.message.DeleteReplica;
 import io.lockstep.wire.message.EnsureReplica;
@@ -26,7 +27,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiConsumer;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -46,6 +46,7 @@ final class ReplicaKeeper {
   private final ReplicaRegistry registry = new ReplicaRegistry();
   private final Map<Long, List<BiConsumer<ErrorCode, String>>> creating = new HashMap<>();
   private final Set<Long> deleting = new HashSet<>();
+  private final Set<Long> puttingAside = new HashSet<>();
   private boolean verifying;
 
   ReplicaKeeper(DaemonContext context, ReplicaRules rules, QuarantineKeeper quarantine) {
@@ -226,12 +227,21 @@ final class ReplicaKeeper {
       onDone.accept(ErrorCode.OK, "");
       return;
     }
-    try {
-      maybePutAside(there, request.getKeepBelowEpoch());
-    } catch (IOException e) {
-      onDone.accept(ErrorCode.IO_ERROR, IoReason.withFile(e));
-      return;
+    if (puttingAside.contains(set)) {
+      onDone.accept(ErrorCode.BUSY, "the replica is being put aside");
+    } else if (there != null
+        && there.view().epoch() < request.getKeepBelowEpoch()
+        && Files.exists(context.directories().directory(set))) {
+      there.lose("the replica is being put aside");
+      puttingAside.add(set);
+      context.onIo(() -> putAside(record, onDone));
+    } else {
+      remove(record, onDone);
     }
+  }
+
+  private void remove(ReplicaRecord record, BiConsumer<ErrorCode, String> onDone) {
+    long set = record.set();
     ReplicaRecord doomed = registry.onDelete(set);
     if (doomed == null) {
       onDone.accept(ErrorCode.BUSY, "the replica is " + record.state());
@@ -254,14 +264,17 @@ final class ReplicaKeeper {
         () -> context.onIo(() -> deleteFiles(set, onDone)));
   }
 
-  private void maybePutAside(@Nullable Replica replica, long belowEpoch) throws IOException {
-    if (replica != null
-        && replica.view().epoch() < belowEpoch
-        && Files.exists(context.directories().directory(replica.set))) {
-      replica.lose("the replica is being put aside");
-      quarantine.take(
-          context.directories().directory(replica.set), "its set has gone on without it");
+  /** Runs on an I/O thread. */
+  private void putAside(ReplicaRecord record, BiConsumer<ErrorCode, String> onDone) {
+    long set = record.set();
+    try {
+      new ExtentList(context.layers(), context.directories(), set).write();
+      quarantine.take(context.directories().directory(set), "its set has gone on without it");
+      context.toControl(() -> remove(record, onDone));
+    } catch (IOException e) {
+      context.toControl(() -> onDone.accept(ErrorCode.IO_ERROR, IoReason.withFile(e)));
     }
+    context.toControl(() -> puttingAside.remove(set));
   }
 
   private void deleteFiles(long set, BiConsumer<ErrorCode, String> onDone) {
