@@ -37,7 +37,6 @@ final class QuotaBudget {
   private final ClosedInodes closed;
   private final QuotaRules rules;
   private final AtomicLong leftBytes = new AtomicLong(UNLIMITED);
-  private volatile boolean masterTakesClosed;
 
   /** Granted to calls of fallocate(2) that are under way, and not yet counted in their files. */
   private final AtomicLong claimedBytes = new AtomicLong();
@@ -58,7 +57,7 @@ final class QuotaBudget {
   }
 
   void onRoom(QuotaRoom room) {
-    masterTakesClosed = room.getTakesClosed();
+    closed.setWanted(room.getTakesClosed());
     leftBytes.set(room.hasBytes() ? left(room) - sum(WriteBuffer::doubtfulBytes) : UNLIMITED);
   }
 
@@ -82,7 +81,7 @@ final class QuotaBudget {
 
   /** The last descriptor of the file was closed. */
   void onClosed(WriteBuffer file) {
-    if (masterTakesClosed && file.wasOwned() && rules.reportsClosedFiles()) {
+    if (file.wasOwned() && rules.reportsClosedFiles()) {
       closed.onClosed(file.inode());
     }
   }
@@ -148,7 +147,7 @@ final class QuotaBudget {
             .filter(file -> file.buffer().untold() != null || !file.buffer().isEmpty())
             .toList());
     List<Long> inodes = closed.unconfirmed();
-    if (!inodes.isEmpty()) {
+    if (closed.isWanted() && !inodes.isEmpty()) {
       ask(
           Request.newBuilder()
               .setRefreshInodes(RefreshInodes.newBuilder().addAllClosed(inodes))

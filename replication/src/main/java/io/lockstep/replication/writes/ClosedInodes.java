@@ -7,10 +7,10 @@ import java.util.Map;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * The files that this mount has written and closed lately, under a quota. Bytes that are reported
- * for a deleted file count against the quota, unless the master learns that the file is closed. A
- * file that drops out of this list counts until the master has collected it. Guarded by its own
- * lock.
+ * The files that this mount has written and closed lately. Bytes that are reported for a deleted
+ * file count against a quota, even one that is set later, unless the master learns that the file is
+ * closed. A file that drops out of this list counts until the master has collected it. Guarded by
+ * its own lock.
  */
 public final class ClosedInodes {
   private static final int COUNT_MAX = 4096;
@@ -20,6 +20,17 @@ public final class ClosedInodes {
   /** Whether the master has confirmed the close, by inode; the oldest first. */
   @GuardedBy("lock")
   private final Map<Long, Boolean> confirmed = new LinkedHashMap<>();
+
+  private volatile boolean wanted;
+
+  /** The master wants to hear of closed files only under a quota, and from feature level 3 on. */
+  public void setWanted(boolean now) {
+    wanted = now;
+  }
+
+  public boolean isWanted() {
+    return wanted;
+  }
 
   public void onClosed(long inode) {
     lock.lock();

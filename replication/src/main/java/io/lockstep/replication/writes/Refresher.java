@@ -119,7 +119,7 @@ final class Refresher {
         long size = file.rules().reportedSize(buffer.receivedSize(), update.getSize());
         body.addUpdates(update.toBuilder().setSize(size));
         buffer.onReported(update);
-        if (closed.contains(buffer.inode())) {
+        if (closed.isWanted() && closed.contains(buffer.inode())) {
           body.addClosed(buffer.inode());
         }
         batch.add(new Sent(file, size == update.getSize() ? version : 0, then));

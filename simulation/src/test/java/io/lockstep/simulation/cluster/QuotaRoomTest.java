@@ -27,6 +27,12 @@ class QuotaRoomTest extends ReadersCase {
   }
 
   private void start(QuotaRules rules) {
+    startUnlimited(rules);
+    limit();
+    pass(2);
+  }
+
+  private void startUnlimited(QuotaRules rules) {
     start(
         new CoherenceRules() {
           @Override
@@ -34,6 +40,9 @@ class QuotaRoomTest extends ReadersCase {
             return rules;
           }
         });
+  }
+
+  private void limit() {
     ConfigureVolume.Builder limit =
         ConfigureVolume.newBuilder()
             .setName("volume")
@@ -43,7 +52,6 @@ class QuotaRoomTest extends ReadersCase {
         Request.newBuilder().setConfigureVolume(limit).build(),
         TimeUnit.MINUTES.toNanos(1),
         reply -> {});
-    pass(2);
   }
 
   private boolean isGranted(MountNode mount, String name, Change change) {
@@ -98,6 +106,17 @@ class QuotaRoomTest extends ReadersCase {
         remove(remover, "new");
       }
     }
+  }
+
+  @Test
+  void fileThatWasRemovedJustBeforeTheQuotaLeavesItsRoom() {
+    startUnlimited(QuotaRules.PRODUCTION);
+    assertThat(fits(writer, "old")).isTrue();
+    remove(writer, "old");
+    limit();
+    pass(0.2);
+    assertThat(fits(writer, "new")).isTrue();
+    assertThat(fits(writer, "second")).isFalse();
   }
 
   @Test
