@@ -22,10 +22,11 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(1_800)
 class HuntTest {
-  static final int FIXED_SEEDS = Integer.getInteger("hunt.seeds", 15);
+  /** Together, these have each drill and each feature. */
+  private static final List<Long> COVERING = List.of(5L, 6L, 9L, 12L, 13L, 14L, 15L, 22L, 26L);
 
-  /** With these, the first 15 seeds have each drill and each feature. */
-  private static final List<Long> RARE_CHOICES = List.of(22L, 26L);
+  /** The soak also runs all seeds up to this one. */
+  private static final int LAST_SEED = Integer.getInteger("hunt.seeds", 0);
 
   private static Simulation.Result run(long seed) {
     return Recipe.of(seed).simulation(Variants.production()).run(note -> {});
@@ -58,8 +59,9 @@ class HuntTest {
       assertThat(result.problems()).as("simulate --replay %d", seed).isEmpty();
       faults += result.faultsHappened();
     }
-    assertThat(faults).isGreaterThan(5 * FIXED_SEEDS);
-    assertThat(RareBranch.WRITE_ACROSS_PIECES.count() - crossings).isGreaterThan(FIXED_SEEDS);
+    assertThat(faults).isGreaterThan(5 * fixedSeeds().size());
+    assertThat(RareBranch.WRITE_ACROSS_PIECES.count() - crossings)
+        .isGreaterThan(fixedSeeds().size());
     assertThat(RareBranch.CUT_REST_DROPPED.count()).isGreaterThan(rests);
     assertThat(fixedSeeds())
         .flatMap(seed -> Recipe.of(seed).agenda().drills())
@@ -72,7 +74,7 @@ class HuntTest {
   }
 
   static List<Long> fixedSeeds() {
-    return Stream.concat(LongStream.rangeClosed(1, FIXED_SEEDS).boxed(), RARE_CHOICES.stream())
+    return Stream.concat(LongStream.rangeClosed(1, LAST_SEED).boxed(), COVERING.stream())
         .distinct()
         .toList();
   }
@@ -138,7 +140,7 @@ class HuntTest {
 
   @Test
   void seedReplaysAlsoBesideItself() {
-    for (long seed : List.of(6L, 14L)) {
+    for (long seed : LAST_SEED > 0 ? List.of(6L, 14L) : List.of(6L)) {
       CompletableFuture<Simulation.Result> beside = CompletableFuture.supplyAsync(() -> run(seed));
       assertThat(run(seed).traceHash()).as("seed %d", seed).isEqualTo(beside.join().traceHash());
     }

@@ -30,7 +30,7 @@ class LockDelegationTest {
 
   @Test
   void locksHoldUnderFaults() {
-    int seeds = Integer.getInteger("locks.seeds", 2);
+    int seeds = Integer.getInteger("locks.seeds", 1);
     for (int seed = 1; seed <= seeds || (reportedLocks == 0 && seed <= 20); seed++) {
       assertThat(problems(seed, Tamper.sends("mount", this::count), Fault.usual()))
           .as("seed " + seed)

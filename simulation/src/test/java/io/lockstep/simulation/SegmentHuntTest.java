@@ -28,7 +28,7 @@ class SegmentHuntTest {
       if (Recipe.of(seed).features().contains(Recipe.Feature.SEGMENTS) && finds(seed, mutant)) {
         System.out.println(mutant + ": seed " + seed);
         // HuntTest has run the others.
-        if (seed > HuntTest.FIXED_SEEDS) {
+        if (!HuntTest.fixedSeeds().contains(seed)) {
           passes(seed, Variants.production());
         }
         return;

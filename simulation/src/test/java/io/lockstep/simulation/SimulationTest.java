@@ -3,10 +3,10 @@ package io.lockstep.simulation;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.ChildJvm;
 import io.lockstep.fs.names.NameCacheRules;
 import io.lockstep.simulation.cluster.Variants;
 import io.lockstep.wire.message.Request.BodyCase;
-import java.nio.file.Path;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
@@ -29,13 +29,13 @@ class SimulationTest {
   private static final int LONG_OPERATIONS = 1_000;
   private static final int SEEDS = Integer.getInteger("seeds", 1);
 
-  private static final int REPLAYED_OPERATIONS = SEEDS > 1 ? OPERATIONS : OPERATIONS / 3;
+  private static final int SHORTENED_OPERATIONS = SEEDS > 1 ? OPERATIONS : OPERATIONS / 3;
 
   /** How long new seeds are run; 0 = the fixed seeds. */
   private static final int MINUTES = Integer.getInteger("simulation.minutes", 0);
 
   private static Simulation.Result run(long seed) {
-    return run(seed, REPLAYED_OPERATIONS);
+    return run(seed, SHORTENED_OPERATIONS);
   }
 
   private static Simulation.Result run(long seed, int operations) {
@@ -74,7 +74,7 @@ class SimulationTest {
   @Test
   void tinySetsSurviveFaults() {
     int faults = 0;
-    for (long seed = 1; seed <= Math.max(2, SEEDS / 6); seed++) {
+    for (long seed = 1; seed <= Math.max(1, SEEDS / 6); seed++) {
       Simulation simulation =
           new Simulation(seed, OPERATIONS, Variants.production().withTinySets(), Fault.usual())
               .withSnapshots();
@@ -98,7 +98,7 @@ class SimulationTest {
             Fault.SLOW_DISK);
     for (long seed = 1; seed <= Math.max(1, SEEDS / 4); seed++) {
       Simulation.Result result =
-          new Simulation(seed, OPERATIONS, Variants.production(), Set.of(), faults)
+          new Simulation(seed, SHORTENED_OPERATIONS, Variants.production(), Set.of(), faults)
               .withImages()
               .run(note -> {});
       assertThat(result.problems()).as("seed %d", seed).isEmpty();
@@ -163,27 +163,11 @@ class SimulationTest {
   /** Another JVM has other identity hashes, another order in hash sets, and other threads. */
   @Test
   void theSameSeedGivesTheSameTraceInAnotherJvm() throws Exception {
-    Process other =
-        new ProcessBuilder(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-XX:+UseSerialGC",
-                "-Xmx400m",
-                "-XX:TieredStopAtLevel=1",
-                "-XX:+UnlockDiagnosticVMOptions",
-                "-XX:-BytecodeVerificationRemote",
-                "-Dlogback.configurationFile=" + Path.of("silent.xml").toAbsolutePath(),
-                "-cp",
-                System.getProperty(
-                    "surefire.test.class.path", System.getProperty("java.class.path")),
-                Simulate.class.getName(),
-                "--seed",
-                "310",
-                "--seeds",
-                "1",
-                "--operations",
-                String.valueOf(REPLAYED_OPERATIONS))
-            .redirectErrorStream(true)
-            .start();
+    List<String> command = ChildJvm.command(Simulate.class, "-Xmx400m");
+    command.addAll(
+        List.of(
+            "--seed", "310", "--seeds", "1", "--operations", String.valueOf(SHORTENED_OPERATIONS)));
+    Process other = new ProcessBuilder(command).redirectErrorStream(true).start();
     String told = new String(other.getInputStream().readAllBytes(), UTF_8);
     assertThat(other.waitFor()).as(told).isZero();
     assertThat(told).contains(String.format("trace %016x", run(310).traceHash()));

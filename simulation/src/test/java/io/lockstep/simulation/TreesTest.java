@@ -142,6 +142,7 @@ class TreesTest {
   private static List<String> problems(int seed, Set<Fault> faults, Variants variants) {
     return new Simulation(seed, OPERATIONS, variants, Set.of(), faults)
         .withTrees()
+        .endingEarly()
         .run(note -> {})
         .problems();
   }

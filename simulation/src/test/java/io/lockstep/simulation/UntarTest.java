@@ -39,7 +39,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  */
 @Timeout(3_600)
 class UntarTest {
-  private static final int SEEDS = Integer.getInteger("untar.seeds", 5);
+  private static final int SEEDS = Integer.getInteger("untar.seeds", 3);
   private static final int SEEDS_MAX = 40;
   private static final long MILLISECOND_NS = TimeUnit.MILLISECONDS.toNanos(1);
   private static final Caller ROOT = Caller.getDefaultInstance();

@@ -27,8 +27,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 /**
  * Tests the rules for all modules: arrows between them point down only, and classes of one package
  * do not use each other in a circle. It is in the uppermost module, which alone has all others on
- * its class path. A rule that sees no class fails. The simulator's {@code ArchitectureTest} has the
- * rules for single packages.
+ * its class path. A rule that sees no class fails. {@link ArchitectureTest} has the rules for
+ * single packages.
  */
 class ModulesTest {
   private static final String ROOT = "io.lockstep.";
@@ -102,7 +102,7 @@ class ModulesTest {
 
   private static final ImportOption NO_JAR_OF_TESTS = location -> !location.contains("-tests.jar");
 
-  private static final JavaClasses PRODUCTION =
+  static final JavaClasses PRODUCTION =
       new ClassFileImporter()
           .withImportOptions(
               List.of(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS, NO_JAR_OF_TESTS, NO_MESSAGES))

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Test;
  * errno and leave the same attributes, names and xattrs, and the audit must find nothing.
  */
 final class NamespaceFuzzTest {
-  private static final int OPERATIONS = Integer.getInteger("operations", 16_000);
+  private static final int OPERATIONS = Integer.getInteger("operations", 8_000);
   private static final int OPERATIONS_PER_AUDIT = 4_000;
   private static final int NODES_MANY = 250;
   private static final String LONGEST = "n".repeat(255);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.Build;
+import io.lockstep.core.ChildJvm;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.patch.Patch;
@@ -195,17 +196,9 @@ class OldMastersTest {
   void missingStatementIsCaught(String type, String statement, String test, @TempDir Path directory)
       throws IOException {
     Patch patch = Patch.of(RAFT + type, statement, "");
-    Process mutant =
-        new ProcessBuilder(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-XX:TieredStopAtLevel=1",
-                patch.jvmOption(directory),
-                "-cp",
-                System.getProperty("java.class.path"),
-                getClass().getName(),
-                test)
-            .redirectErrorStream(true)
-            .start();
+    List<String> command = ChildJvm.command(getClass(), patch.jvmOption(directory));
+    command.add(test);
+    Process mutant = new ProcessBuilder(command).redirectErrorStream(true).start();
     String output = new String(mutant.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
     patch.checkOutput(output);
     assertThat(output).contains(CAUGHT);

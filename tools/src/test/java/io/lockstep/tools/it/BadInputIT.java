@@ -7,6 +7,7 @@ import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.config.SecretFile;
 import io.lockstep.tools.it.TestCluster.Said;
 import io.lockstep.tools.records.PortFile;
+import io.lockstep.tools.records.ProcessIdentity;
 import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -86,9 +87,10 @@ class BadInputIT extends ClusterCase {
               .ifPresent(mount::set);
           return mount.get() != null;
         });
+    ProcessIdentity started = ProcessIdentity.of(mount.get().pid()).orElseThrow();
     // Nothing that the command could do at its end matters.
     command.destroyForcibly();
-    mount.get().onExit().get(20, TimeUnit.SECONDS);
+    cluster.eventually("the mount ends", 20, () -> !started.isAlive());
   }
 
   /** All listings use the same name for a daemon, and say that a suspended one does not answer. */

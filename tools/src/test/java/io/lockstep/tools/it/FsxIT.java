@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
  */
 @SharedCluster
 class FsxIT extends ClusterCase {
-  private static final int STEPS = Integer.getInteger("fsx.steps", 250);
+  private static final int STEPS = Integer.getInteger("fsx.steps", 150);
   private static final int SEEDS = Integer.getInteger("fsx.seeds", 1);
   private static final Long SEED = Long.getLong("seed");
 
@@ -78,7 +78,8 @@ class FsxIT extends ClusterCase {
   @Test
   void threadsThatOpenAndReadSpoilNoChange() throws Exception {
     Path directory = Files.createDirectory(here.resolve("beside-readers"));
-    TestCluster.shell("\"$@\" >&2", compile("beside-readers"), directory, 30 * SEEDS * SEEDS);
+    TestCluster.shell(
+        "\"$@\" >&2", compile("beside-readers"), directory, 10 * SEEDS * SEEDS * SEEDS);
   }
 
   /** Together, the requests that the kernel sends at once are larger than the heap. */

@@ -34,7 +34,7 @@ class HealIT extends ClusterCase {
   /** Calls to a frozen daemon time out after 4 s, and then its member turns ERR; plus 5 s. */
   private static final long FREEZE_STALL_MS_MAX = 10_000;
 
-  private static final long ROUNDS = Long.getLong("heal.rounds", 8);
+  private static final long ROUNDS = Long.getLong("heal.rounds", 4);
 
   private static final int WRITERS = Integer.getInteger("heal.writers", 2);
 

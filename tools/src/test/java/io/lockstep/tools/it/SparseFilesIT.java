@@ -112,7 +112,7 @@ class SparseFilesIT extends ClusterCase {
       Files.write(directory.resolve("plain"), random(300_000 + round));
       Path elsewhere = there.resolve("round" + round);
       TestCluster.shell(
-          "cd \"$1\"; truncate -s 60M image; dd if=plain of=image bs=5000 count=1 seek=4000"
+          "cd \"$1\"; truncate -s 24M image; dd if=plain of=image bs=5000 count=1 seek=4000"
               + " conv=notrunc status=none; mkdir out out/raw out/seek; tar --sparse"
               + " --hole-detection=raw -cf - plain image | tar -C out/raw -xf -; tar --sparse"
               + " --hole-detection=seek -cf - plain image | tar -C out/seek -xf -; cp"

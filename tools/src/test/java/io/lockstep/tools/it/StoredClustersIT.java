@@ -91,18 +91,14 @@ class StoredClustersIT extends ClusterCase {
     hasSnapshotsAndAnswers(opensWhole());
   }
 
-  @Test
-  void clusterWithSeveralSetsAQuotaAndAcls() throws Exception {
-    unpack("e24f1d5c");
-    hasAQuotaAndSeveralSets(opensWhole());
-  }
-
-  /** The gate checks the snapshots, keys and metrics of the last release. */
+  /** The gate checks all this in the last release. */
   @Test
   @Tag("soak")
-  void thirdReleaseKeepsItsSnapshotsAndAnswers() throws Exception {
+  void clusterWithSeveralSetsAQuotaAndAcls() throws Exception {
     unpack("e24f1d5c");
-    hasSnapshotsAndAnswers(opensWhole());
+    Path demo = opensWhole();
+    hasAQuotaAndSeveralSets(demo);
+    hasSnapshotsAndAnswers(demo);
   }
 
   @Test

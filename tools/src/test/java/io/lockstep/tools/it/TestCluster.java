@@ -3,6 +3,7 @@ package io.lockstep.tools.it;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.lockstep.core.ChildJvm;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.fuse.Posix;
@@ -213,20 +214,12 @@ final class TestCluster implements AutoCloseable {
 
   /** Returns the command that runs a class of these tests in a process of its own. */
   static List<String> java(Class<?> main) {
-    return List.of(
-        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+    return ChildJvm.command(
+        main,
         "-ea",
         "-Xmx384m",
-        "-XX:+UseSerialGC",
-        "-XX:TieredStopAtLevel=1",
-        "-XX:+UnlockDiagnosticVMOptions",
-        "-XX:-BytecodeVerificationRemote",
         "-Dslf4j.provider=io.lockstep.tools.process.LogToStderr",
-        "-Dslf4j.internal.verbosity=WARN",
-        "-Dio.netty.machineId=02:00:00:00:00:01",
-        "-cp",
-        System.getProperty("java.class.path"),
-        main.getName());
+        "-Dslf4j.internal.verbosity=WARN");
   }
 
   /** Makes every process run what Maven has just packaged, so that the launcher builds nothing. */

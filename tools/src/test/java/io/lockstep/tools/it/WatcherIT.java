@@ -95,7 +95,8 @@ class WatcherIT extends ClusterCase {
 
   @Test
   void programsThatOnceFailedGetNoWrongAnswer() throws Exception {
-    List<String> options = new ArrayList<>(List.of("--rounds=2", "--replay"));
+    List<String> options =
+        new ArrayList<>(List.of("--rounds=" + Math.max(1, SECONDS / 60), "--replay"));
     DurableFiles.list(WATCHER.resolve("programs")).forEach(file -> options.add(file.toString()));
     assertRight(watch(here, there, options));
   }

@@ -58,7 +58,7 @@ final class Workday implements AutoCloseable {
     TestCluster.shell(
         "cp -r \"$1\" \"$2\"; cd \"$2\"; git init -q; git add .;"
             + " git -c user.name=test -c user.email=test@localhost commit -q --no-gpg-sign -m all",
-        TestCluster.launcher().resolveSibling("core/src"),
+        TestCluster.launcher().resolveSibling("core/src/main"),
         small);
     return small;
   }

@@ -1,4 +1,4 @@
-package io.lockstep.simulation;
+package io.lockstep.tools;
 
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
@@ -11,14 +11,13 @@ import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.domain.JavaModifier;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
-import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchCondition;
 import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.lang.ConditionEvents;
 import com.tngtech.archunit.lang.SimpleConditionEvent;
 import io.lockstep.core.coverage.RareBranch;
-import io.lockstep.simulation.fixture.pure.Impure;
-import io.lockstep.simulation.fixture.pure.Pure;
+import io.lockstep.tools.fixture.pure.Impure;
+import io.lockstep.tools.fixture.pure.Pure;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
@@ -32,8 +31,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /**
  * Tests the rules inside modules: pure packages stay pure, and dependencies between packages point
  * one way. A rule that sees no class fails, and the last tests show that each rule catches a class
- * that breaks it. {@code ModulesTest} has the rules between modules. It is in the uppermost module,
- * which has all others on its class path.
+ * that breaks it. {@code ModulesTest} has the rules between modules.
  */
 class ArchitectureTest {
 
@@ -130,12 +128,10 @@ class ArchitectureTest {
 
   private static final Set<String> MONITOR_METHODS = Set.of("wait", "notify", "notifyAll");
 
+  /** These rules are about the modules below the tools. */
   private static final JavaClasses PRODUCTION =
-      new ClassFileImporter()
-          .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
-          .withImportOption(location -> !location.contains("-tests.jar"))
-          .withImportOption(generated -> !generated.contains("/wire/message/"))
-          .importPackages("io.lockstep");
+      ModulesTest.PRODUCTION.that(
+          JavaClass.Predicates.resideOutsideOfPackage("io.lockstep.tools.."));
 
   @Test
   void coreUsesTheJdkOnly() {

@@ -1,0 +1,46 @@
+package io.lockstep.core;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Commands for tests that run one of their classes in a short-lived JVM. Immutable. */
+public final class ChildJvm {
+  /** The packaged product, if the gate has named it. Its class archive halves a start. */
+  private static final String PRODUCT = System.getProperty("test.product");
+
+  private ChildJvm() {}
+
+  /** Returns a list to which the caller can add the program's arguments. */
+  public static List<String> command(Class<?> main, String... options) {
+    List<String> command =
+        new ArrayList<>(
+            List.of(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-XX:+UseSerialGC",
+                "-XX:TieredStopAtLevel=1",
+                "-XX:C1MaxInlineSize=6",
+                "-XX:+UnlockDiagnosticVMOptions",
+                "-XX:-BytecodeVerificationRemote",
+                "--enable-native-access=ALL-UNNAMED",
+                "-Dio.netty.machineId=02:00:00:00:00:01"));
+    String logging = System.getProperty("logback.configurationFile");
+    if (logging != null) {
+      command.add("-Dlogback.configurationFile=" + logging);
+    }
+    String classPath = System.getProperty("java.class.path");
+    if (PRODUCT != null) {
+      Path archive = Path.of(PRODUCT, "lockstep-" + Runtime.version().feature() + ".jsa");
+      if (Files.exists(archive)) {
+        command.add("-XX:SharedArchiveFile=" + archive);
+        command.add("-Djava.library.path=" + PRODUCT + "/native");
+        // Java uses an archive only if the class path begins with the one that it was made for.
+        classPath = PRODUCT + "/lib/lockstep.jar:" + classPath;
+      }
+    }
+    command.addAll(List.of(options));
+    command.addAll(List.of("-cp", classPath, main.getName()));
+    return command;
+  }
+}
