@@ -29,4 +29,8 @@ public record Times(
   public long holderLifeNs() {
     return leaseLifeNs - leaseLifeNs / 20;
   }
+
+  public Times withOperationNs(long value) {
+    return new Times(memberCallNs, renewalNs, leaseLifeNs, graceNs, value);
+  }
 }

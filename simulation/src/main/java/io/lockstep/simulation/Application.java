@@ -10,6 +10,7 @@ import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.simulation.world.VirtualTime;
 import io.lockstep.wire.message.Caller;
 import java.nio.ByteBuffer;
+import java.util.Optional;
 import java.util.Random;
 
 /**
@@ -28,6 +29,11 @@ final class Application {
     /** Does one operation, or a few that belong together. */
     void step();
 
+    /** Whether its checks allow a call to fail without a fault. */
+    default boolean mayBeKilled() {
+      return true;
+    }
+
     /** Closes what is open. No step follows. */
     void end();
   }
@@ -43,6 +49,9 @@ final class Application {
 
   private final String name;
   private final Vfs vfs;
+
+  /** Empty if calls have deadlines. */
+  private Optional<PatientCalls> calls = Optional.empty();
 
   Application(Progress progress, History history, MountNode mount, String name, Random chance) {
     this.progress = progress;
@@ -86,12 +95,26 @@ final class Application {
     return mount.kernel(() -> {}).write(handle, offset, bytes, sync);
   }
 
+  /** Runs all that this application does, on its fiber. */
+  void live(Runnable task) {
+    if (vfs != null && vfs.waits().isPatient()) {
+      calls = Optional.of(new PatientCalls(vfs, progress, chance));
+    }
+    try {
+      task.run();
+    } finally {
+      calls.ifPresent(PatientCalls::close);
+    }
+  }
+
   /** Does random steps until the workload is done, then closes everything. */
   void run(Work[] works) {
     while (!progress.isDone()) {
       Work work = works[chance.nextInt(works.length)];
       progress.onBegin();
+      calls.ifPresent(each -> each.begin(work.mayBeKilled()));
       work.step();
+      calls.ifPresent(each -> each.begin(false));
       progress.onEnd();
       long pauseNsMax = chance.nextInt(5) == 0 ? LONG_PAUSE_NS_MAX : PAUSE_NS_MAX;
       sleep(1 + (long) (chance.nextDouble() * pauseNsMax));
@@ -109,6 +132,7 @@ final class Application {
   void fail(String what, Outcome failure) {
     progress.onFailure();
     time.note(name, what + " failed: " + failure.code() + " " + failure.getMessage());
+    calls.ifPresent(each -> each.onFailed(what, failure));
     sleep(RETRY_NS);
   }
 

@@ -55,6 +55,9 @@ record Recipe(
 
   private static final int LARGE_EVERY = 8;
 
+  /** From this seed on, the calls of about two seeds in three wait without a deadline. */
+  static final long FIRST_PATIENT = 3_000_000;
+
   /** What the applications do. */
   enum Work {
     BURSTS,
@@ -350,6 +353,9 @@ record Recipe(
         default -> {}
       }
     }
+    if (isPatient()) {
+      variants.withPatientMounts();
+    }
     if (rollsDisksBack()) {
       simulation.withDiskRollbacks();
     }
@@ -381,6 +387,10 @@ record Recipe(
     return seed >= 1_000_000 && seed % 4 == 1 && !features.contains(Feature.MOVES) && !isHealthy();
   }
 
+  boolean isPatient() {
+    return seed >= FIRST_PATIENT && new SplittableRandom(~seed).nextInt(3) > 0;
+  }
+
   /** In such a seed, no call may fail. */
   private boolean isHealthy() {
     return work == Work.WATCHED_FILES && faults.isEmpty();
@@ -401,7 +411,8 @@ record Recipe(
         shape.replicas(),
         level,
         faults,
-        (rollsDisksBack() ? ", and disks go back" : "")
+        (isPatient() ? "; calls wait" : "")
+            + (rollsDisksBack() ? ", and disks go back" : "")
             + (rollsMastersBack() ? ", and masters go back" : ""));
   }
 }

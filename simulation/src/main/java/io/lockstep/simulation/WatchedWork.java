@@ -19,4 +19,9 @@ record WatchedWork(Application app, WatchedFiles files) implements Application.W
 
   @Override
   public void end() {}
+
+  @Override
+  public boolean mayBeKilled() {
+    return false;
+  }
 }

@@ -296,7 +296,7 @@ final class Workload {
             () -> {
               running++;
               try {
-                task.run(application);
+                application.live(() -> task.run(application));
               } finally {
                 running--;
               }

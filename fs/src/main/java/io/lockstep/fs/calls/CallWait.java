@@ -34,10 +34,10 @@ public final class CallWait {
   private long lookedNs;
   private boolean left;
 
-  /** Says when the caller would rather use an older answer; null = it has none. */
-  private @Nullable BooleanSupplier fallsBack;
+  /** See {@link Waits#giveUpIf}. */
+  private @Nullable BooleanSupplier limit;
 
-  private boolean fellBack;
+  private boolean limited;
 
   /** When the call last found that the cluster had not answered; null = never. */
   private volatile @Nullable Long unansweredNs;
@@ -62,12 +62,12 @@ public final class CallWait {
   }
 
   boolean isGivenUp() {
-    return left || fellBack;
+    return left || limited;
   }
 
-  void fallBackIf(@Nullable BooleanSupplier condition) {
-    fallsBack = condition;
-    fellBack = false;
+  void giveUpIf(@Nullable BooleanSupplier condition) {
+    limit = condition;
+    limited = false;
   }
 
   /** See {@link Waits#awaitCluster}. */
@@ -91,7 +91,7 @@ public final class CallWait {
 
   private void look(long nowNs, boolean dying) {
     unansweredNs = nowNs;
-    fellBack = fallsBack != null && fallsBack.getAsBoolean();
+    limited = limit != null && limit.getAsBoolean();
     if (!left && (dying || nowNs - lookedNs >= LOOK_NS)) {
       lookedNs = nowNs;
       left = program.hasLeft();

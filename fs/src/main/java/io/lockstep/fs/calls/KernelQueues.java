@@ -5,7 +5,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Guesses which requests have waited in the kernel before the mount saw them (I10).
+ * Guesses which requests have waited in the kernel before the mount saw them (I10). Only a mount
+ * with a timeout needs that.
  *
  * <p>The kernel passes on one change of a directory or file at a time, and asks again for a page
  * whose read has failed. If each of these requests had the whole time of an operation, the fifth

@@ -5,6 +5,8 @@ import io.lockstep.fs.vfs.OperationLog;
 import io.lockstep.replication.session.Waits;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Gives all waits of one operation one deadline together, or none (I10). The calling thread's
@@ -28,6 +30,14 @@ public record OperationWaits(Waits waits, Clock clock, boolean isPatient) implem
     return call == null
         ? waits.await(future, timeoutNs)
         : call.await(waits, clock, future, timeoutNs);
+  }
+
+  @Override
+  public void giveUpIf(@Nullable BooleanSupplier condition) {
+    CallWait call = OperationLog.callWait();
+    if (call != null) {
+      call.giveUpIf(condition);
+    }
   }
 
   @Override

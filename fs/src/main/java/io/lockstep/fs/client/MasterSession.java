@@ -22,8 +22,10 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SetEpoch;
 import java.util.Collection;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
@@ -43,6 +45,17 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   private static final long SILENT_NS = 3 * Times.DEFAULT.renewalNs();
   private static final Reply REOPENING =
       Replies.failure(ErrorCode.BUSY, "the next session is being opened");
+
+  private static final Reply UNANSWERED =
+      Replies.failure(ErrorCode.TIMED_OUT, "the session has ended before the answer");
+
+  /** The senders of these repeat them after a timeout, and any session may carry them. */
+  private static final Set<Request.BodyCase> REPEATABLE =
+      EnumSet.of(
+          Request.BodyCase.FIND_SEGMENTS,
+          Request.BodyCase.GET_QUOTA_ROOM,
+          Request.BodyCase.STAT_FILESYSTEM,
+          Request.BodyCase.TEST_LOCK);
 
   /** The parts of a mount, as their session sees them. */
   interface User extends SessionEvents {
@@ -174,7 +187,11 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
               call.hasAcquireLease()
                   && Replies.code(reply) == ErrorCode.SESSION_ENDED
                   && mayReopen();
-          onReply.onReply(waits ? REOPENING : reply, body);
+          boolean repeats =
+              Replies.code(reply) == ErrorCode.SESSION_ENDED
+                  && isPatient()
+                  && REPEATABLE.contains(call.getBodyCase());
+          onReply.onReply(waits ? REOPENING : repeats ? UNANSWERED : reply, body);
         });
   }
 

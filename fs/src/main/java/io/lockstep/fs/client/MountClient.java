@@ -44,6 +44,7 @@ public final class MountClient {
   private final MasterSession session;
   private final SessionReply opened;
   private final MountRules rules;
+  private final Times times;
   private final ReplicationClient files;
   private final FileLocks locks;
   private final @Nullable ChangeQueue queue;
@@ -62,6 +63,20 @@ public final class MountClient {
       ReplicationOptions options,
       @Nullable BehindRules behind,
       MountRules rules) {
+    this(session, opened, options, behind, rules, rules.times().operationNs());
+  }
+
+  /**
+   * @param operationNs the time of an operation that has a deadline
+   */
+  public MountClient(
+      MasterSession session,
+      SessionReply opened,
+      ReplicationOptions options,
+      @Nullable BehindRules behind,
+      MountRules rules,
+      long operationNs) {
+    this.times = rules.times().withOperationNs(operationNs);
     this.session = session;
     this.opened = opened;
     this.rules = rules;
@@ -70,14 +85,15 @@ public final class MountClient {
             rules.master(session, session.agent),
             session.peers,
             session.agent,
-            rules.times(),
+            times,
             options,
             opened,
             session.threads.waits(),
             rules.lockSeam());
     files.useClusterClock(
         session.clock, ctimeNs -> session.clock.isCtimeReplaced(ctimeNs, session.level()));
-    this.locks = new FileLocks(session, session.agent, rules.times(), rules.lockDelegation());
+    this.locks =
+        new FileLocks(session, session.agent, times, rules.lockDelegation(), session::isPatient);
     this.queue = behind == null ? null : new ChangeQueue(session, session.agent, behind);
     this.names = rules.names(session.threads.clock(), this::tell, queue);
     files.attributesListener(names::touched);
@@ -90,6 +106,7 @@ public final class MountClient {
   /** The options for a mount of this directory, as far as volume and feature level allow them. */
   public VfsOptions options(long root, boolean relatime) {
     return VfsOptions.of(opened.getVolume(), root)
+        .withOperationNs(times.operationNs())
         .withAcls(opened.getAcls())
         .withRelatime(relatime && session.level() >= FeatureLevel.SECOND);
   }
@@ -156,7 +173,7 @@ public final class MountClient {
       if (vfs != null) {
         vfs.close();
       }
-      afterWriteBack.accept(queue != null && queue.leavesLoss());
+      afterWriteBack.accept((queue != null && queue.leavesLoss()) || files.hasUnsentWrites());
     }
   }
 

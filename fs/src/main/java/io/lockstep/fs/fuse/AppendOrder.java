@@ -78,7 +78,7 @@ final class AppendOrder {
     return append;
   }
 
-  /** The result completes when the append may begin. Each earlier one ends by its own deadline. */
+  /** The result completes when the append may begin. Each earlier one ends by itself (I10). */
   CompletableFuture<Void> turn(Append append) {
     awaitAnnounced(append.number);
     complete.accumulateAndGet(append.number, Math::max);

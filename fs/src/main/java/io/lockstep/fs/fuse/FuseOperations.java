@@ -37,14 +37,15 @@ final class FuseOperations {
   private final KernelWrites writes;
   private final Journal journal;
 
-  FuseOperations(FuseLibrary fuse, Vfs vfs, KernelCaches caches, Journal journal) {
+  FuseOperations(
+      FuseLibrary fuse, Vfs vfs, KernelCaches caches, Journal journal, WaitingPrograms programs) {
     this.fuse = fuse;
     this.vfs = vfs;
     this.caches = caches;
     this.writes = new KernelWrites(vfs, caches, journal);
     this.journal = journal;
     this.frame = new RequestFrame(fuse, vfs, caches);
-    this.locks = new LockOperations(fuse, frame, vfs.locks(), journal);
+    this.locks = new LockOperations(fuse, frame, vfs, journal, programs);
     this.changes = new AttributeOperations(fuse, frame, vfs, caches, journal);
     this.xattrs = new XattrOperations(fuse, frame, vfs, caches);
   }

@@ -4,7 +4,9 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Check;
 import io.lockstep.core.Life;
 import io.lockstep.core.Range;
+import io.lockstep.fs.calls.CallWait;
 import io.lockstep.fs.kernel.KernelCaches;
+import io.lockstep.fs.kernel.ThreadFate;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.pages.KernelCache;
 import io.lockstep.replication.pages.WaitingRequests;
@@ -46,6 +48,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
 
   private static final int EINVAL = 22;
   private static final int POLLIN = 1;
+  private static final int ESRCH = 3;
 
   private final FuseLibrary fuse;
   private final Vfs vfs;
@@ -55,6 +58,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   private final LibC libC = LibC.load();
   private final KernelCache kernelCache = new KernelCache(new Invalidation());
   private final KernelCaches caches;
+  private final WaitingPrograms programs;
   private final FuseOperations operations;
   private final OperationTable table;
   private final AppendOrder appends = new AppendOrder();
@@ -106,7 +110,10 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
             options.keepSeconds(),
             () -> MountTable.mayHaveMountsBelow(options.mountPoint()),
             this::isKnown);
-    this.operations = new FuseOperations(fuse, vfs, caches, journal);
+    this.programs =
+        new WaitingPrograms(
+            vfs.clock(), () -> FuseControl.isConnected(device()), ThreadFate::of, this::exists);
+    this.operations = new FuseOperations(fuse, vfs, caches, journal, programs);
     this.table = new OperationTable(operations, initialized::countDown);
   }
 
@@ -246,6 +253,10 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   }
 
   private void serve(FuseRequest request) {
+    if (request.opcode() == KernelRequest.INTERRUPT) {
+      programs.onInterrupt(request.interrupted());
+    }
+
     if (request.opcode() == KernelRequest.INIT) {
       serveInit(request);
     } else if (!rawRequests.serve(request)) {
@@ -299,6 +310,16 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
     // struct pollfd: descriptor 4 | events 2 | returned events 2
     int[] watched = {device(), POLLIN};
     return libC.poll(watched, 1, 0) < 0 || ((watched[1] >> Short.SIZE) & POLLIN) != 0;
+  }
+
+  @Override
+  public CallWait.Program program(KernelRequest memory) {
+    return programs.of(memory);
+  }
+
+  /** Signal 0 is not sent. */
+  private boolean exists(int thread) {
+    return libC.kill(thread, 0) == 0 || LastError.getLastError(Runtime.getSystemRuntime()) != ESRCH;
   }
 
   /** Runs a call that uses the device. Skips it if the session is closed. */

@@ -2,6 +2,7 @@ package io.lockstep.fs.fuse;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Check;
+import io.lockstep.fs.calls.CallWait;
 import io.lockstep.fs.vfs.OperationLog;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.StatFilesystemReply;
@@ -25,6 +26,9 @@ final class FuseThread extends Thread implements MappedWrites.Receiver {
   interface Source {
     /** The descriptor of /dev/fuse. */
     int device();
+
+    /** The program of whichever request is in this memory. */
+    CallWait.Program program(KernelRequest memory);
 
     /** Waits for a request. Returns its size, 0 at the end of the mount, or a negative errno. */
     int receive(Pointer channelSlot, FuseRequest into, Journal.Slot in);
@@ -92,7 +96,7 @@ final class FuseThread extends Thread implements MappedWrites.Receiver {
 
   @Override
   public void run() {
-    slot = operations.enlist();
+    slot = operations.enlist(source.program(memory));
     proc = ownDirectory();
     boolean spare = false;
     try {

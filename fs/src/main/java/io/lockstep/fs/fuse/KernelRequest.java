@@ -128,6 +128,11 @@ public class KernelRequest {
     return opcode() != FORGET && opcode() != BATCH_FORGET && opcode() != INTERRUPT;
   }
 
+  /** INTERRUPT: the number of the request whose caller has got a signal. */
+  long interrupted() {
+    return bytes.getLong(BODY);
+  }
+
   /** False for what the kernel sends on its own. */
   boolean hasCaller() {
     return needsAnswer() && opcode() != RELEASE && opcode() != RELEASEDIR;

@@ -13,4 +13,6 @@ public interface LibC {
   long writev(int fd, long vectors, int count);
 
   int poll(int[] watched, long count, int timeoutMs);
+
+  int kill(int pid, int signal);
 }

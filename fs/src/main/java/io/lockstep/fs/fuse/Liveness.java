@@ -10,7 +10,10 @@ import org.slf4j.LoggerFactory;
 
 /** Whether a mount point answers. */
 public enum Liveness {
-  /** The mount point answered, perhaps with an error. */
+  /**
+   * The mount point answered, perhaps with an error. A mount whose calls wait for the cluster
+   * answers, too.
+   */
   ANSWERS,
   /** The kernel reports that the connection of the mount is over: it will never answer again. */
   DEAD,

@@ -3,15 +3,18 @@ package io.lockstep.fs.fuse;
 import com.kenai.jffi.MemoryIO;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.calls.CallWait;
 import io.lockstep.fs.kernel.LockOwnerKind;
 import io.lockstep.fs.locks.LockOperation;
 import io.lockstep.fs.locks.LockSpec;
 import io.lockstep.fs.vfs.Locks;
 import io.lockstep.fs.vfs.OperationLog.Kind;
+import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.FileLockRow;
 import io.lockstep.wire.message.LockAction;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -20,6 +23,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import jnr.ffi.Pointer;
 import jnr.ffi.Runtime;
 
@@ -57,24 +61,33 @@ final class LockOperations {
 
   /** A request that the kernel waits for. */
   private static final class Pending {
+    final long request;
+    final int thread;
+
+    /** Whether any signal ends it, as it ends a wait for another owner's lock. */
+    final boolean interruptible;
+
     final Runnable onAnswered;
 
     /** The first try, and the one after a circle. Their threads add them in any order. */
     final List<LockOperation> operations = new ArrayList<>(2);
 
+    final Object registration = new Object();
     boolean interrupted;
 
-    Pending(Runnable onAnswered) {
+    Pending(long request, int thread, boolean interruptible, Runnable onAnswered) {
+      this.request = request;
+      this.thread = thread;
+      this.interruptible = interruptible;
       this.onAnswered = onAnswered;
     }
   }
 
   /** What a thread of a program has asked for. */
-  private record Call(
-      long request, long number, int thread, long handle, LockSpec spec, LockAction action) {}
+  private record Call(long number, int thread, long handle, LockSpec spec, LockAction action) {}
 
   /**
-   * Reads /proc, which the agent must not. It has at most one task for each pending request, and
+   * Reads /proc, which the agent must not. It has at most two tasks for each pending request, and
    * its thread ends when idle.
    */
   private final Executor circles =
@@ -88,6 +101,8 @@ final class LockOperations {
 
   private final FuseLibrary fuse;
   private final RequestFrame frame;
+  private final Vfs vfs;
+  private final WaitingPrograms programs;
   private final Locks locks;
   private final Journal journal;
   private final ConcurrentHashMap<Long, Pending> pending = new ConcurrentHashMap<>();
@@ -99,10 +114,13 @@ final class LockOperations {
           .getClosureManager()
           .getClosurePointer(Callbacks.With2.class, onInterrupt);
 
-  LockOperations(FuseLibrary fuse, RequestFrame frame, Locks locks, Journal journal) {
+  LockOperations(
+      FuseLibrary fuse, RequestFrame frame, Vfs vfs, Journal journal, WaitingPrograms programs) {
+    this.vfs = vfs;
+    this.programs = programs;
     this.fuse = fuse;
     this.frame = frame;
-    this.locks = locks;
+    this.locks = vfs.locks();
     this.journal = journal;
   }
 
@@ -138,18 +156,26 @@ final class LockOperations {
         });
   }
 
-  private void set(FuseThread t, LockSpec spec, LockAction action, int sleep) throws Outcome {
-    long request = t.request();
-    long handle = t.memory().handle();
-    long number = lastNumber.incrementAndGet();
-    Pending entry = new Pending(journal.onDeferred());
+  /** From here on, whoever removes the request from {@link #pending} answers it. */
+  private Pending defer(FuseThread t, long number, boolean interruptible) {
+    Pending entry = new Pending(t.request(), t.pid(), interruptible, journal.onDeferred());
     pending.put(number, entry);
     unanswered.incrementAndGet();
-    // From here on, the callback answers the request, or the code below if there is no operation.
     t.replied(0);
-    fuse.fuse_req_interrupt_func(request, interruptFunction, number);
+    // The monitor keeps a look at the program from answering before this call has returned.
+    synchronized (entry.registration) {
+      fuse.fuse_req_interrupt_func(t.request(), interruptFunction, number);
+    }
+    return entry;
+  }
+
+  private void set(FuseThread t, LockSpec spec, LockAction action, int sleep) throws Outcome {
+    long handle = t.memory().handle();
+    long number = lastNumber.incrementAndGet();
     boolean blocking = sleep != 0 && action != LockAction.UNLOCK;
-    Call call = new Call(request, number, t.memory().pid(), handle, spec, action);
+    Pending entry = defer(t, number, blocking || !vfs.waits().isPatient());
+
+    Call call = new Call(number, t.memory().pid(), handle, spec, action);
     LockOperation operation = null;
     try {
       operation = locks.set(handle, spec, action, blocking, code -> onResult(call, code));
@@ -157,7 +183,7 @@ final class LockOperations {
       if (operation == null) {
         // The handle's locks were lost, or this is a bug. In both cases the kernel waits for an
         // answer.
-        answer(request, number, ErrorCode.IO_ERROR);
+        answer(number, ErrorCode.IO_ERROR);
       }
     }
     onBegun(entry, operation);
@@ -176,16 +202,16 @@ final class LockOperations {
     if (code == ErrorCode.DEADLOCK) {
       circles.execute(() -> onCircle(call));
     } else {
-      answer(call.request, call.number, code);
+      answer(call.number, code);
     }
   }
 
   /** The wait would close a circle. Unless its owner is a process, it asks to wait all the same. */
   private void onCircle(Call call) {
     Pending entry = pending.get(call.number);
-    Consumer<ErrorCode> done = code -> answer(call.request, call.number, code);
+    Consumer<ErrorCode> done = code -> answer(call.number, code);
     LockOwnerKind owner = LockOwnerKind.of(call.thread);
-    if (owner == LockOwnerKind.PROCESS) {
+    if (entry == null || owner == LockOwnerKind.PROCESS) {
       done.accept(ErrorCode.DEADLOCK);
       return;
     }
@@ -197,10 +223,17 @@ final class LockOperations {
     }
   }
 
-  /** Replies to the kernel. Any thread may call. */
-  private void answer(long request, long number, ErrorCode code) {
+  /** Replies to the kernel, unless that is done. Any thread may call. */
+  private void answer(long number, ErrorCode code) {
+    answer(number, request -> fuse.fuse_reply_err(request, RequestFrame.errno(code)));
+  }
+
+  private void answer(long number, LongConsumer reply) {
     Pending entry = pending.remove(number);
-    fuse.fuse_reply_err(request, RequestFrame.errno(code));
+    if (entry == null) {
+      return;
+    }
+    reply.accept(entry.request);
     entry.onAnswered.run();
     unanswered.decrementAndGet();
   }
@@ -213,6 +246,37 @@ final class LockOperations {
     if (entry == null) {
       return;
     }
+    if (entry.interruptible) {
+      cancel(entry);
+    }
+    watch(number, vfs.clock().nowNs());
+  }
+
+  /**
+   * Lets a killed program go while lockd does not answer. A lock that it may have got ends when its
+   * file is closed.
+   */
+  private void watch(long number, long signalledNs) {
+    CompletableFuture.delayedExecutor(CallWait.LOOK_NS, TimeUnit.NANOSECONDS, circles)
+        .execute(
+            () -> {
+              Pending entry = pending.get(number);
+              if (entry != null && programs.hasLeft(entry.thread, signalledNs)) {
+                giveUp(number, entry);
+              } else if (entry != null) {
+                watch(number, signalledNs);
+              }
+            });
+  }
+
+  private void giveUp(long number, Pending entry) {
+    cancel(entry);
+    synchronized (entry.registration) {
+      answer(number, ErrorCode.TIMED_OUT);
+    }
+  }
+
+  private void cancel(Pending entry) {
     synchronized (entry) {
       entry.interrupted = true;
       entry.operations.forEach(locks::interrupt);
@@ -227,20 +291,18 @@ final class LockOperations {
         t -> {
           LockAction action = action(MEMORY.getShort(lock + TYPE));
           LockSpec spec = spec(node, fileInfo, lock);
-          Runnable onAnswered = journal.onDeferred();
-          unanswered.incrementAndGet();
-          t.replied(0);
+          long number = lastNumber.incrementAndGet();
+          defer(t, number, false);
           locks.test(
               spec,
               action,
+              () -> pending.containsKey(number),
               (code, found) -> {
                 if (code.isOk()) {
-                  answerTest(request, found);
+                  answer(number, asked -> answerTest(asked, found));
                 } else {
-                  fuse.fuse_reply_err(request, RequestFrame.errno(code));
+                  answer(number, code);
                 }
-                onAnswered.run();
-                unanswered.decrementAndGet();
               });
         });
   }
@@ -297,7 +359,7 @@ final class LockOperations {
 
   /** Interrupts all waiting requests, because after the unmount the kernel no longer does. */
   void interruptAll() {
-    pending.keySet().forEach(number -> interrupt(0, number));
+    pending.forEach(this::giveUp);
   }
 
   /**

@@ -1,6 +1,7 @@
 package io.lockstep.fs.handover;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.fuse.FuseControl;
 import io.lockstep.fs.fuse.Journal;
 import io.lockstep.fs.fuse.Mount;
 import io.lockstep.fs.fuse.MountFailed;
@@ -120,6 +121,15 @@ public final class Handover implements AutoCloseable {
    */
   public List<Long> openInodes() {
     return log.openFiles().stream().filter(inode -> inode > 0).toList();
+  }
+
+  /** Has the keeper wait longer, because this successor finds no master. Fails after an unmount. */
+  public void onWaiting() throws IOException {
+    if (!FuseControl.isConnected(inherited.descriptor())) {
+      parent.process().destroy();
+      throw new Device.Unmounted();
+    }
+    parent.onWaiting();
   }
 
   /** The inode of the mounted directory; 0 = nothing is mounted yet. */

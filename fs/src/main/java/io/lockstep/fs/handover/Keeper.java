@@ -24,6 +24,7 @@ import java.util.concurrent.locks.LockSupport;
  *
  * <pre>
  *   serving PID        the successor has taken over
+ *   waiting PID        the successor waits for a master, and gets its 30 s again
  *   upgrade PROGRAM    start a successor now, with another program
  * </pre>
  *
@@ -117,6 +118,10 @@ public record Keeper(ProcessHandle process) {
    */
   public void upgrade(List<String> program) throws IOException {
     tell("upgrade " + line(program));
+  }
+
+  void onWaiting() throws IOException {
+    tell("waiting " + ProcessHandle.current().pid());
   }
 
   void onServing() throws IOException {

@@ -3,6 +3,7 @@ package io.lockstep.fs.kernel;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.fs.calls.CallWait;
 import io.lockstep.fs.kernel.Write.Route;
 import io.lockstep.fs.kernel.Write.Store;
 import io.lockstep.fs.vfs.OperationLog;
@@ -182,7 +183,7 @@ final class BypassedPages {
       return;
     }
     // The kernel has waited for the write-backs before this request, but may have begun new ones.
-    if (!tryDrop(node, bytes, () -> false) || !tryAwaitWriteBack(node)) {
+    if (!tryDrop(node, bytes, () -> false) || !tryPatiently(() -> tryAwaitWriteBack(node))) {
       throw lateWriteBack();
     }
   }
@@ -205,10 +206,37 @@ final class BypassedPages {
 
   private boolean tryDrop(long node, Range bytes, BooleanSupplier maySpare) {
     OperationLog.phase("pages");
-    return kernel.tryDropOrSpare(node, bytes, maySpare, leftNs());
+    return tryPatiently(() -> kernel.tryDropOrSpare(node, bytes, maySpare, leftNs()));
+  }
+
+  /** The pages may be locked by reads or write-backs that wait for the cluster. */
+  boolean tryPatiently(BooleanSupplier attempt) {
+    while (!attempt.getAsBoolean()) {
+      OperationLog.phase("pages");
+      if (!vfs.waits().isPatient() || !isContentAwaited()) {
+        return false;
+      }
+      do {
+        if (!vfs.waits().tryPause(CallWait.LOOK_NS)) {
+          return false;
+        }
+      } while (isContentAwaited());
+    }
+    return true;
+  }
+
+  /** Whether another call waits for the bytes of this thread's file. */
+  private boolean isContentAwaited() {
+    long inode = OperationLog.servedInode();
+    return vfs.operations().waiting(vfs.clock().nowNs()).stream()
+        .anyMatch(call -> call.inode() == inode && call.phase().equals("content"));
   }
 
   private long leftNs() {
+    if (vfs.waits().isPatient()) {
+      return vfs.options().operationNs();
+    }
+
     return Math.max(
         BRIEFLY_NS, OperationLog.leftNs(vfs.options().operationNs(), vfs.clock().nowNs()));
   }

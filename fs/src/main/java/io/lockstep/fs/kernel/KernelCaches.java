@@ -512,12 +512,19 @@ public final class KernelCaches {
     if (!vfs.files().isOpenToReadAndWrite(inode(node))) {
       return true;
     }
-    WriteBack stores =
-        kernel.dropNow(node, MAPPED_NS) ? kernel.awaitWriteBack(node, MAPPED_NS) : WriteBack.LATE;
-    if (stores == WriteBack.LATE) {
+    WriteBack[] stores = new WriteBack[1];
+    BooleanSupplier fetch =
+        () -> {
+          stores[0] =
+              kernel.dropNow(node, MAPPED_NS)
+                  ? kernel.awaitWriteBack(node, MAPPED_NS)
+                  : WriteBack.LATE;
+          return stores[0] != WriteBack.LATE;
+        };
+    if (!bypassed.tryPatiently(fetch)) {
       throw BypassedPages.lateWriteBack();
     }
-    return stores == WriteBack.DONE;
+    return stores[0] == WriteBack.DONE;
   }
 
   /** lseek(2) may always call a hole data. */

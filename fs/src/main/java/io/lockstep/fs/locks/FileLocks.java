@@ -25,6 +25,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -56,6 +57,7 @@ public final class FileLocks implements SessionEvents {
 
   private final Agent agent;
   private final Times times;
+  private final BooleanSupplier patient;
   private final SessionClock life;
   private volatile @Nullable Long lostNs;
   private final LockQuestions questions;
@@ -87,6 +89,15 @@ public final class FileLocks implements SessionEvents {
 
   /** The same with other rules, for tests. */
   public FileLocks(Peer lockd, Agent agent, Times times, LockDelegationRules rules) {
+    this(lockd, agent, times, rules, () -> false);
+  }
+
+  /**
+   * @param patient whether requests wait for lockd without a deadline
+   */
+  public FileLocks(
+      Peer lockd, Agent agent, Times times, LockDelegationRules rules, BooleanSupplier patient) {
+    this.patient = patient;
     this.agent = agent;
     this.times = times;
     this.questions = new LockQuestions(lockd, agent, times);
@@ -143,7 +154,8 @@ public final class FileLocks implements SessionEvents {
     if (action == LockAction.LOCK_READ || action == LockAction.LOCK_WRITE) {
       held.useHandle(handle);
     }
-    long deadlineNs = blocking ? Long.MAX_VALUE : nowNs() + times.operationNs();
+    long deadlineNs =
+        blocking || patient.getAsBoolean() ? Long.MAX_VALUE : nowNs() + times.operationNs();
     LockOperation operation = new LockOperation(spec, action, blocking, handle, deadlineNs, done);
     agent.deliver(() -> begin(operation));
     return operation;
@@ -236,10 +248,28 @@ public final class FileLocks implements SessionEvents {
    * @param onFound called on a thread of the transport, with the conflicting lock or null
    */
   public void test(LockSpec spec, LockAction action, BiConsumer<ErrorCode, FileLockRow> onFound) {
+    test(spec, action, () -> true, onFound);
+  }
+
+  /** The same. A patient mount asks until lockd answers, or the answer is no longer wanted. */
+  public void test(
+      LockSpec spec,
+      LockAction action,
+      BooleanSupplier wanted,
+      BiConsumer<ErrorCode, FileLockRow> onFound) {
     if (action == LockAction.UNLOCK) {
       agent.deliver(() -> onFound.accept(ErrorCode.OK, held.find(spec)));
     } else {
-      questions.test(spec, action, onFound);
+      questions.test(
+          spec,
+          action,
+          (code, found) -> {
+            if (LockRequests.isTemporary(code) && patient.getAsBoolean() && wanted.getAsBoolean()) {
+              agent.schedule(RETRY_NS, () -> test(spec, action, wanted, onFound));
+            } else {
+              onFound.accept(code, found);
+            }
+          });
     }
   }
 
@@ -268,7 +298,9 @@ public final class FileLocks implements SessionEvents {
   private void begin(LockOperation operation) {
     if (operation.interrupted && operation.isLock()) {
       answer(operation, ErrorCode.INTERRUPTED);
-    } else if (!isValid() && operation.isLock() && operation.sessionWaitNs < times.operationNs()) {
+    } else if (!isValid()
+        && operation.isLock()
+        && (patient.getAsBoolean() || operation.sessionWaitNs < times.operationNs())) {
       operation.sessionWaitNs += RETRY_NS / 10;
       beginLater(operation);
     } else if (!isValid()) {

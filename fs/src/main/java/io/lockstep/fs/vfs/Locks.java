@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiConsumer;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 
@@ -66,6 +67,15 @@ public final class Locks {
   /** Finds a lock that conflicts with this one; null if there is none. */
   public void test(LockSpec spec, LockAction action, BiConsumer<ErrorCode, FileLockRow> onFound) {
     locks.test(spec, action, onFound);
+  }
+
+  /** The same, for as long as the answer is wanted. */
+  public void test(
+      LockSpec spec,
+      LockAction action,
+      BooleanSupplier wanted,
+      BiConsumer<ErrorCode, FileLockRow> onFound) {
+    locks.test(spec, action, wanted, onFound);
   }
 
   public void interrupt(LockOperation operation) {

@@ -4,12 +4,14 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.calls.LastKnown;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.names.CachedEntries;
 import io.lockstep.fs.names.LeasedNames;
 import io.lockstep.fs.names.NameCache;
 import io.lockstep.fs.names.PendingLookup;
 import io.lockstep.fs.snapshots.SnapshotTree;
+import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ReadDirectory;
@@ -17,6 +19,8 @@ import io.lockstep.wire.message.ReadDirectoryReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Walk;
+import java.util.EnumSet;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,6 +36,11 @@ final class Lookups {
   /** A page of a directory, and the state of the listing after it. */
   record Page(ReadDirectoryReply entries, LeasedNames.@Nullable Listing listing) {}
 
+  /** What df, umount and probes ask of the top directory. They must work without a master. */
+  private static final Set<Kind> LOOKS = EnumSet.of(Kind.GETATTR, Kind.GETXATTR, Kind.OPENDIR);
+
+  private final long top;
+  private final LastKnown<Attributes> lastTop;
   private final MasterCalls master;
   private final InodeAttributes inodes;
   private final Names names;
@@ -40,6 +49,8 @@ final class Lookups {
 
   Lookups(MasterCalls master, Contents contents, Names names, long root) {
     this.master = master;
+    this.top = root;
+    this.lastTop = new LastKnown<>(master);
     this.inodes = new InodeAttributes(master, contents, names);
     this.names = names;
     this.ahead = new DirectoriesAhead(master, contents, names);
@@ -151,6 +162,17 @@ final class Lookups {
   }
 
   Attributes attributes(long inode) throws Outcome {
+    return inode == top && OperationLog.serves(LOOKS)
+        ? lastTop.ask(() -> current(inode))
+        : onSeen(current(inode));
+  }
+
+  /** Notes the newest attributes of an inode, and returns them. */
+  Attributes onSeen(Attributes seen) {
+    return seen.getInode() == top ? lastTop.keep(seen) : seen;
+  }
+
+  private Attributes current(long inode) throws Outcome {
     return SnapshotTree.contains(inode) ? snapshots.attributes(inode) : inodes.get(inode);
   }
 

@@ -219,6 +219,12 @@ public final class OperationLog {
     return slot != null && slot.kind != null && kinds.contains(slot.kind);
   }
 
+  /** The inode of the calling thread's operation; 0 = none. */
+  public static long servedInode() {
+    Slot slot = CURRENT.get();
+    return slot == null ? 0 : slot.inode;
+  }
+
   /** The operations that wait for the cluster. */
   public List<InFlight> waiting(long nowNs) {
     return inFlight(slot -> slot.callWait != null && slot.callWait.isWaiting(nowNs));

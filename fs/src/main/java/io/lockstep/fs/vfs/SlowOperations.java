@@ -1,6 +1,8 @@
 package io.lockstep.fs.vfs;
 
 import io.lockstep.core.AgentThread;
+import io.lockstep.fs.calls.WaitLog;
+import io.lockstep.fs.calls.Waiting;
 import io.lockstep.fs.vfs.OperationLog.InFlight;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadInfo;
@@ -10,8 +12,13 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -22,6 +29,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The process fails if it is wedged: its threads wait for each other in a circle, or an
  * operation lasts twice as long as it may. Programs then get an error, or a successor takes over.
+ * The time in which an operation waits for the cluster does not count, as long as the mount's agent
+ * runs.
  *
  * <p>Confined to a thread of its own, but for {@link #close}.
  */
@@ -48,24 +57,45 @@ public final class SlowOperations implements AutoCloseable {
   /** For how many ticks each slow operation has been slow. */
   private Map<Begun, Integer> ticks = Map.of();
 
+  private final Executor agent;
+
+  /** Whether the agent has run the task that it got last. */
+  private final AtomicBoolean agentRuns = new AtomicBoolean(true);
+
   SlowOperations(Vfs vfs, AgentThread.FailureHandler onWedged) {
+    this(vfs, Runnable::run, onWedged);
+  }
+
+  SlowOperations(Vfs vfs, Executor agent, AgentThread.FailureHandler onWedged) {
+    this.agent = agent;
     this.vfs = vfs;
     this.onWedged = onWedged;
   }
 
   /** Begins to watch. */
   public static SlowOperations watch(Vfs vfs, AgentThread.FailureHandler onWedged) {
-    SlowOperations watch = new SlowOperations(vfs, onWedged);
-    Thread thread = new Thread(watch::run, "fuse-watch");
+    return watch(vfs, Runnable::run, Optional::empty, onWedged);
+  }
+
+  /** The same for a mount with this agent. Also logs what the mount waits for. */
+  public static SlowOperations watch(
+      Vfs vfs,
+      Executor agent,
+      Supplier<Optional<Waiting>> waiting,
+      AgentThread.FailureHandler onWedged) {
+    SlowOperations watch = new SlowOperations(vfs, agent, onWedged);
+    Thread thread = new Thread(() -> watch.run(waiting), "fuse-watch");
     thread.setDaemon(true);
     thread.start();
     return watch;
   }
 
-  private void run() {
+  private void run(Supplier<Optional<Waiting>> waiting) {
+    WaitLog log = new WaitLog(vfs.clock());
     try {
       while (!closed.await(TICK_MS, TimeUnit.MILLISECONDS)) {
         onTick(vfs.clock().nowNs());
+        log.onTick(waiting.get());
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -76,8 +106,9 @@ public final class SlowOperations implements AutoCloseable {
   List<InFlight> onTick(long nowNs) {
     List<InFlight> fresh = new ArrayList<>();
     Map<Begun, Integer> next = new HashMap<>();
+    Set<Thread> waiting = waiting(nowNs);
     for (InFlight operation : vfs.operations().inFlight()) {
-      if (nowNs - operation.startNs() <= SLOW_NS) {
+      if (nowNs - operation.startNs() <= SLOW_NS || waiting.contains(operation.thread())) {
         continue;
       }
       Begun begun = new Begun(operation.thread(), operation.startNs());
@@ -86,7 +117,7 @@ public final class SlowOperations implements AutoCloseable {
       if (count == 1) {
         fresh.add(operation);
         LOG.warn("{}", describe(operation, nowNs));
-      } else if (count == WEDGED_TICKS) {
+      } else if (count == wedgedTicks()) {
         fail("wedged: " + describe(operation, nowNs));
       }
     }
@@ -95,6 +126,21 @@ public final class SlowOperations implements AutoCloseable {
       failIfDeadlocked();
     }
     return fresh;
+  }
+
+  private Set<Thread> waiting(long nowNs) {
+    List<InFlight> calls = vfs.operations().waiting(nowNs);
+    if (calls.isEmpty() || !agentRuns.getAndSet(false)) {
+      return Set.of();
+    }
+    agent.execute(() -> agentRuns.set(true));
+    return calls.stream().map(InFlight::thread).collect(Collectors.toSet());
+  }
+
+  private long wedgedTicks() {
+    return Math.max(
+        WEDGED_TICKS,
+        TimeUnit.NANOSECONDS.toMillis(2 * vfs.options().operationNs() - SLOW_NS) / TICK_MS);
   }
 
   private static String describe(InFlight operation, long nowNs) {

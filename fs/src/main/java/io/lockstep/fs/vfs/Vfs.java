@@ -5,11 +5,13 @@ import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.calls.LastKnown;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.handles.OpenInodeCloser;
 import io.lockstep.fs.handles.OpenInodes;
 import io.lockstep.fs.locks.FileLocks;
 import io.lockstep.fs.snapshots.SnapshotTree;
+import io.lockstep.replication.session.Waits;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.CreateInode;
@@ -69,6 +71,7 @@ public final class Vfs implements AutoCloseable {
   private final AccessTimes accessTimes;
   private final Locks locks;
   private final KernelLoans loans;
+  private final LastKnown<StatFilesystemReply> space;
   private final OperationLog operations = new OperationLog();
   private final LongAdder binaryLinks = new LongAdder();
 
@@ -112,6 +115,7 @@ public final class Vfs implements AutoCloseable {
     this.loans = new KernelLoans(names, lookups, threads, !options.hasHandover());
     this.accessTimes = new AccessTimes(this.master, lookups, changes, options);
 
+    this.space = new LastKnown<>(this.master);
     closer.start();
   }
 
@@ -152,6 +156,11 @@ public final class Vfs implements AutoCloseable {
   /** The feature level of the cluster, as far as it is known (P19). */
   public int level() {
     return master.level();
+  }
+
+  /** Internal. */
+  public Waits waits() {
+    return master.threads().waits();
   }
 
   public Clock clock() {
@@ -228,7 +237,8 @@ public final class Vfs implements AutoCloseable {
 
   public StatFilesystemReply statFilesystem() throws Outcome {
     StatFilesystem stat = StatFilesystem.newBuilder().setVolume(options.volume()).build();
-    return master.ask(Request.newBuilder().setStatFilesystem(stat).build()).getStatFilesystem();
+    return space.ask(
+        () -> master.ask(Request.newBuilder().setStatFilesystem(stat).build()).getStatFilesystem());
   }
 
   /** Reads an extended attribute. The caller checks who may read {@code trusted.}. */
@@ -444,9 +454,10 @@ public final class Vfs implements AutoCloseable {
     }
     Attributes answered =
         set.hasSize() || set.hasFlags() ? null : behind.trySetAttributes(set.build());
-    return answered == null
-        ? sendAndShow(Request.newBuilder().setSetAttributes(set))
-        : asked.showChanged(answered, false);
+    return lookups.onSeen(
+        answered == null
+            ? sendAndShow(Request.newBuilder().setSetAttributes(set))
+            : asked.showChanged(answered, false));
   }
 
   private Attributes changeContent(

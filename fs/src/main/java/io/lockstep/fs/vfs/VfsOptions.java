@@ -9,7 +9,7 @@ import io.lockstep.fs.snapshots.SnapshotTree;
  * @param volume the volume
  * @param root the inode of the top directory
  * @param readOnly every change is refused with READ_ONLY
- * @param operationNs an operation ends after this, with or without success
+ * @param operationNs an operation that has a deadline ends after this, with or without success
  * @param handlesMax how many files, and how many directories, may be open at the same time
  * @param process counts the processes of a mount that outlives them, from 1; 0 = any other mount
  * @param acls whether the volume has access control lists
@@ -37,6 +37,10 @@ public record VfsOptions(
 
   public VfsOptions withReadOnly(boolean value) {
     return new VfsOptions(volume, root, value, operationNs, handlesMax, process, acls, relatime);
+  }
+
+  public VfsOptions withOperationNs(long value) {
+    return new VfsOptions(volume, root, readOnly, value, handlesMax, process, acls, relatime);
   }
 
   public VfsOptions withProcess(long number) {

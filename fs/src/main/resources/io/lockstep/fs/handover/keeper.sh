@@ -43,6 +43,8 @@ listen() {
   while read -t 0 && read -r kind rest; do
     if [[ $kind == serving && $rest == "$successor" ]]; then
       server=$successor program=$successor_program successor='' served_at=$now steady_at=$((now + steady_ticks))
+    elif [[ $kind == waiting && $rest == "$successor" ]]; then
+      served_at=$now started_at=$now
     elif [[ $kind == upgrade && -z $successor ]]; then
       starts=0
       start "$rest"

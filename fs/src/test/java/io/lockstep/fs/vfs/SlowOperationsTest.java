@@ -2,6 +2,7 @@ package io.lockstep.fs.vfs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.vfs.OperationLog.InFlight;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import java.util.ArrayList;
@@ -55,6 +56,41 @@ class SlowOperationsTest {
     slot.end(false, 2 * hourNs);
     assertThat(failures).hasSize(1);
     assertThat(failures.get(0)).hasMessageContainingAll("wedged", "inode 5");
+  }
+
+  @Test
+  void waitForTheClusterIsNoHangWhileTheAgentRuns() {
+    OperationLog.Slot waiter = memory.vfs().operations().enlist(() -> false);
+    long nowNs = memory.vfs().clock().nowNs();
+    waiter.begin(Kind.READ, 5, 77, nowNs - LATE_NS);
+    assertThat(memory.vfs().waits().tryPause(1)).isTrue();
+    List<Throwable> wedged = new ArrayList<>();
+    SlowOperations withoutAgent =
+        new SlowOperations(memory.vfs(), task -> {}, (what, failure) -> wedged.add(failure));
+    for (int tick = 0; tick <= SlowOperations.WEDGED_TICKS; tick++) {
+      watch.onTick(nowNs);
+      withoutAgent.onTick(nowNs);
+    }
+    memory.vfs().operations().retire(waiter);
+    assertThat(failures).isEmpty();
+    assertThat(wedged).hasSize(1);
+  }
+
+  @Test
+  void confusingAWaitAndAHangIsCaught() {
+    for (String piece :
+        List.of("waiting.contains(operation.thread())", "!agentRuns.getAndSet(false)")) {
+      Patch.of(SlowOperations.class, piece, "false")
+          .assertCaughtBy(
+              () -> {
+                SlowOperationsTest test = new SlowOperationsTest();
+                try {
+                  test.waitForTheClusterIsNoHangWhileTheAgentRuns();
+                } finally {
+                  test.close();
+                }
+              });
+    }
   }
 
   @Test

@@ -30,10 +30,12 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One file as its descriptors and the kernel see it: reports losses, and keeps track of pages.
- * {@link SegmentedFile} passes each call on to the objects that it concerns. Immutable.
+ * {@link SegmentedFile} passes each call on to the objects that it concerns. Immutable, but for one
+ * volatile field.
  */
 final class InodeContent implements FileContent {
   private static final int NANOS = 1_000_000_000;
@@ -51,6 +53,9 @@ final class InodeContent implements FileContent {
   private final SegmentedFile pieces;
   private final EagerLockHooks hooks;
   private final Runnable onClose;
+
+  /** The last sync whose caller has left. The next waits for it, so that they cannot pile up. */
+  private volatile @Nullable CompletableFuture<ErrorCode> leftSync;
 
   InodeContent(ObjectContent head, Piece.Table segments, EagerLockHooks hooks, Runnable onClose) {
     this.head = head;
@@ -189,7 +194,7 @@ final class InodeContent implements FileContent {
   }
 
   /** Waits while the leases are about to end. If they do end, the write asks for a new one. */
-  private void awaitRenewal(long offset, int length) {
+  private void awaitRenewal(long offset, int length) throws Outcome {
     if (!isLeaseEnding()) {
       return;
     }
@@ -197,7 +202,10 @@ final class InodeContent implements FileContent {
     head.addWaitingWrite(decided, offset, length);
     try {
       completeAtRenewal(decided);
-      session.waits().await(decided, session.operationLeftNs());
+      session.waits().awaitCluster(decided, session.operationLeftNs());
+      if (session.waits().isGivenUp()) {
+        throw new Outcome(ErrorCode.TIMED_OUT, "the call was given up");
+      }
     } finally {
       decided.complete(null);
       file.pages().countUse();
@@ -385,7 +393,9 @@ final class InodeContent implements FileContent {
     try {
       pieces.syncInnerSegments();
     } finally {
-      throwLoss(descriptor);
+      if (!session.waits().isGivenUp()) {
+        throwLoss(descriptor);
+      }
     }
   }
 
@@ -422,20 +432,39 @@ final class InodeContent implements FileContent {
     file.awaitFirstLease();
 
     long upTo = file.buffer().lastWrite();
-    CompletableFuture<ErrorCode> synced = new CompletableFuture<>();
+
     ErrorCode code;
     try {
       if (ofOthers) {
         pieces.recallWriter();
       }
-      session.run(() -> pieces.sync(upTo, times, synced::complete));
-      code = session.await(synced);
+      code = syncPieces(upTo, times);
     } catch (Outcome late) {
+      if (session.waits().isGivenUp()) {
+        // Nobody reads this answer, so a loss stays for the other users of the descriptor.
+        throw late;
+      }
       code = late.code();
     }
     throwLoss(descriptor);
     if (!code.isOk()) {
       throw new Outcome(code, "");
+    }
+  }
+
+  private ErrorCode syncPieces(long upTo, boolean times) throws Outcome {
+    CompletableFuture<ErrorCode> earlier = leftSync;
+    if (earlier != null) {
+      session.await(earlier.copy());
+    }
+    CompletableFuture<ErrorCode> synced = new CompletableFuture<>();
+    session.run(() -> pieces.sync(upTo, times, synced::complete));
+    try {
+      return session.await(synced.copy());
+    } finally {
+      if (!synced.isDone() && session.isPatient()) {
+        leftSync = synced;
+      }
     }
   }
 

@@ -97,9 +97,11 @@ record LeasePushes(
     if (file == null) {
       reply.run();
     } else {
+      file.lease().demand().onQuery(query.getLease(), session.nowNs());
       // If the master is not told, the lease ends unclean, and lockd answers after settling.
       file.tellMaster(
           told -> {
+            file.lease().demand().onAnswered();
             if (told) {
               reply.run();
             } else if (!file.lease().knows(query.getLease())) {

@@ -109,9 +109,9 @@ final class ObjectContent implements Piece, Allocation.Content {
   @Override
   public long write(long offset, ByteBuffer bytes, boolean sync, Descriptor.Begun begun)
       throws Outcome {
-    if (file.shared().transactions().areMembersTooFew(file.lease().file().set())) {
+    if (areMembersTooFew()) {
       // Many programs ignore the error of close, so a write that cannot be sent must not return.
-      throw new Outcome(ErrorCode.NOT_ENOUGH_REPLICAS, "");
+      awaitMembers(offset, bytes.remaining(), begun);
     }
     boolean buffered =
         !sync
@@ -122,6 +122,31 @@ final class ObjectContent implements Piece, Allocation.Content {
     return buffered
         ? writeBuffered(offset, bytes, begun)
         : writeDirectly(offset, bytes, sync, begun);
+  }
+
+  private boolean areMembersTooFew() {
+    return file.shared().transactions().areMembersTooFew(file.lease().file().set());
+  }
+
+  /** Waits without the object's lease, so that other mounts can read meanwhile. */
+  private void awaitMembers(long offset, int length, Descriptor.Begun begun) throws Outcome {
+    long deadlineNs = session.operationDeadlineNs();
+    Object waiter = new Object();
+    addWaitingWrite(waiter, offset, length);
+    try {
+      while (areMembersTooFew()) {
+        boolean waits = session.tryAwaitRepeat(ErrorCode.TIMED_OUT, deadlineNs);
+        if (session.isPatient() && !begun.mayGoOn()) {
+          throw new Outcome(ErrorCode.IO_ERROR, "a lock or the lease of the file has ended");
+        }
+        if (!waits) {
+          throw new Outcome(ErrorCode.NOT_ENOUGH_REPLICAS, "");
+        }
+      }
+    } finally {
+      file.pages().countUse();
+      file.pages().waiters().remove(waiter);
+    }
   }
 
   @Override
@@ -253,6 +278,13 @@ final class ObjectContent implements Piece, Allocation.Content {
             owner.accept(op);
           }
         });
-    return session.await(op.result);
+    try {
+      return session.await(op.result);
+    } finally {
+      if (op.result.isCancelled()) {
+        // The change may still happen. Later calls must follow it, and no page may outlive it.
+        session.run(file.lease()::letGo);
+      }
+    }
   }
 }

@@ -6,7 +6,6 @@ import io.lockstep.replication.buffer.WriteBuffer;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.writes.ClosedInodes;
 import io.lockstep.replication.writes.FileWrites;
-import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.GetQuotaRoom;
 import io.lockstep.wire.message.QuotaRoom;
 import io.lockstep.wire.message.RefreshInodes;
@@ -166,7 +165,8 @@ final class QuotaBudget {
         changed.stream().map(this::beginReport).toArray(CompletableFuture<?>[]::new);
     session
         .waits()
-        .await(CompletableFuture.allOf(all), Math.min(REPORTS_NS, session.operationLeftNs()));
+        .awaitCluster(
+            CompletableFuture.allOf(all), Math.min(REPORTS_NS, session.operationLeftNs()));
   }
 
   private CompletableFuture<Boolean> beginReport(FileWrites file) {
@@ -179,8 +179,6 @@ final class QuotaBudget {
   }
 
   private Reply ask(Request request) throws Outcome {
-    CompletableFuture<Reply> reply = new CompletableFuture<>();
-    session.ask(request, session.operationLeftNs(), reply::complete);
-    return Replies.orThrow(session.await(reply));
+    return session.askAndWait(request, Runnable::run);
   }
 }

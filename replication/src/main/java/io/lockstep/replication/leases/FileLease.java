@@ -55,6 +55,7 @@ public final class FileLease implements LeaseChannel.Holder {
   private final EagerLock lock;
   private final IdleLease idle;
   private final CatchUp catchUp = new CatchUp();
+  private final Demand demand = new Demand();
   private final Map<Long, LockOp<?>> ops = new HashMap<>();
   private final ArrayDeque<Supplier<List<LockEffect>>> events = new ArrayDeque<>();
   private LeaseUser user;
@@ -142,6 +143,10 @@ public final class FileLease implements LeaseChannel.Holder {
 
   public CoherenceRules coherence() {
     return hooks.coherence();
+  }
+
+  public Demand demand() {
+    return demand;
   }
 
   public IdleLease idle() {
@@ -281,10 +286,15 @@ public final class FileLease implements LeaseChannel.Holder {
     event(() -> lock.onDeadline(op.tx));
   }
 
-  /** Gives up the operations whose deadline is over. */
+  /** Gives up the operations whose deadline is over, or whose caller has left. */
   public void onTick(long nowNs) {
+    if (session.isPatient() && demand.tryExpire(lock.heldLease(), nowNs)) {
+      onLost();
+    }
+
     for (LockOp<?> op : List.copyOf(ops.values())) {
-      if (op.deadlineNs != Long.MAX_VALUE && op.deadlineNs - nowNs <= 0) {
+      if (op.result.isCancelled()
+          || (op.deadlineNs != Long.MAX_VALUE && op.deadlineNs - nowNs <= 0)) {
         giveUp(op);
       }
     }
@@ -387,6 +397,7 @@ public final class FileLease implements LeaseChannel.Holder {
     if (!lock.knows(lease)) {
       return false;
     }
+    demand.onRecall(lease, session.nowNs());
     long delayNs = catchUp.delayNs(lease, session.nowNs());
     if (delayNs > 0 && hooks.coherence().letsReaderCatchUp()) {
       session.schedule(delayNs, () -> onRecall(lease, now));

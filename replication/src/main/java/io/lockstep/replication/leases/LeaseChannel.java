@@ -133,7 +133,9 @@ public final class LeaseChannel {
    * know the lease, and may grant the file to others.
    */
   private void granted(Holder holder, long lease, Mode mode, int generation, Reply reply) {
-    if (session.hasEnded()) {
+    if (session.hasEnded() && session.isPatient() && holder.isAwaited(lease)) {
+      acquire(holder, lease, mode);
+    } else if (session.hasEnded()) {
       holder.onRefused(lease, ErrorCode.SESSION_ENDED);
     } else if (reply.getLeaseGrant().getLockdTerm() < lockdTerm
         || !holder.takesGrant(generation == session.generation())) {

@@ -116,4 +116,8 @@ public final class ConfigCache {
   long nowNs() {
     return session.nowNs();
   }
+
+  boolean isPatient() {
+    return session.isPatient();
+  }
 }

@@ -15,6 +15,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -34,6 +35,9 @@ public final class Members {
 
   /** A stream stays on one member for so many bytes. */
   private static final long STRIPE_BYTES = 64 << 20;
+
+  /** A change without an answer cannot be sent again at its epoch, so its request stays open. */
+  private static final long PATIENCE_NS = TimeUnit.DAYS.toNanos(7);
 
   private final PeerDirectory peers;
   private final ConfigCache configs;
@@ -68,7 +72,7 @@ public final class Members {
   }
 
   /**
-   * The same for a transaction, which waits for a late answer as long as an operation may last. The
+   * The same for a transaction, which waits for a late answer as long as it may last itself. The
    * call is repeated only if {@code mayRepeat} says so, on a thread of the transport.
    */
   void call(
@@ -78,7 +82,13 @@ public final class Members {
       Payload payload,
       BooleanSupplier mayRepeat,
       BiConsumer<Reply, Payload> onReply) {
-    call(peer(view, member), request, payload, times.operationNs(), mayRepeat, onReply);
+    call(
+        peer(view, member),
+        request,
+        payload,
+        configs.isPatient() ? PATIENCE_NS : times.operationNs(),
+        mayRepeat,
+        onReply);
   }
 
   private static void call(

@@ -68,7 +68,8 @@ public final class ReadRunner {
     this.file = file;
     this.question = question;
     this.epochMin = epochMin;
-    this.deadlineNs = session.operationDeadlineNs();
+    this.deadlineNs =
+        session.nowNs() + Math.min(session.operationLeftNs(), session.times().operationNs());
     this.listener = listener;
   }
 
@@ -136,6 +137,7 @@ public final class ReadRunner {
         start();
       }
       default -> {
+        refused |= code == ErrorCode.DISCONNECTED && session.isPatient();
         lastFailure = code;
         start();
       }

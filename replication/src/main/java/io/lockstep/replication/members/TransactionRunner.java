@@ -7,6 +7,7 @@ import io.lockstep.core.SetConfig;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
+import io.lockstep.replication.session.Waits;
 import io.lockstep.replication.transaction.Transaction;
 import io.lockstep.replication.transaction.TransactionEffect;
 import io.lockstep.wire.Payload;
@@ -21,7 +22,8 @@ import java.util.function.Consumer;
 
 /**
  * Executes one {@link Transaction}: sends its messages, reports members, fetches configurations,
- * and ends it at its deadline. Confined to the replication agent.
+ * and ends it at its deadline. A patient one has none, and ends with its lease (I10). Confined to
+ * the replication agent.
  */
 public final class TransactionRunner {
   /** Makes the request to a member. Epoch and absent members change with the configuration. */
@@ -71,6 +73,7 @@ public final class TransactionRunner {
   private final Consumer<TransactionEffect.Done> onDone;
   private final Transaction transaction;
   private final long deadlineNs;
+  private final long roomDeadlineNs;
   private final ArrayDeque<List<TransactionEffect>> effects = new ArrayDeque<>();
   private boolean running;
 
@@ -94,7 +97,8 @@ public final class TransactionRunner {
     this.message = work.message;
     this.payload = work.payload;
     this.onDone = onDone;
-    this.deadlineNs = session.operationDeadlineNs();
+    this.roomDeadlineNs = session.operationDeadlineNs();
+    this.deadlineNs = transaction.isPatient() ? session.nowNs() + Waits.ENDLESS_NS : roomDeadlineNs;
     this.transaction = transaction;
   }
 
@@ -211,7 +215,7 @@ public final class TransactionRunner {
     boolean waits =
         Replies.code(reply) == ErrorCode.NO_SPACE
             && message.waitsForRoom()
-            && deadlineNs - session.nowNs() > session.times().operationNs() / 3;
+            && roomDeadlineNs - session.nowNs() > session.times().operationNs() / 3;
     if (waits) {
       RareBranch.SEGMENT_WAITS_FOR_ROOM.reach();
     }
@@ -254,6 +258,11 @@ public final class TransactionRunner {
   }
 
   private void pause(int pause) {
+    if (transaction.isPatient() && message.hasLostItsLease()) {
+      run(transaction.onLeaseLost());
+      return;
+    }
+
     long leftNs = deadlineNs - session.nowNs();
     if (leftNs <= 0) {
       run(transaction.onDeadline());

@@ -87,6 +87,9 @@ public final class Transactions {
     SetConfig config = members.configs().view(set).config();
     Transaction transaction =
         pinned ? Transaction.pinnedTo(config) : Transaction.from(message.epochMin(), config);
+    if (session.isPatient() && !pinned) {
+      transaction.awaitMembers();
+    }
     if (message.asksHealingLast()) {
       transaction.askHealingLast();
     }

@@ -105,7 +105,7 @@ public final class FileReads {
       Object reader = new Object();
       pages.waiters().addRead(reader, new Range(offset, offset + length));
       try {
-        if (!session.waits().await(writes, Math.max(1, deadlineNs - session.nowNs()))) {
+        if (!session.waits().awaitCluster(writes, Math.max(1, deadlineNs - session.nowNs()))) {
           throw new Outcome(ErrorCode.TIMED_OUT, "a write of the same bytes does not end");
         }
       } finally {
@@ -176,7 +176,10 @@ public final class FileReads {
     return perform(deadlineNs, () -> new CountVacant(source, offset, length, deadlineNs));
   }
 
-  /** Runs an operation under a lease, and once more if that lease was lost meanwhile. */
+  /**
+   * Runs an operation under a lease, and once more if that lease was lost meanwhile, or no member
+   * has answered.
+   */
   private <T> T perform(long deadlineNs, Supplier<LockOp<T>> newOp) throws Outcome {
     while (true) {
       try {
@@ -184,7 +187,8 @@ public final class FileReads {
         session.run(() -> arrival.accept(op));
         return session.await(op.result);
       } catch (Outcome e) {
-        if (e.code() != ErrorCode.STALE_LEASE || deadlineNs - session.nowNs() <= 0) {
+        boolean stale = e.code() == ErrorCode.STALE_LEASE && deadlineNs - session.nowNs() > 0;
+        if (!stale && !session.tryAwaitRepeat(e.code(), deadlineNs)) {
           throw e;
         }
       }

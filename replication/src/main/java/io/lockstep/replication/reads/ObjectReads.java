@@ -37,6 +37,10 @@ public final class ObjectReads {
    * at the end of the object.
    */
   public int read(FileId object, long offset, ByteBuffer target) throws Outcome {
+    return repeat(() -> readOnce(object, offset, target));
+  }
+
+  private int readOnce(FileId object, long offset, ByteBuffer target) throws Outcome {
     int length = target.remaining();
     CompletableFuture<Payload> answer = new CompletableFuture<>();
     ReadRunner runner =
@@ -80,6 +84,10 @@ public final class ObjectReads {
    * The first offset of data, or of a hole, from {@code offset} on; {@link Long#MAX_VALUE} = none.
    */
   public long seek(FileId object, long offset, boolean hole) throws Outcome {
+    return repeat(() -> seekOnce(object, offset, hole));
+  }
+
+  private long seekOnce(FileId object, long offset, boolean hole) throws Outcome {
     CompletableFuture<SeekObjectReply> answer = new CompletableFuture<>();
     SeekObject.Builder seek = SeekObject.newBuilder().setOffset(offset).setHole(hole);
     ReadRunner runner =
@@ -136,5 +144,22 @@ public final class ObjectReads {
               }
             });
     return whole;
+  }
+
+  private interface Question<T> {
+    T ask() throws Outcome;
+  }
+
+  private <T> T repeat(Question<T> question) throws Outcome {
+    long deadlineNs = session.operationDeadlineNs();
+    while (true) {
+      try {
+        return question.ask();
+      } catch (Outcome e) {
+        if (!session.tryAwaitRepeat(e.code(), deadlineNs)) {
+          throw e;
+        }
+      }
+    }
   }
 }

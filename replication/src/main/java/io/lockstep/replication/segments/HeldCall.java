@@ -63,6 +63,7 @@ final class HeldCall implements PieceReader.Source {
     while (true) {
       try (Holds.Hold hold = file.holds().enter(access, pages)) {
         HeldCall call = new HeldCall(file, hold, access);
+        session.waits().giveUpIf(hold::isOverdue);
         try {
           call.check();
           T result = body.run(call);
@@ -80,8 +81,12 @@ final class HeldCall implements PieceReader.Source {
           boolean repeatable =
               access == Holds.Access.READ ? !hold.isValid() : call.refused && !call.visible;
           if (!repeatable || deadlineNs - session.nowNs() <= 0) {
-            throw e;
+            throw hold.isOverdue()
+                ? new Outcome(ErrorCode.IO_ERROR, "another mount has waited too long for the file")
+                : e;
           }
+        } finally {
+          session.waits().giveUpIf(null);
         }
       }
     }

@@ -164,6 +164,11 @@ final class Holds {
       return users.get() > 0 && held != null && held.lease() == started.lease() && isTrusted(held);
     }
 
+    /** Whether other sessions have waited too long for this hold. */
+    boolean isOverdue() {
+      return head.lease().demand().isOverdue(started.lease());
+    }
+
     /** On the agent. Starts an operation on the head, even while the lease is being recalled. */
     void run(LockOp<?> op) {
       head.lease().arriveUnder(this, started, op);

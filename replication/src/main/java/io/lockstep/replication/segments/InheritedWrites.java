@@ -63,6 +63,8 @@ final class InheritedWrites {
         reply -> {
           if (Replies.isOk(reply)) {
             syncPage(reply.getSegments(), then);
+          } else if (session.isPatient() && Replies.code(reply) == ErrorCode.TIMED_OUT) {
+            session.schedule(session.times().renewalNs(), () -> syncFrom(offset, then));
           } else {
             then.accept(Replies.code(reply));
           }

@@ -36,7 +36,7 @@ record SegmentedWrite(
     FileWrites head = file.head().file();
     if (sync && head.buffer().timesNeedMaster()) {
       file.await(
-          done -> head.tellOwn(told -> done.accept(told ? ErrorCode.OK : ErrorCode.TIMED_OUT)));
+          done -> head.tellOwn(told -> done.accept(told ? ErrorCode.OK : file.session().doubt())));
     }
     return at;
   }

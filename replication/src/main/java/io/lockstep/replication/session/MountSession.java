@@ -7,11 +7,13 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.master.MasterClient;
 import io.lockstep.wire.message.GrowthTerms;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
@@ -28,6 +30,8 @@ import org.jspecify.annotations.Nullable;
 public final class MountSession {
   /** The agent fails operations at their deadline. This is extra time for an agent that is late. */
   private static final long SLACK_NS = TimeUnit.SECONDS.toNanos(3);
+
+  private static final long REPEAT_NS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private final Peer master;
   private final Agent agent;
@@ -112,6 +116,29 @@ public final class MountSession {
     return nowNs() + operationLeftNs();
   }
 
+  /** See {@link Waits#isPatient}. */
+  public boolean isPatient() {
+    return waits.isPatient();
+  }
+
+  /** How long the agent goes on with work whose failure would lose a change. */
+  public long patienceNs() {
+    return isPatient() ? Waits.ENDLESS_NS : times.operationNs();
+  }
+
+  /** The error of a call whose change stays in doubt, so that its lease ends unclean. */
+  public ErrorCode doubt() {
+    return isPatient() ? ErrorCode.IO_ERROR : ErrorCode.TIMED_OUT;
+  }
+
+  /** Pauses the calling thread. Returns whether it is to repeat a question that has ended so. */
+  public boolean tryAwaitRepeat(ErrorCode code, long deadlineNs) {
+    return isPatient()
+        && code == ErrorCode.TIMED_OUT
+        && deadlineNs - nowNs() > REPEAT_NS
+        && waits.tryPause(REPEAT_NS);
+  }
+
   // ---- the agent
 
   /** Runs a task on the agent, even if its inbox is full: answers must not get lost. */
@@ -124,10 +151,15 @@ public final class MountSession {
     return agent.schedule(delayNs, task);
   }
 
-  /** Blocks the thread of a caller until the agent has completed {@code future}. */
+  /**
+   * Blocks the thread of a caller until the agent has completed {@code future}. If the call is
+   * given up, the future is cancelled, so that the agent can drop its work.
+   */
   public <T> T await(CompletableFuture<T> future) throws Outcome {
-    if (!waits.await(future, waits.leftNs(times.operationNs() + SLACK_NS))
-        && future.completeExceptionally(new Outcome(ErrorCode.TIMED_OUT, ""))) {
+    if (!waits.awaitCluster(future, waits.leftNs(times.operationNs() + SLACK_NS))
+        && (waits.isGivenUp()
+            ? future.cancel(false)
+            : future.completeExceptionally(new Outcome(ErrorCode.TIMED_OUT, "")))) {
       throw new Outcome(ErrorCode.TIMED_OUT, "no answer within the time of an operation");
     }
     try {
@@ -155,10 +187,24 @@ public final class MountSession {
 
   /** The same for a caller's thread, which waits. Throws unless the answer is OK. */
   public Reply askAndWait(Request.Builder request) throws Outcome {
-    CompletableFuture<Reply> reply = new CompletableFuture<>();
-    long timeoutNs = operationLeftNs();
-    run(() -> ask(request.build(), timeoutNs, reply::complete));
-    return Replies.orThrow(await(reply));
+    return askAndWait(request.build(), this::run);
+  }
+
+  /** The same, where {@code sender} chooses the thread that sends. */
+  public Reply askAndWait(Request request, Executor sender) throws Outcome {
+    long deadlineNs = operationDeadlineNs();
+    // A change must stay one request, or it could be executed twice (P11).
+    boolean change = MasterClient.MUTATIONS.contains(request.getBodyCase());
+    while (true) {
+      CompletableFuture<Reply> answer = new CompletableFuture<>();
+      long timeoutNs =
+          change ? operationLeftNs() : Math.min(operationLeftNs(), times.operationNs());
+      sender.execute(() -> ask(request, timeoutNs, answer::complete));
+      Reply reply = await(answer);
+      if (change || !tryAwaitRepeat(Replies.code(reply), deadlineNs)) {
+        return Replies.orThrow(reply);
+      }
+    }
   }
 
   // ---- the life of leases

@@ -4,6 +4,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /** Blocks a caller's thread until a result is there. Tests on virtual time bring their own. */
 public interface Waits {
@@ -38,10 +40,13 @@ public interface Waits {
     return await(future, timeoutNs);
   }
 
-  /** Whether no program needs the result of the calling thread's operation any more. */
+  /** Whether the calling thread is to stop waiting, mostly because its program is killed. */
   default boolean isGivenUp() {
     return false;
   }
+
+  /** Also gives up the calling thread's waits under this condition, until it passes null. */
+  default void giveUpIf(@Nullable BooleanSupplier condition) {}
 
   /** Pauses before the cluster is asked again. False if the operation is given up. */
   default boolean tryPause(long pauseNs) {

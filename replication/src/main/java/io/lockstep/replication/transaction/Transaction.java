@@ -73,6 +73,7 @@ public final class Transaction {
   private int reported;
   private long epochMin;
   private boolean healingLast;
+  private boolean patient;
   private List<TransactionEffect> effects = new ArrayList<>();
 
   /**
@@ -117,6 +118,11 @@ public final class Transaction {
    */
   public void askHealingLast() {
     healingLast = true;
+  }
+
+  /** Pauses while too few members are in step or in reach, instead of failing (I10). */
+  public void awaitMembers() {
+    patient = true;
   }
 
   public List<TransactionEffect> begin() {
@@ -192,6 +198,11 @@ public final class Transaction {
       waitLonger();
       return take();
     }
+    if (stays && patient && codes.get(member) == ErrorCode.DISCONNECTED) {
+      answers.put(member, Answer.REFUSED);
+      pauseAndFetch();
+      return take();
+    }
     switch (code) {
       case OK -> {
         if (changed) {
@@ -204,6 +215,8 @@ public final class Transaction {
       }
       case TIMED_OUT, DISCONNECTED, NOT_LEADER, BUSY, CLOSING -> pause();
       case SESSION_ENDED -> done(code, true);
+      // The member is in reach, and its disk has failed. Waiting does not help.
+      case NOT_ENOUGH_REPLICAS -> done(patient ? ErrorCode.IO_ERROR : code, false);
       default -> done(code, false);
     }
     return take();
@@ -246,6 +259,10 @@ public final class Transaction {
     return take();
   }
 
+  public boolean isPatient() {
+    return patient;
+  }
+
   public boolean isDone() {
     return phase == Phase.DONE;
   }
@@ -270,7 +287,7 @@ public final class Transaction {
     answers.clear();
     codes.clear();
     round++;
-    if (!config.open() || config.epoch() < epochMin) {
+    if (!config.open() || config.epoch() < epochMin || (patient && !config.isWritable())) {
       pauseAndFetch();
     } else if (!config.isWritable()) {
       done(ErrorCode.NOT_ENOUGH_REPLICAS, false);
@@ -358,7 +375,12 @@ public final class Transaction {
     } else if (codes.containsValue(ErrorCode.NO_SPACE)) {
       done(ErrorCode.NO_SPACE, false);
     } else {
-      done(codes.values().iterator().next(), false);
+      done(
+          codes.values().stream()
+              .filter(code -> !patient || code != ErrorCode.DISCONNECTED)
+              .findFirst()
+              .orElseThrow(),
+          false);
     }
   }
 

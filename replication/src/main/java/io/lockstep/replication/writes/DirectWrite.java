@@ -99,7 +99,7 @@ public final class DirectWrite extends LockOp<Long> {
     if (done) {
       result.complete(at);
     } else {
-      fail(ErrorCode.TIMED_OUT);
+      fail(session.doubt());
     }
     file.lease().finish(this, Result.OK);
   }

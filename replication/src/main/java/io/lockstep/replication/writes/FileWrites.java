@@ -468,7 +468,7 @@ public final class FileWrites implements LeaseUser {
           if (told) {
             members.run();
           } else {
-            then.accept(ErrorCode.TIMED_OUT);
+            then.accept(shared.session().doubt());
           }
         });
   }

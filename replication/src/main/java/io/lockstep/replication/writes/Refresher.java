@@ -152,7 +152,7 @@ final class Refresher {
     files.forEach(file -> underWay.put(file, waiting));
     session.ask(
         request.build(),
-        session.times().operationNs(),
+        session.patienceNs(),
         reply -> {
           ErrorCode code = Replies.code(reply);
           if (!code.isOk() && code.advice() != ErrorCode.Advice.FIX) {

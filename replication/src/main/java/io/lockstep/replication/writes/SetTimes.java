@@ -1,6 +1,5 @@
 package io.lockstep.replication.writes;
 
-import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Range;
 import io.lockstep.replication.eagerlock.Kind;
 import io.lockstep.replication.eagerlock.LockEffect;
@@ -34,7 +33,7 @@ public final class SetTimes extends LockOp<Attributes> {
           if (told) {
             file.finishAtMaster(this, start.token(), request);
           } else {
-            fail(ErrorCode.TIMED_OUT);
+            fail(file.shared().session().doubt());
             file.lease().finish(this, Result.OK);
           }
         });

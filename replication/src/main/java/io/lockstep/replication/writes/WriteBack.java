@@ -138,7 +138,7 @@ public final class WriteBack {
    * @param then gets whether the buffer owns the lease
    */
   void holdFirst(Consumer<Boolean> then) {
-    first = new FirstHold(then, session.nowNs() + session.times().operationNs());
+    first = new FirstHold(then, session.nowNs() + session.patienceNs());
     next = new BufferOwnership();
     lease.arrive(next);
   }
@@ -185,7 +185,7 @@ public final class WriteBack {
   void onTick(long nowNs) {
     for (Iterator<BufferedWrite> i = pending.iterator(); i.hasNext(); ) {
       BufferedWrite write = i.next();
-      if (write.deadlineNs() - nowNs <= 0) {
+      if (write.deadlineNs() - nowNs <= 0 || write.writtenAt().isCancelled()) {
         i.remove();
         refuse(write, ErrorCode.LEASE_TIMEOUT);
       }
@@ -196,7 +196,7 @@ public final class WriteBack {
   }
 
   private void accept(BufferedWrite write) {
-    if (!write.begun().mayGoOn()) {
+    if (!write.begun().mayGoOn() || write.writtenAt().isCancelled()) {
       refuse(write, ErrorCode.IO_ERROR);
       return;
     }

@@ -89,7 +89,7 @@ final class ScratchCluster implements AutoCloseable {
                 "--report=" + reportFile(mounts.size())));
     delays.texts().forEach(text -> words.add("--delay=" + text));
     // Idle leases end after a second, so any that remain later are stale.
-    words.addAll(List.of("-o", "lease-idle=1"));
+    words.addAll(List.of("-o", "lease-idle=1,soft"));
     options.forEach(option -> words.addAll(List.of("-o", option)));
     words.add(ScratchDirectory.VOLUME);
     words.add(point.toString());

@@ -95,7 +95,7 @@ final class ScratchStorage implements AutoCloseable {
     Path point = directory.top().resolve(volume);
     Files.createDirectories(point);
     String role = "mount-" + volume;
-    cluster.startMount(role, master, volume, point, List.of());
+    cluster.startMount(role, master, volume, point, List.of("-o", "soft"));
     cluster.awaitReady(role, ScratchDirectory.READY_NS);
     return point;
   }

@@ -118,7 +118,7 @@ public final class StormHost implements AutoCloseable {
             point,
             List.of(directory.masterAddress()),
             directory.secretFile(),
-            List.of(),
+            List.of("soft"),
             Times.DEFAULT.operationNs(),
             null,
             null);

@@ -4,6 +4,7 @@ import io.lockstep.core.Clock;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.fs.behind.ChangeQueue;
+import io.lockstep.fs.calls.Waiting;
 import io.lockstep.fs.client.MasterSession;
 import io.lockstep.fs.client.MountClient;
 import io.lockstep.fs.client.MountRules;
@@ -31,6 +32,7 @@ import io.lockstep.wire.message.SessionReply;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.function.Consumer;
 import java.util.function.LongUnaryOperator;
@@ -127,6 +129,10 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
     return client.files().peek(inode, offset, target);
   }
 
+  public Optional<Waiting> waiting() {
+    return client.waiting();
+  }
+
   /** How often this run has lost accepted writes. */
   public long losses() {
     return counters().get("losses");
@@ -183,7 +189,13 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
           forget();
           fibers.kill(host);
         });
-    master = new MasterSession(masters.addresses(), peers, host.newAgent("mount"), threads, random);
+    master =
+        new MasterSession(
+            masters.addresses(),
+            peers,
+            host.newAgent("mount"),
+            variants.patient ? threads.patient() : threads,
+            random);
     fibers.start(host, "mounting", () -> mount(volume, root));
   }
 

@@ -51,6 +51,7 @@ public final class Variants {
   int firstLevel = FeatureLevel.HIGHEST;
   Times mountTimes = Times.DEFAULT;
   Timing timing = Timing.USUAL;
+  boolean patient;
   IntFunction<LayerRules> layers = SimLayerRules::new;
   LockDelegationRules locks = LockDelegationRules.PRODUCTION;
   NamesMaker names = Names::new;
@@ -229,6 +230,12 @@ public final class Variants {
   /** The cluster begins at this feature level (P19). */
   public Variants withFirstLevel(int level) {
     firstLevel = level;
+    return this;
+  }
+
+  /** Calls wait for the cluster without a deadline, if their fiber is enlisted with a program. */
+  public Variants withPatientMounts() {
+    patient = true;
     return this;
   }
 

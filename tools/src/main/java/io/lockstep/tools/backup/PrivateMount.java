@@ -46,7 +46,7 @@ final class PrivateMount implements AutoCloseable {
             Files.createDirectory(workspace.files().resolve(name)),
             cluster.address().masters(),
             cluster.address().secretFile().toAbsolutePath(),
-            List.of(),
+            List.of("soft"),
             Times.DEFAULT.operationNs(),
             workspace.file("mount.ready"),
             workspace.file("mount.log"));

@@ -33,7 +33,7 @@ import picocli.CommandLine.Option;
     name = "set",
     description = {
       "Changes a volume that is in use.",
-      "While fewer replicas are in step than --min-replicas says, writes fail and reads go on.",
+      "While fewer replicas are in step than --min-replicas says, writes wait and reads go on.",
       "Beyond --quota or --max-files, programs get EDQUOT. Snapshots do not count."
     },
     mixinStandardHelpOptions = true,

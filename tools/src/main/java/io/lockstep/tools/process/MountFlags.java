@@ -1,5 +1,6 @@
 package io.lockstep.tools.process;
 
+import io.lockstep.core.Times;
 import io.lockstep.fs.fuse.FuseControl;
 import io.lockstep.fs.fuse.Mount;
 import io.lockstep.fs.fuse.MountFailed;
@@ -14,6 +15,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
@@ -29,15 +31,19 @@ import org.slf4j.LoggerFactory;
  * @param metrics where to serve metrics, or null
  * @param handover whether the mount outlives its process
  * @param namesBehind whether the mount may answer changes of names itself (P18)
+ * @param timeoutNs after which a call fails; empty = it waits for the cluster
  */
 public record MountFlags(
     MountOptions mount,
     ReplicationOptions client,
     HostPort metrics,
     boolean handover,
-    boolean namesBehind) {
+    boolean namesBehind,
+    OptionalLong timeoutNs) {
   private static final Logger LOG = LoggerFactory.getLogger(MountFlags.class);
   private static final Quantity IDLE = Quantity.millis("1s", "3h");
+  private static final Quantity TIMEOUTS = Quantity.millis("5s", "1h");
+  private static final String TIMEOUT = "timeout=";
   private static final String LEASE_IDLE = "lease-idle=";
   private static final String NAMES_BEHIND = "names=behind";
   private static final String NAMES_SYNC = "names=sync";
@@ -65,7 +71,7 @@ public record MountFlags(
   private static final Pattern NEEDLESS =
       Pattern.compile(
           "|defaults|nofail|_netdev|async|silent|loud|symfollow|sloppy|no(users?|owner|group)"
-              + "|default_permissions|no(rel|strict)atime|(no)?(auto|diratime|lazytime|iversion|mand)"
+              + "|default_permissions|no(rel|strict)atime|(no)?(auto|diratime|lazytime|iversion|mand|intr)"
               + "|(?i:x-|comment=|user=|u?helper=).*");
 
   /** mount(8) decides who may mount; these are the kernel options that follow from each choice. */
@@ -78,9 +84,18 @@ public record MountFlags(
 
   private static final String KNOWN =
       "ro, rw, allow_other, nonempty, handover, exclusive, cache=coherent|loose, writeback=on|off, names=behind|sync, "
-          + "lease-idle=TIME, metrics=[HOST:]PORT, relatime, "
+          + "hard, soft, timeout=TIME, lease-idle=TIME, metrics=[HOST:]PORT, relatime, "
           + String.join(", ", KERNEL.stream().sorted().toList())
           + ", and those of fstab";
+
+  public MountFlags(
+      MountOptions mount,
+      ReplicationOptions client,
+      HostPort metrics,
+      boolean handover,
+      boolean namesBehind) {
+    this(mount, client, metrics, handover, namesBehind, OptionalLong.empty());
+  }
 
   /** A snapshot is read-only whatever the options say, because mount(8) passes rw by default. */
   static MountFlags of(MountSettings settings) throws UserError {
@@ -92,7 +107,8 @@ public record MountFlags(
             flags.client,
             flags.metrics,
             flags.handover,
-            false);
+            false,
+            flags.timeoutNs);
   }
 
   public static MountFlags parse(Path mountPoint, List<String> options) throws UserError {
@@ -101,6 +117,7 @@ public record MountFlags(
     List<String> kernel = new ArrayList<>();
     Entries values = new Entries("mount option", Map.of());
     boolean handover = false;
+    OptionalLong timeoutNs = OptionalLong.empty();
     for (String option : options) {
       switch (option) {
         case "ro" -> mount = mount.withReadOnly(true);
@@ -108,6 +125,8 @@ public record MountFlags(
         case "allow_other" -> mount = mount.withAllowOther(true);
         case "nonempty" -> mount = mount.withNonEmpty(true);
         case "relatime", "strictatime" -> kernel.add("atime");
+        case "hard" -> timeoutNs = OptionalLong.empty();
+        case "soft" -> timeoutNs = OptionalLong.of(timeoutNs.orElse(Times.DEFAULT.operationNs()));
         case "handover" -> handover = true;
         case "cache=coherent" -> mount = mount.withKeepSeconds(0);
         case "cache=loose" -> mount = mount.withKeepSeconds(LOOSE_SECONDS);
@@ -118,6 +137,9 @@ public record MountFlags(
           if (option.startsWith(LEASE_IDLE)) {
             long idleMs = IDLE.parse("lease-idle", option.substring(LEASE_IDLE.length()));
             client = client.withLeaseIdleNs(TimeUnit.MILLISECONDS.toNanos(idleMs));
+          } else if (option.startsWith(TIMEOUT)) {
+            long timeoutMs = TIMEOUTS.parse("timeout", option.substring(TIMEOUT.length()));
+            timeoutNs = OptionalLong.of(TimeUnit.MILLISECONDS.toNanos(timeoutMs));
           } else if (option.startsWith(METRICS)) {
             values.override("metrics", option.substring(METRICS.length()));
           } else {
@@ -131,7 +153,8 @@ public record MountFlags(
         client,
         values.listenAddress("metrics"),
         handover,
-        namesBehind(options));
+        namesBehind(options),
+        timeoutNs);
   }
 
   /** These options promise that a call loses nothing if the process of the mount dies after it. */

@@ -9,6 +9,9 @@ import io.lockstep.core.Shell;
 import io.lockstep.core.SystemClock;
 import io.lockstep.core.Times;
 import io.lockstep.fs.behind.BehindRules;
+import io.lockstep.fs.calls.CallWait;
+import io.lockstep.fs.calls.WaitLog;
+import io.lockstep.fs.calls.Waiting;
 import io.lockstep.fs.client.MasterSession;
 import io.lockstep.fs.client.MountClient;
 import io.lockstep.fs.fuse.Mount;
@@ -22,6 +25,7 @@ import io.lockstep.fs.vfs.VfsOptions;
 import io.lockstep.replication.client.ReplicationClient;
 import io.lockstep.replication.pages.CacheDropper;
 import io.lockstep.replication.pages.WaitingRequests;
+import io.lockstep.replication.session.Awaited;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.MountSettings;
 import io.lockstep.tools.config.SecretFile;
@@ -46,6 +50,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -140,13 +145,21 @@ public final class MountProcess {
                     ClientLimits.DEFAULT.withThreads(1))));
     Agent agent = transport.newAgent(SystemClock.INSTANCE, INBOX_MAX);
     PeerDirectory peers = parts.peers(transport, agent);
+    Threads threads = isPatient() ? Threads.REAL.patient() : Threads.REAL;
     MasterSession session =
-        new MasterSession(settings.masters(), peers, agent, Threads.REAL, new Random());
+        new MasterSession(settings.masters(), peers, agent, threads, new Random());
     master = session;
     handover = handover(session);
     SessionReply opened = openSession(session);
     BehindRules behind = flags.namesBehind() ? BehindRules.PRODUCTION : null;
-    MountClient client = new MountClient(session, opened, flags.client(), behind, parts);
+    MountClient client =
+        new MountClient(
+            session,
+            opened,
+            flags.client(),
+            behind,
+            parts,
+            flags.timeoutNs().orElse(parts.times().operationNs()));
     closeAtEnd(client, state, lifetime);
     ReplicationClient files = client.files();
     files.cacheDropper(new Kernel());
@@ -158,8 +171,11 @@ public final class MountProcess {
     renewCertificate(secret, transport, lifetime);
     MetricsPort.open(flags.metrics(), lifetime)
         .watch(new MountSampler(settings.source().volume(), vfs, files, agent));
-    lifetime.closes(SlowOperations.watch(vfs, Fatal.INSTANCE));
+    lifetime.closes(SlowOperations.watch(vfs, agent::deliver, client::waiting, Fatal.INSTANCE));
     mount(vfs, lifetime);
+    if (isPatient()) {
+      threads.starter().accept("first-look", () -> lookAtTop(vfs));
+    }
     String address = settings.directory().toString();
     MountAdmin admin =
         lifetime.closes(MountAdmin.start(files, client.locks(), vfs, this::session, secret));
@@ -186,6 +202,20 @@ public final class MountProcess {
           });
     }
     endWithMount(lifetime);
+  }
+
+  private boolean isPatient() {
+    return flags.timeoutNs().isEmpty();
+  }
+
+  /** Gives df something to show if the master is away at its first call. */
+  private static void lookAtTop(Vfs vfs) {
+    try {
+      vfs.statFilesystem();
+      vfs.attributes(vfs.options().root());
+    } catch (Outcome e) {
+      LOG.info("the size of the volume is not known yet: {}", e.getMessage());
+    }
   }
 
   /** Files tell {@code lockstep umount} whether the write-back has ended, and with a loss. */
@@ -264,12 +294,36 @@ public final class MountProcess {
         .build();
   }
 
-  private SessionReply openSession(MasterSession session) throws UserError, Outcome {
+  /** The successor of a patient mount waits for a master as long as the mount exists. */
+  private SessionReply openKeptSession(MasterSession session) throws IOException, Outcome {
+    OpenSession asked = handover.naming(request());
+    if (inherited == null || !isPatient()) {
+      return session.open(asked, settings.waitNs(), handover.openInodes());
+    }
+    // With one number, all tries open one session (P11).
+    OpenSession once = asked.toBuilder().setAttempt(new Random().nextLong() | 1).build();
+    WaitLog log = new WaitLog(SystemClock.INSTANCE);
+    Waiting waiting = new Waiting(Awaited.MASTER, SystemClock.INSTANCE.nowNs(), 0);
+    while (true) {
+      try {
+        return session.open(once, 0, handover.openInodes());
+      } catch (Outcome e) {
+        if (e.code().advice() != ErrorCode.Advice.RETRY) {
+          throw e;
+        }
+        log.onTick(Optional.of(waiting));
+        handover.onWaiting();
+        Threads.REAL.pause(CallWait.LOOK_NS);
+      }
+    }
+  }
+
+  private SessionReply openSession(MasterSession session) throws IOException, UserError, Outcome {
     try {
       SessionReply opened =
           handover == null
               ? session.open(request(), settings.waitNs(), List.of())
-              : session.open(handover.naming(request()), settings.waitNs(), handover.openInodes());
+              : openKeptSession(session);
       // Older masters ignore the option.
       if (request().getExclusive() && opened.getLevel() < FeatureLevel.THIRD) {
         throw UserError.failed("exclusive needs feature level 3: run lockstep cluster upgrade");

@@ -36,7 +36,7 @@ class DeadMountIT extends ClusterCase {
   @Test
   @Tag("soak")
   void slowMountSurvivesTheMountOfAnotherUser() throws Exception {
-    Path point = cluster.mount("mount-slow", VOLUME);
+    Path point = cluster.mount("mount-slow", VOLUME, "soft");
     MountTable.Row before = MountTable.read().on(point).orElseThrow();
     long pid = cluster.process("mount-slow").pid();
     cluster.freeze(TestCluster.MASTER);

@@ -150,7 +150,9 @@ class DoctorIT extends ClusterCase {
     finds("process ", "in " + here, "no master has answered", "the log of the mount");
     Path log = cluster.directory().logFile(TestCluster.MOUNT);
     cluster.eventually(
-        "the mount logs it", 10, () -> Files.readString(log).contains("waits in phase master"));
+        "the mount logs it",
+        10,
+        () -> Files.readString(log).contains("waiting for the master since"));
     cluster.resume(master);
     assertThat(made.get()).isTrue();
     cluster.kill(master);

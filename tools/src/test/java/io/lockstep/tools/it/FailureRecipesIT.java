@@ -158,7 +158,7 @@ class FailureRecipesIT {
   @Row("Fewer replicas are in step than `min-replicas`.")
   void tooFewReplicas() throws Exception {
     kill("storage-1", STORAGE);
-    assertThat(operator.tries(write()).err()).contains("Input/output error");
+    assertThat(operator.tries(Operator.briefly(write())).exitCode()).isEqualTo(Operator.TIMED_OUT);
     Operator.await(
         () ->
             assertThat(complaint("heal status"))

@@ -91,7 +91,7 @@ class HungCallsIT extends ClusterCase {
               point,
               List.of(cluster.directory().masterAddress()),
               cluster.directory().secretFile(),
-              List.of(),
+              List.of("timeout=30s"),
               SECONDS.toNanos(30),
               null,
               null);
@@ -177,7 +177,7 @@ class HungCallsIT extends ClusterCase {
 
   @Test
   void writersOfOneFileDoNotEachWaitTheWholeTime() throws Exception {
-    Path file = cluster.mount("mount-writers", VOLUME).resolve("queued");
+    Path file = cluster.mount("mount-writers", VOLUME, "soft").resolve("queued");
     List<Callable<Long>> writers = new ArrayList<>();
     for (int i = 0; i < WRITERS; i++) {
       int fd = Posix.open(file.toString(), Posix.O_RDWR | Posix.O_CREAT | Posix.O_SYNC);

@@ -112,7 +112,7 @@ class MachineRecipesIT {
     lead(2);
     on(2).types("mkdir ~/demo && lockstep mount demo ~/demo");
     machines.iptables(1, "-I OUTPUT -d " + address(3) + " -j DROP");
-    assertThat(on(1).tries(WRITE).exitCode()).isNotZero();
+    assertThat(on(1).tries(Operator.briefly(WRITE)).exitCode()).isEqualTo(Operator.TIMED_OUT);
     on(2).types(WRITE + " && lockstep umount ~/demo");
     assertThat(directory(2).logFile(ClusterDirectory.MASTER))
         .content()

@@ -3,6 +3,7 @@ package io.lockstep.tools.it;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.lockstep.core.Shell;
 import io.lockstep.tools.it.TestCluster.Said;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -113,5 +114,13 @@ record Operator(Path home, List<String> machine) {
         .pollDelay(0, TimeUnit.SECONDS)
         .pollInterval(1, TimeUnit.SECONDS)
         .untilAsserted(assertion);
+  }
+
+  /** The exit code of a line that {@link #briefly} has ended. */
+  static final int TIMED_OUT = 124;
+
+  /** Ends a line that waits for the cluster, as an impatient user would. */
+  static String briefly(String line) {
+    return "timeout 20 bash -c " + Shell.quote(line);
   }
 }

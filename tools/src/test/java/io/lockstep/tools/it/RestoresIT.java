@@ -85,7 +85,7 @@ class RestoresIT extends ClusterCase {
 
     restore(backup);
     awaitAdvice("metadata accept-loss " + VOLUME);
-    Path there = cluster.mount("there", VOLUME);
+    Path there = cluster.mount("there", VOLUME, "soft");
     assertThat(script(there, "! cat large 2>&1 >/dev/null")).contains("Input/output error");
     assertThat(script(there, "! dd if=/dev/zero of=large bs=1M seek=9 count=1 conv=notrunc 2>&1"))
         .contains("Input/output error");

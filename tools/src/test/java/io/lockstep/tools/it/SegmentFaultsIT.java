@@ -57,7 +57,7 @@ class SegmentFaultsIT extends ClusterCase {
     List<Integer> absent = piecesOn(disk);
     cluster.kill(TestCluster.storage(disk));
 
-    Path there = cluster.mount("there", VOLUME);
+    Path there = cluster.mount("there", VOLUME, "soft");
     for (int piece = 0; piece < PIECES; piece++) {
       String read = "dd bs=1M count=1 skip=" + piece * SEGMENT_MIB;
       if (!absent.contains(piece)) {

@@ -25,6 +25,15 @@ class MountFlagsTest {
   }
 
   @Test
+  void callsWaitUnlessTheLastOptionSetsATimeout() throws UserError {
+    assertThat(parse().timeoutNs()).isEmpty();
+    assertThat(parse("soft", "hard", "intr").timeoutNs()).isEmpty();
+    assertThat(parse("hard", "soft").timeoutNs()).hasValue(TimeUnit.SECONDS.toNanos(30));
+    assertThat(parse("timeout=2min", "soft").timeoutNs()).hasValue(TimeUnit.MINUTES.toNanos(2));
+    assertThatThrownBy(() -> parse("timeout=0")).hasMessageContaining("timeout");
+  }
+
+  @Test
   void eachOptionSetsItsPart() throws UserError {
     MountFlags flags = parse("ro", "writeback=off", "cache=loose", "lease-idle=2s", "noexec");
     assertThat(flags.client().writeback()).isFalse();
@@ -73,7 +82,7 @@ class MountFlagsTest {
 
   @Test
   void sloppyIgnoresUnknownOptionsButNoProtection() throws UserError {
-    assertThat(parse("soft", "sloppy", "nodev", "context=a:b").mount().kernelOptions())
+    assertThat(parse("retrans=2", "sloppy", "nodev", "context=a:b").mount().kernelOptions())
         .containsExactly("nodev", "context=a:b");
     assertThatThrownBy(() -> parse("sloppy", "nosymfollow"))
         .hasMessageContaining("mount -t lockstep");

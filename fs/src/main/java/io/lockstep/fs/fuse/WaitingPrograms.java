@@ -1,0 +1,113 @@
+package io.lockstep.fs.fuse;
+
+import io.lockstep.core.Clock;
+import io.lockstep.core.Times;
+import io.lockstep.fs.calls.CallWait;
+import io.lockstep.fs.kernel.ThreadFate;
+import java.util.concurrent.atomic.AtomicLongArray;
+import java.util.function.BooleanSupplier;
+import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
+
+/**
+ * Decides whether a program still needs the answer to a request that waits for the cluster (I10).
+ * Once the mount has read a request, not even SIGKILL frees its caller without an answer. Guarded
+ * by its atomic arrays.
+ */
+final class WaitingPrograms {
+  /** A signal to a program that /proc hides may be fatal, so its call gets this deadline. */
+  static final long HIDDEN_NS = Times.DEFAULT.operationNs();
+
+  private static final int RECENT = 4096;
+
+  private final Clock clock;
+  private final BooleanSupplier connected;
+  private final IntFunction<ThreadFate> fates;
+  private final IntPredicate exists;
+
+  /** The numbers of recently interrupted requests. */
+  private final AtomicLongArray interrupts = new AtomicLongArray(RECENT);
+
+  /** Threads that were found dying. One whose number is used again only gets an early look. */
+  private final AtomicLongArray dying = new AtomicLongArray(RECENT);
+
+  /**
+   * @param exists whether there is such a thread, even if /proc hides it
+   */
+  WaitingPrograms(
+      Clock clock, BooleanSupplier connected, IntFunction<ThreadFate> fates, IntPredicate exists) {
+    this.clock = clock;
+    this.connected = connected;
+    this.fates = fates;
+    this.exists = exists;
+  }
+
+  void onInterrupt(long request) {
+    interrupts.set(index(request / 2), request);
+  }
+
+  /** Whether a thread that got a signal at this time has to be let go. */
+  boolean hasLeft(int thread, long signalledNs) {
+    ThreadFate fate = fates.apply(thread);
+    return fate == ThreadFate.KILLED || (fate == ThreadFate.UNSEEN && isOverdue(signalledNs));
+  }
+
+  private boolean isOverdue(long signalledNs) {
+    return clock.nowNs() - signalledNs >= HIDDEN_NS;
+  }
+
+  /** The program of whichever request is in this memory. */
+  CallWait.Program of(KernelRequest memory) {
+    return new Served(memory);
+  }
+
+  private static int index(long number) {
+    return Math.floorMod(number, RECENT);
+  }
+
+  /** Confined to the thread of its memory. */
+  private final class Served implements CallWait.Program {
+    private final KernelRequest request;
+
+    /** The last request that was found interrupted. */
+    private long signalled;
+
+    private long signalledNs;
+
+    Served(KernelRequest request) {
+      this.request = request;
+    }
+
+    @Override
+    public boolean hasJustLeft() {
+      return request.pid() != 0 && dying.get(index(request.pid())) == request.pid();
+    }
+
+    @Override
+    public boolean hasLeft() {
+      if (!connected.getAsBoolean()) {
+        return true;
+      }
+      if (!request.hasCaller() || request.isMappedWrite()) {
+        // Nobody would repeat it.
+        return false;
+      }
+      int thread = request.pid();
+      ThreadFate fate = fates.apply(thread);
+      dying.set(index(thread), fate == ThreadFate.KILLED ? thread : 0);
+      if (fate != ThreadFate.UNSEEN) {
+        return fate == ThreadFate.KILLED;
+      }
+      if (request.opcode() == KernelRequest.READ && request.usesPages()) {
+        // A failure in a page fault is SIGBUS. But a read ahead may outlive its program.
+        return thread != 0 && !exists.test(thread);
+      }
+      long number = request.unique();
+      if (signalled != number && interrupts.get(index(number / 2)) == number) {
+        signalled = number;
+        signalledNs = clock.nowNs();
+      }
+      return signalled == number && isOverdue(signalledNs);
+    }
+  }
+}

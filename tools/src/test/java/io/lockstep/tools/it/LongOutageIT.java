@@ -1,0 +1,83 @@
+package io.lockstep.tools.it;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.fs.fuse.Liveness;
+import io.lockstep.tools.process.MountPoint;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** An outage that is longer than every deadline of a mount and of its keeper (I10). */
+@Tag("soak")
+@Timeout(300)
+class LongOutageIT extends ClusterCase {
+  /** More calls than a mount has threads. */
+  private static final String CROWD =
+      """
+        python3 -c 'import concurrent.futures as f, os
+        fd = os.open("link", os.O_PATH | os.O_NOFOLLOW)
+        print(flush=True); input()
+        list(f.ThreadPoolExecutor(600).map(lambda _: os.readlink("", dir_fd=fd), range(600)))'
+        """;
+
+  @Test
+  void callsWaitAndMountsCanStillEnd() throws Exception {
+    start("outage", 1);
+    Path hard = cluster.mount("mount-hard", VOLUME);
+    Path soft = cluster.mount("mount-soft", VOLUME, "timeout=5s");
+    Path stopped = cluster.mount("mount-stopped", VOLUME);
+    Path forced = cluster.mount("mount-forced", VOLUME);
+    KeptMount kept = new KeptMount(cluster, "mount-kept", "handover");
+    script(hard, "echo text >file; ln -s file link; sync file");
+    Process crowd = begin(hard, CROWD);
+    assertThat(crowd.inputReader().readLine()).isEmpty();
+
+    cluster.kill(TestCluster.MASTER);
+    kept.kill();
+    Process afterHandover = begin(kept.point(), "grep text file");
+    List<Process> failing =
+        List.of(begin(soft, "cat file"), begin(stopped, "cat file"), begin(forced, "cat file"));
+    assertThat(afterHandover.waitFor(12, TimeUnit.SECONDS)).isFalse();
+    assertThat(Liveness.of(stopped)).isEqualTo(Liveness.ANSWERS);
+    script(cluster.top(), "timeout 7 df " + stopped);
+    Process writer = begin(hard, "mkdir new && cp file new && sync new/file");
+    crowd.getOutputStream().write('\n');
+    crowd.getOutputStream().close();
+    assertThat(writer.waitFor(62, TimeUnit.SECONDS)).isFalse();
+    assertThat(crowd.isAlive()).isTrue();
+    assertThat(failing).extracting(Process::isAlive).containsExactly(false, true, true);
+
+    cluster.stop("mount-stopped");
+    assertThat(new MountPoint(stopped).isThere()).isFalse();
+    assertThat(
+            TestCluster.run(Map.of(), List.of("umount", "--force", forced.toString())).exitCode())
+        .isZero();
+    for (Process program : failing) {
+      assertThat(program.waitFor(7, TimeUnit.SECONDS)).isTrue();
+      assertThat(program.exitValue()).isNotZero();
+    }
+
+    cluster.startMaster();
+    for (Process program : List.of(writer, crowd, afterHandover)) {
+      assertThat(program.waitFor(60, TimeUnit.SECONDS)).isTrue();
+      assertThat(program.exitValue()).isZero();
+    }
+    kept.awaitSuccessor();
+    assertThat(soft.resolve("new/file")).hasContent("text");
+    assertThat(Files.readString(cluster.directory().logFile("mount-hard")))
+        .contains("waiting for the master since");
+  }
+
+  private static Process begin(Path directory, String line) throws IOException {
+    return new ProcessBuilder("sh", "-c", "cd \"$0\" && " + line, directory.toString())
+        .redirectError(ProcessBuilder.Redirect.INHERIT)
+        .start();
+  }
+}
