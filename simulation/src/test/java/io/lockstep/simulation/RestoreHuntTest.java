@@ -67,8 +67,8 @@ class RestoreHuntTest {
   @CsvSource({
     "OPENS_ON_ANY_MEMBERS, 1000610",
     "IGNORES_MISSING_SETS, 1000324",
-    "ADDS_UP_DISTANCES, 1000129",
-    "DELETES_TEMPORARY_FILES, 1000129"
+    "ADDS_UP_DISTANCES, 1000194",
+    "DELETES_TEMPORARY_FILES, 1000168"
   })
   void seedsWithRestoresFindIt(Mutant mutant, long first) {
     long seed = mutant.patch().call(() -> firstFailing(first));
