@@ -359,6 +359,14 @@ public final class ReplicaSetController {
     boolean begins = nowNs - startNs <= times.heardNs();
     // If no other member in step is heard, as just after a start, the ones left may all be dead.
     boolean lonely = noOtherReaderIsHeard(member, nowNs);
+    if (lonely && !begins && member.mode() == MemberMode.RW && left >= config.minReplicas()) {
+      reports.remove();
+      answer(
+          report.ticket(),
+          ErrorCode.NOT_ENOUGH_REPLICAS,
+          "member " + member.id() + " stays, since all others in step are silent");
+      return;
+    }
     boolean condemned =
         member.mode() == MemberMode.WO
             || rules.mayCondemn(left, config.minReplicas(), heard || begins || lonely || slow);

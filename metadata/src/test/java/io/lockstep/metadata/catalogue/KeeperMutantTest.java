@@ -2,6 +2,7 @@ package io.lockstep.metadata.catalogue;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.patch.Patch;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -61,6 +62,14 @@ class KeeperMutantTest {
       }
     }
     assertThat(survivors).isEmpty();
+  }
+
+  @Test
+  void leavingASetToSilentMembersIsCaught() throws IOException {
+    String script = Files.readString(SCENARIOS.resolve("report-while-the-others-are-silent.txt"));
+    Patch mutant = Patch.of(ReplicaSetController.class, "lonely && !begins", "false");
+    assertThat(mutant.<String>call(() -> KeeperScript.run(script)))
+        .isNotEqualTo(KeeperScript.run(script));
   }
 
   private static boolean differs(String script, KeeperRules rules) {
