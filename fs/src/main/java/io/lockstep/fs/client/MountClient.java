@@ -19,6 +19,7 @@ import io.lockstep.replication.session.Awaited;
 import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.wire.master.MasterClient;
 import io.lockstep.wire.message.GrowthTerms;
+import io.lockstep.wire.message.MountWait;
 import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionReply;
@@ -152,6 +153,11 @@ public final class MountClient {
         .map(oldest -> new Waiting(awaited(oldest), oldest.startNs(), calls.size()));
   }
 
+  /** The same as a message. */
+  public Optional<MountWait> describeWaiting() {
+    return waiting().map(calls -> calls.message(vfs.clock().nowNs()));
+  }
+
   private Awaited awaited(InFlight call) {
     return session.isSilent() || Set.of("master", "locks").contains(call.phase())
         ? Awaited.MASTER
@@ -186,6 +192,7 @@ public final class MountClient {
     public void reportThrough(MasterClient client) {
       client.setOpenInodes(vfs::openInodes);
       client.setKeptInodes(vfs.files()::keptInodes);
+      client.setWaiting(MountClient.this::describeWaiting);
       client.setActivity(() -> Optional.of(Totals.sum(vfs.operations().totals().values())));
     }
 

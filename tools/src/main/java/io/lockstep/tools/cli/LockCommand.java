@@ -19,7 +19,9 @@ import io.lockstep.tools.cli.views.LockViews.LeaseView;
 import io.lockstep.tools.cli.views.LockViews.ListView;
 import io.lockstep.tools.cli.views.LockViews.MountView;
 import io.lockstep.tools.cli.views.MountViews;
+import io.lockstep.tools.cli.views.MountWaits;
 import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.FileNames;
 import io.lockstep.tools.config.Quantity;
@@ -174,13 +176,33 @@ final class LockCommand extends CommandGroup {
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep lock dump --output json"})
   static final class Dump implements Callable<Integer> {
+    @Spec private CommandSpec spec;
     @Mixin private ClusterOptions cluster;
     @Mixin private OutputOptions output;
     @Mixin private WideOption wide;
 
     @Override
     public Integer call() throws UserError, Outcome, IOException {
-      try (AdminConnection connection = cluster.connect()) {
+      ClusterAddress address = cluster.find();
+      try {
+        return dump(address);
+      } catch (UserError | Outcome noMaster) {
+        try (AdminConnection connection = AdminConnection.open(address)) {
+          List<ReadyFile> local = MountRecord.live(ClusterDirectory.state());
+          printWaits(
+              spec.commandLine().getErr(), MountWaits.of(MountWaits.askLocal(connection, local)));
+        }
+        throw noMaster;
+      }
+    }
+
+    private static void printWaits(PrintWriter out, List<MountWaits.WaitView> waiting) {
+      waiting.forEach(mount -> out.println(mount.finding().what()));
+      out.flush();
+    }
+
+    private int dump(ClusterAddress address) throws UserError, Outcome, IOException {
+      try (AdminConnection connection = cluster.connect(address)) {
         ListView lockd = list(connection, null);
         List<MountView> mounts = new ArrayList<>();
         ClusterStatusReply status = connection.status(ClusterOptions.ASK_NS);
@@ -192,13 +214,21 @@ final class LockCommand extends CommandGroup {
           }
         }
         PrintWriter out = output.out();
+        List<MountWaits.WaitView> waiting =
+            MountWaits.of(MountWaits.askLocal(connection, records), connection, status);
         output.print(
             new DumpView(
-                lockd.leases(), lockd.directories(), lockd.fileLocks(), lockd.counters(), mounts),
+                lockd.leases(),
+                lockd.directories(),
+                lockd.fileLocks(),
+                lockd.counters(),
+                mounts,
+                waiting),
             tables(lockd, wide));
         if (!output.isJson()) {
           printCounters(out, lockd.counters());
           mounts.forEach(mount -> print(out, mount));
+          printWaits(out, waiting);
         }
       }
       return 0;

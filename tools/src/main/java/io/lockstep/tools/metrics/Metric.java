@@ -14,6 +14,7 @@ enum Metric {
   EVENTS(Type.COUNTER, "Internal events, such as recalls of leases and corrupt blocks."),
   OPERATIONS_UNDER_WAY(Type.GAUGE, "Operations that have begun and not ended."),
   OLDEST_OPERATION_SECONDS(Type.GAUGE, "The age of the oldest operation under way."),
+  WAITING_SECONDS(Type.GAUGE, "How long the oldest call has been waiting for the cluster."),
   DISK_CAPACITY_BYTES(Type.GAUGE, "The size of the disk."),
   DISK_FREE_BYTES(Type.GAUGE, "The space that mounts may still fill."),
   DISK_FREE_INODES(

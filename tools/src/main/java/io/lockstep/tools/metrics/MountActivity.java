@@ -1,5 +1,6 @@
 package io.lockstep.tools.metrics;
 
+import com.google.protobuf.UnknownFieldSet;
 import io.lockstep.core.Clock;
 import io.lockstep.core.Times;
 import io.lockstep.wire.Convert;
@@ -57,6 +58,14 @@ public final class MountActivity implements RequestHandler {
     long nowNs = clock.nowNs();
     // The copy has a bounded size, whatever the mount has sent.
     Activity copy = Convert.message(Convert.totals(sent), sent.getAtNs());
+    if (sent.hasWaiting()) {
+      copy =
+          copy.toBuilder()
+              .setWaiting(
+                  sent.getWaiting().toBuilder()
+                      .setUnknownFields(UnknownFieldSet.getDefaultInstance()))
+              .build();
+    }
     if (bySession.put(session, new Report(copy, nowNs)) == null) {
       bySession.values().removeIf(old -> nowNs - old.heardNs() > Times.DEFAULT.leaseLifeNs());
     }

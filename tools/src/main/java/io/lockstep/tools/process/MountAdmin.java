@@ -1,6 +1,6 @@
 package io.lockstep.tools.process;
 
-import io.lockstep.fs.locks.FileLocks;
+import io.lockstep.fs.client.MountClient;
 import io.lockstep.fs.vfs.OperationLog;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.client.ReplicationClient;
@@ -32,15 +32,19 @@ final class MountAdmin implements RequestHandler, AutoCloseable {
   private static final String HOST = "127.0.0.1";
 
   private final ReplicationClient files;
-  private final FileLocks locks;
+  private final MountClient client;
   private final Vfs vfs;
   private final LongSupplier session;
   private final NettyServer server;
 
   private MountAdmin(
-      ReplicationClient files, FileLocks locks, Vfs vfs, LongSupplier session, Credentials secret) {
+      ReplicationClient files,
+      MountClient client,
+      Vfs vfs,
+      LongSupplier session,
+      Credentials secret) {
     this.files = files;
-    this.locks = locks;
+    this.client = client;
     this.vfs = vfs;
     this.session = session;
     RequestRouter router =
@@ -54,9 +58,13 @@ final class MountAdmin implements RequestHandler, AutoCloseable {
 
   /** Starts listening on a free port. */
   static MountAdmin start(
-      ReplicationClient files, FileLocks locks, Vfs vfs, LongSupplier session, Credentials secret)
+      ReplicationClient files,
+      MountClient client,
+      Vfs vfs,
+      LongSupplier session,
+      Credentials secret)
       throws IOException {
-    MountAdmin admin = new MountAdmin(files, locks, vfs, session, secret);
+    MountAdmin admin = new MountAdmin(files, client, vfs, session, secret);
     admin.server.start();
     return admin;
   }
@@ -90,21 +98,24 @@ final class MountAdmin implements RequestHandler, AutoCloseable {
     vfs.operations()
         .totals()
         .forEach((kind, totals) -> reply.putFailed(kind.toUpperCase(Locale.ROOT), totals.failed()));
+    client.describeWaiting().ifPresent(reply::setWaiting);
     return reply.setBinaryLinks(vfs.binaryLinks()).build();
   }
 
   private void dumpLocks(Responder responder) {
     files.dump(
         dump ->
-            locks.counters(
-                counters ->
-                    responder.reply(
-                        Reply.newBuilder()
-                            .setDumpLocks(
-                                dump.setSession(session.getAsLong())
-                                    .putAllCounters(counters)
-                                    .putAllCounters(vfs.counters()))
-                            .build())));
+            client
+                .locks()
+                .counters(
+                    counters ->
+                        responder.reply(
+                            Reply.newBuilder()
+                                .setDumpLocks(
+                                    dump.setSession(session.getAsLong())
+                                        .putAllCounters(counters)
+                                        .putAllCounters(vfs.counters()))
+                                .build())));
   }
 
   @Override

@@ -170,15 +170,14 @@ public final class MountProcess {
     Vfs vfs = handover == null ? client.serve(options) : client.serve(options, handover);
     renewCertificate(secret, transport, lifetime);
     MetricsPort.open(flags.metrics(), lifetime)
-        .watch(new MountSampler(settings.source().volume(), vfs, files, agent));
+        .watch(new MountSampler(settings.source().volume(), vfs, files, agent, client::waiting));
     lifetime.closes(SlowOperations.watch(vfs, agent::deliver, client::waiting, Fatal.INSTANCE));
     mount(vfs, lifetime);
     if (isPatient()) {
       threads.starter().accept("first-look", () -> lookAtTop(vfs));
     }
     String address = settings.directory().toString();
-    MountAdmin admin =
-        lifetime.closes(MountAdmin.start(files, client.locks(), vfs, this::session, secret));
+    MountAdmin admin = lifetime.closes(MountAdmin.start(files, client, vfs, this::session, secret));
     ReadyFile.Mounted mounted =
         new ReadyFile.Mounted(admin.address(), opened.getCluster(), settings.source().volume());
     ReadyFile ready =

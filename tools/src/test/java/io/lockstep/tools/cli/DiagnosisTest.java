@@ -17,6 +17,7 @@ import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.views.ClusterViews;
 import io.lockstep.tools.cli.views.HealViews;
 import io.lockstep.tools.cli.views.MasterViews;
+import io.lockstep.tools.cli.views.MountWaits;
 import io.lockstep.tools.cli.views.StallFindings;
 import io.lockstep.tools.records.ProcessState;
 import io.lockstep.wire.message.ClusterStatusReply;
@@ -101,6 +102,17 @@ class DiagnosisTest {
 
   private static String file(long inode) {
     return "/file" + inode;
+  }
+
+  @Test
+  void onlyALongWaitOfAMountIsAFinding() {
+    List<MountWaits.WaitView> mounts =
+        List.of(
+            new MountWaits.WaitView("oak", 1, "/m", "replicas", 12_000, 3),
+            new MountWaits.WaitView("elm", 1, "/m", "lease", 2_000, 1));
+    assertThat(Diagnosis.waits(mounts))
+        .extracting(Finding::what)
+        .containsExactly("the mount oak:/m has waited 12.0 s for replicas, with 3 calls");
   }
 
   @Test

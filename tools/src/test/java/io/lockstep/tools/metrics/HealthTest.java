@@ -3,7 +3,9 @@ package io.lockstep.tools.metrics;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.fs.calls.Waiting;
 import io.lockstep.fs.vfs.SlowOperations;
+import io.lockstep.replication.session.Awaited;
 import io.lockstep.storage.server.StorageReport;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ListMastersReply;
@@ -12,6 +14,7 @@ import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.Reply;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class HealthTest {
@@ -37,6 +40,11 @@ class HealthTest {
     assertThat(MountSampler.health(true, SlowOperations.SLOW_NS).isWell()).isTrue();
     assertThat(MountSampler.health(true, SlowOperations.SLOW_NS + 1).isWell()).isFalse();
     assertThat(MountSampler.health(false, 0).isWell()).isFalse();
+    long lateNs = SlowOperations.SLOW_NS + 1;
+    Optional<Waiting> calls = Optional.of(new Waiting(Awaited.REPLICAS, 0, 1));
+    assertThat(MountSampler.health(true, lateNs, calls, lateNs))
+        .isEqualTo(Health.waiting("calls wait for replicas"));
+    assertThat(MountSampler.health(true, 1, calls, 1).isWell()).isTrue();
   }
 
   @Test

@@ -14,6 +14,7 @@ import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.SessionEvents;
 import io.lockstep.wire.message.CloseSession;
+import io.lockstep.wire.message.MountWait;
 import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.RenewSession;
@@ -82,6 +83,7 @@ public final class MasterClient implements Peer, AutoCloseable {
 
   private volatile Supplier<? extends Collection<Long>> openInodes = List::of;
   private volatile Supplier<Optional<Totals>> activity = Optional::empty;
+  private volatile Supplier<Optional<MountWait>> waiting = Optional::empty;
   private volatile IntSupplier keptInodes = () -> 0;
   private volatile BiPredicate<CompletableFuture<?>, Long> waits = MasterClient::await;
   private volatile SessionRenewal renewal;
@@ -136,6 +138,11 @@ public final class MasterClient implements Peer, AutoCloseable {
     activity = totals;
   }
 
+  /** Sets who adds to these totals what the calls of a mount wait for. */
+  public void setWaiting(Supplier<Optional<MountWait>> calls) {
+    waiting = calls;
+  }
+
   /** Sets who counts the open inodes that no program has open (P20). */
   public void setKeptInodes(IntSupplier count) {
     keptInodes = count;
@@ -149,6 +156,7 @@ public final class MasterClient implements Peer, AutoCloseable {
   private void describe(RenewSession.Builder renewal) {
     renewal.setKeptInodes(keptInodes.getAsInt());
     activity.get().ifPresent(totals -> renewal.setActivity(Convert.message(totals, way.nowNs())));
+    waiting.get().ifPresent(calls -> renewal.getActivityBuilder().setWaiting(calls));
   }
 
   /** The id of the session; 0 = none was opened yet. */

@@ -12,6 +12,7 @@ import io.lockstep.tools.cli.views.BackupViews;
 import io.lockstep.tools.cli.views.DaemonWarnings;
 import io.lockstep.tools.cli.views.HealViews;
 import io.lockstep.tools.cli.views.HealViews.MemberView;
+import io.lockstep.tools.cli.views.MountWaits;
 import io.lockstep.tools.cli.views.QuotaViews;
 import io.lockstep.tools.cli.views.Remedies;
 import io.lockstep.tools.cli.views.RepairViews;
@@ -381,6 +382,14 @@ public final class Diagnosis {
         && (held.getSession() != wanted.getSession() || held.getOwner() != wanted.getOwner());
   }
 
+  /** Mounts whose calls have waited long for the cluster. */
+  public static List<Finding> waits(List<MountWaits.WaitView> mounts) {
+    return mounts.stream()
+        .filter(mount -> mount.ageMs() > LONG_MS)
+        .map(MountWaits.WaitView::finding)
+        .toList();
+  }
+
   /**
    * Operations of one mount that have lasted for long.
    *
@@ -404,8 +413,7 @@ public final class Diagnosis {
                         row.getKind(),
                         file.apply(row.getInode())),
                     why(row, lockd),
-                    "mend what else is named here; the call fails by itself after 30 s, and the log"
-                        + " of the mount says where it waits"))
+                    "mend what else is named here; the log of the mount says where it waits"))
         .toList();
   }
 

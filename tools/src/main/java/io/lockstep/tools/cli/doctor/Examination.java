@@ -7,6 +7,7 @@ import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.NextStep;
 import io.lockstep.tools.cli.views.ClusterViews;
 import io.lockstep.tools.cli.views.MasterViews;
+import io.lockstep.tools.cli.views.MountWaits;
 import io.lockstep.tools.cli.views.RepairViews;
 import io.lockstep.tools.cli.views.SizeFindings;
 import io.lockstep.tools.cli.views.StallFindings;
@@ -21,16 +22,13 @@ import io.lockstep.tools.process.MountProbe;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.ProcessState;
 import io.lockstep.tools.records.ReadyFile;
-import io.lockstep.wire.Calls;
-import io.lockstep.wire.Peer;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.FileLockRow;
 import io.lockstep.wire.message.ListLeases;
 import io.lockstep.wire.message.ListLeasesReply;
 import io.lockstep.wire.message.ListMovesReply;
-import io.lockstep.wire.message.ListOperations;
+import io.lockstep.wire.message.ListOperationsReply;
 import io.lockstep.wire.message.OperationRow;
-import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -38,7 +36,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.LongFunction;
 import java.util.stream.Stream;
 
@@ -144,12 +141,10 @@ public final class Examination {
 
   /** Without a master, nobody knows paths and leases. */
   private void examineWaits(AdminConnection connection) throws IOException {
-    ListLeasesReply unknown = ListLeasesReply.getDefaultInstance();
-    operations(connection, MountRecord.live(ClusterDirectory.state()))
-        .forEach(
-            (mount, rows) ->
-                found.addAll(
-                    Diagnosis.operations(mount, rows, unknown, inode -> "inode " + inode)));
+    Map<ReadyFile, ListOperationsReply> local =
+        MountWaits.askLocal(connection, MountRecord.live(ClusterDirectory.state()));
+    found.addAll(Diagnosis.waits(MountWaits.of(local)));
+    addOperations(local, ListLeasesReply.getDefaultInstance(), inode -> "inode " + inode);
   }
 
   private void examineCluster(
@@ -177,31 +172,22 @@ public final class Examination {
     Stream<Long> locked =
         lockd.getLocksList().stream().filter(FileLockRow::getWaiting).map(FileLockRow::getInode);
     found.addAll(Diagnosis.locks(lockd, files(connection, locked), cluster.words()));
-    Map<String, List<OperationRow>> operations = operations(connection, mounts);
+    Map<ReadyFile, ListOperationsReply> local = MountWaits.askLocal(connection, mounts);
+    found.addAll(Diagnosis.waits(MountWaits.of(local, connection, status)));
     Stream<Long> used =
-        operations.values().stream().flatMap(List::stream).map(OperationRow::getInode);
-    LongFunction<String> files = files(connection, used);
-    operations.forEach(
-        (mount, rows) -> found.addAll(Diagnosis.operations(mount, rows, lockd, files)));
+        local.values().stream()
+            .flatMap(reply -> reply.getRowsList().stream())
+            .map(OperationRow::getInode);
+    addOperations(local, lockd, files(connection, used));
   }
 
-  /** The operations under way of each mount that answers, by its mount point. */
-  private static Map<String, List<OperationRow>> operations(
-      AdminConnection connection, List<ReadyFile> mounts) {
-    Request list =
-        Request.newBuilder().setListOperations(ListOperations.getDefaultInstance()).build();
-    Map<String, CompletableFuture<Reply>> asked = new LinkedHashMap<>();
-    for (ReadyFile mount : mounts) {
-      if (mount.process().isAlive() && !mount.process().isSuspended()) {
-        Peer peer = connection.peer(mount.mount().admin());
-        asked.put(mount.address(), Calls.async(peer, list, Probe.ANSWER_NS));
-      }
-    }
-    Map<String, List<OperationRow>> operations = new LinkedHashMap<>();
-    // A mount that does not answer, or is one of another cluster, has none in its reply.
-    asked.forEach(
-        (mount, reply) -> operations.put(mount, reply.join().getListOperations().getRowsList()));
-    return operations;
+  private void addOperations(
+      Map<ReadyFile, ListOperationsReply> local,
+      ListLeasesReply lockd,
+      LongFunction<String> files) {
+    local.forEach(
+        (mount, reply) ->
+            found.addAll(Diagnosis.operations(mount.address(), reply.getRowsList(), lockd, files)));
   }
 
   /** Names inodes by their paths. */

@@ -192,7 +192,8 @@ public final class LockViews {
       List<DirectoryLeaseView> directories,
       List<FileLockView> fileLocks,
       Map<String, Long> counters,
-      List<MountView> mounts) {}
+      List<MountView> mounts,
+      List<MountWaits.WaitView> waiting) {}
 
   public static Table leases(List<LeaseView> rows, WideOption wide) {
     Table table =
