@@ -49,6 +49,7 @@ final class Faults implements AimedFaults.Outages {
   private final int gapSecondsMax;
 
   private boolean stopped;
+  private boolean excuses = true;
   private final FallenSets fallen;
   private long calmUntilNs;
   private final UnreadableCopies unreadable;
@@ -177,9 +178,14 @@ final class Faults implements AimedFaults.Outages {
         });
   }
 
+  /** From now on, a set without a running member must not lose anything. */
+  void excuseNothing() {
+    excuses = false;
+  }
+
   /** The files in these sets may lose what is not durable. */
   private void excuse(Set<Long> sets, String why) {
-    if (!sets.isEmpty()) {
+    if (excuses && !sets.isEmpty()) {
       time.note("world", why + " in the sets " + sets);
       history.blackout(new SetBlackout(cluster.masters(), sets), time.nowNs());
     }

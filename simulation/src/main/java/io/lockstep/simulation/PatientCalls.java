@@ -49,7 +49,7 @@ final class PatientCalls implements CallWait.Program, AutoCloseable {
 
   /** Begins a step of work. */
   void begin(boolean mayBeKilled) {
-    mortal = mayBeKilled && chance.nextInt(4) == 0;
+    mortal = mayBeKilled && progress.allowsKills() && chance.nextInt(4) == 0;
     killed = false;
     slot.begin(OperationLog.Kind.WRITE, 0, 0, vfs.clock().nowNs());
   }

@@ -10,6 +10,7 @@ final class Progress {
   private int ended;
   private int failed;
   private boolean stopped;
+  private boolean kills = true;
 
   /**
    * @param operations after so many no application begins another step
@@ -39,6 +40,15 @@ final class Progress {
   void resume() {
     begun = 0;
     stopped = false;
+  }
+
+  /** Whether a waiting call may be killed. */
+  boolean allowsKills() {
+    return kills;
+  }
+
+  void forbidKills() {
+    kills = false;
   }
 
   void onBegin() {

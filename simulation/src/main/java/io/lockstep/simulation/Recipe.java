@@ -11,6 +11,7 @@ import java.util.Collections;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SplittableRandom;
 
@@ -58,6 +59,13 @@ record Recipe(
   /** From this seed on, the calls of about two seeds in three wait without a deadline. */
   static final long FIRST_PATIENT = 3_000_000;
 
+  /**
+   * From this seed on, storage daemons also stop in order. In every eleventh, nothing else happens.
+   */
+  static final long FIRST_ORDERLY = 3_000_000;
+
+  private static final int ORDERLY_EVERY = 11;
+
   /** What the applications do. */
   enum Work {
     BURSTS,
@@ -92,6 +100,9 @@ record Recipe(
   static Recipe of(long seed) {
     // Unlike Random, it gives neighbouring seeds unrelated first numbers.
     SplittableRandom random = new SplittableRandom(seed);
+    if (isOrderly(seed)) {
+      return orderly(seed, random);
+    }
     if (seed >= FIRST_WATCHED && seed % WATCHED_EVERY == 0) {
       return watched(seed, random);
     }
@@ -151,6 +162,41 @@ record Recipe(
         features,
         Set.of(),
         new Simulation.Agenda(1, 1, false, Set.of(), Set.of(Drill.BUSY_RESTORES)));
+  }
+
+  private static boolean isOrderly(long seed) {
+    return seed >= FIRST_ORDERLY && seed % ORDERLY_EVERY == 0;
+  }
+
+  private static Recipe orderly(long seed, SplittableRandom random) {
+    Work work = List.of(Work.BURSTS, Work.SHARED_FILES, Work.IMAGES).get(random.nextInt(3));
+    Set<Feature> features = some(random, EnumSet.of(Feature.SEGMENTS), 3);
+    if (work == Work.BURSTS && random.nextBoolean()) {
+      features.add(Feature.NAMES_BEHIND);
+    }
+    return new Recipe(
+        seed,
+        shape(random, features, Set.of()),
+        FeatureLevel.HIGHEST,
+        work,
+        random.nextInt(30, 120),
+        features,
+        Set.of(),
+        new Simulation.Agenda(2, 1, false, Set.of(), Set.of()));
+  }
+
+  /** With moves, the last member in step might be on the disk that is lost for good. */
+  Optional<OrderlyStops.Mode> orderlyStops() {
+    if (isOrderly(seed)) {
+      return Optional.of(OrderlyStops.Mode.ALONE);
+    }
+    boolean fits =
+        Set.of(Work.BURSTS, Work.SHARED_FILES, Work.IMAGES).contains(work)
+            && !faults.isEmpty()
+            && !features.contains(Feature.MOVES);
+    return seed >= FIRST_ORDERLY && seed % 5 == 2 && fits
+        ? Optional.of(OrderlyStops.Mode.AMONG_FAULTS)
+        : Optional.empty();
   }
 
   private static Recipe oldLogs(long seed, SplittableRandom random) {
@@ -368,6 +414,7 @@ record Recipe(
     if (agenda.drills().contains(Drill.OLD_LOGS)) {
       variants.with(variants.timing().withStamps());
     }
+    orderlyStops().ifPresent(simulation::withOrderlyStops);
     if (rollsMastersBack()) {
       simulation.withMasterRollbacks();
     }
@@ -388,12 +435,12 @@ record Recipe(
   }
 
   boolean isPatient() {
-    return seed >= FIRST_PATIENT && new SplittableRandom(~seed).nextInt(3) > 0;
+    return isOrderly(seed) || (seed >= FIRST_PATIENT && new SplittableRandom(~seed).nextInt(3) > 0);
   }
 
   /** In such a seed, no call may fail. */
   private boolean isHealthy() {
-    return work == Work.WATCHED_FILES && faults.isEmpty();
+    return isOrderly(seed) || (work == Work.WATCHED_FILES && faults.isEmpty());
   }
 
   boolean rollsMastersBack() {
@@ -413,6 +460,7 @@ record Recipe(
         faults,
         (isPatient() ? "; calls wait" : "")
             + (rollsDisksBack() ? ", and disks go back" : "")
+            + (orderlyStops().isPresent() ? ", and daemons stop in order" : "")
             + (rollsMastersBack() ? ", and masters go back" : ""));
   }
 }

@@ -111,6 +111,8 @@ public final class Simulation {
   private Optional<MasterRollbacks> masterRollbacks = Optional.empty();
   private boolean rollsMastersBack;
   private Operator operator;
+  private Optional<OrderlyStops.Mode> stopMode = Optional.empty();
+  private Optional<OrderlyStops> orderlyStops = Optional.empty();
   private int formerFaults;
 
   /** Runs with some of the possible faults, which the seed chooses. */
@@ -235,6 +237,11 @@ public final class Simulation {
     return this;
   }
 
+  Simulation withOrderlyStops(OrderlyStops.Mode mode) {
+    stopMode = Optional.of(mode);
+    return this;
+  }
+
   Simulation withMasterRollbacks() {
     rollsMastersBack = true;
     return this;
@@ -347,7 +354,9 @@ public final class Simulation {
         cluster.time().steps(),
         workload == null ? 0 : workload.progress().ended(),
         workload == null ? 0 : workload.progress().failed(),
-        faultsHappened() + (large == null ? 0 : large.strikes()),
+        faultsHappened()
+            + (large == null ? 0 : large.strikes())
+            + orderlyStops.map(OrderlyStops::stops).orElse(0),
         cluster.time().nowNs());
   }
 
@@ -419,6 +428,9 @@ public final class Simulation {
     if (rollsDisksBack) {
       diskRollbacks = new DiskRollbacks(cluster, new Random(random.nextLong()));
     }
+    orderlyStops =
+        stopMode.map(
+            mode -> new OrderlyStops(cluster, new Random(random.nextLong()), mode, workload));
     operator = new Operator(cluster, random);
   }
 
@@ -436,6 +448,7 @@ public final class Simulation {
     workload.progress().resume();
     cluster.mounts().forEach(workload::begin);
     faults.start(plots);
+    orderlyStops.ifPresent(each -> each.start(faults));
     agenda.chores().forEach(operator::repeat);
     if (large != null) {
       large.runRound(workload, faults, operator);
@@ -468,6 +481,7 @@ public final class Simulation {
                 && (!isHunted
                     || cluster.masters().configs().stream().noneMatch(this::fetchesCopies)));
     workload.readAll(cluster, cluster.mounts().get(0));
+    orderlyStops.ifPresent(OrderlyStops::check);
   }
 
   private void drill() {
