@@ -17,6 +17,7 @@ import io.lockstep.wire.message.ReportMember;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayDeque;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
@@ -60,6 +61,9 @@ public final class TransactionRunner {
    * @param payload the caller keeps it until the transaction is done
    */
   record Work(long set, Message message, Payload payload) {}
+
+  private static final Set<ErrorCode> REFUSALS =
+      Set.of(ErrorCode.BUSY, ErrorCode.STALE_EPOCH, ErrorCode.SET_CLOSED, ErrorCode.CLOSING);
 
   private static final long PAUSE_MIN_NS = TimeUnit.MILLISECONDS.toNanos(20);
   private static final long PAUSE_MAX_NS = TimeUnit.MILLISECONDS.toNanos(500);
@@ -222,16 +226,25 @@ public final class TransactionRunner {
     return waits;
   }
 
-  /** A member that could not sync an object has failed. */
-  private static ErrorCode codeOf(Reply reply) {
-    if (Replies.isOk(reply) && reply.getSyncObjects().getFailuresCount() > 0) {
-      boolean onlyGone =
-          reply.getSyncObjects().getFailuresList().stream()
-              .map(failure -> ErrorCode.ofNumber(failure.getCode()))
-              .allMatch(code -> code == ErrorCode.OBJECT_DELETED || code == ErrorCode.NOT_FOUND);
-      return onlyGone ? ErrorCode.OK : ErrorCode.IO_ERROR;
+  /**
+   * A member that could not sync an object has failed. One that is stopping or has just started
+   * only refuses, and a patient transaction waits for it.
+   */
+  private ErrorCode codeOf(Reply reply) {
+    if (!Replies.isOk(reply) || reply.getSyncObjects().getFailuresCount() == 0) {
+      return Replies.code(reply);
     }
-    return Replies.code(reply);
+    List<ErrorCode> failures =
+        reply.getSyncObjects().getFailuresList().stream()
+            .map(failure -> ErrorCode.ofNumber(failure.getCode()))
+            .filter(code -> code != ErrorCode.OBJECT_DELETED && code != ErrorCode.NOT_FOUND)
+            .toList();
+    if (failures.isEmpty()) {
+      return ErrorCode.OK;
+    }
+    return transaction.isPatient() && REFUSALS.containsAll(failures)
+        ? failures.get(0)
+        : ErrorCode.IO_ERROR;
   }
 
   private void report(TransactionEffect.Report report) {

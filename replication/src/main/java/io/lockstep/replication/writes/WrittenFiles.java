@@ -110,9 +110,9 @@ public final class WrittenFiles {
   }
 
   private void sync(FileWrites file, Consumer<ErrorCode> then) {
-    long writes = file.cycles().durable().done();
+
     long epoch = file.unsyncedEpoch();
-    if (!hasUnsent(file) && (epoch == 0 || failed.getOrDefault(file, -1L) == writes)) {
+    if (!isDue(file)) {
       maybeRemove(file);
       then.accept(ErrorCode.OK);
       return;
@@ -123,10 +123,7 @@ public final class WrittenFiles {
         code -> {
           // Damage counts as one loss. Otherwise one bad file would fail every later sync.
           boolean damaged = code == ErrorCode.IO_ERROR || code == ErrorCode.CORRUPT;
-          if (damaged && files.contains(file)) {
-            failed.put(file, writes);
-          }
-          if (damaged || (code.isOk() && hasMissedLoss(file, epoch))) {
+          if ((damaged && tryNoteFailure(file)) || (code.isOk() && hasMissedLoss(file, epoch))) {
             ownLosses.incrementAndGet();
           }
           if (damaged || code.isOk()) {
@@ -134,6 +131,12 @@ public final class WrittenFiles {
           }
           then.accept(damaged ? ErrorCode.OK : code);
         });
+  }
+
+  /** False if a sync of the same writes has failed before. */
+  private boolean tryNoteFailure(FileWrites file) {
+    Long writes = file.cycles().durable().done();
+    return !files.contains(file) || !writes.equals(failed.put(file, writes));
   }
 
   /** A forgotten file hears of no reopening (P3). */

@@ -73,6 +73,28 @@ class OrderlyStopTest {
   }
 
   @Test
+  void syncWaitsForAMemberThatHasJustStarted() {
+    try (UnsyncedCase c = new UnsyncedCase(2, Variants.production().withPatientMounts())) {
+      c.stopAll();
+      c.storage(0).start();
+      Applications syncer = c.begin(() -> c.files().fsync(c.handle, false));
+      c.passMs(1000);
+      c.storage(1).start();
+      syncer.await(1);
+      assertThat(syncer.codes()).containsExactly(ErrorCode.OK);
+    }
+  }
+
+  @Test
+  void takingARefusalForAFailureIsCaught() {
+    Patch.of(
+            "io.lockstep.replication.members.TransactionRunner",
+            "REFUSALS.containsAll(failures)",
+            "false")
+        .assertCaughtBy(() -> new OrderlyStopTest().syncWaitsForAMemberThatHasJustStarted());
+  }
+
+  @Test
   void crashOfTheNextRunIsALoss() {
     try (UnsyncedCase c = new UnsyncedCase(1)) {
       c.stopAll();
