@@ -182,6 +182,11 @@ public final class FileLease implements LeaseChannel.Holder {
     return coherence().releasesAtReopening() && lockd.hasReopenedSince(file.set(), epoch);
   }
 
+  /** By any thread. The same, unless the members had stopped in order. */
+  public boolean isBrokenWithLoss(long epoch) {
+    return isBroken(epoch) && lockd.mayHaveLostSince(file.set(), epoch);
+  }
+
   public long lastLease() {
     return lock.lastLease();
   }

@@ -84,6 +84,10 @@ public final class LeaseChannel {
   }
 
   /** By any thread. Whether all members of the replica set have restarted since this epoch. */
+  boolean mayHaveLostSince(long set, long epoch) {
+    return configs.view(set).config().lossEpoch() > epoch;
+  }
+
   boolean hasReopenedSince(long set, long epoch) {
     return configs.view(set).config().reopenedEpoch() > epoch;
   }

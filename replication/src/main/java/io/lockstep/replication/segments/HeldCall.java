@@ -15,7 +15,7 @@ import java.nio.ByteBuffer;
 /**
  * One try of a call, under a hold of the file's lease. It finds the pieces, and lets them accept a
  * change only while that hold is valid. Confined to the caller's thread, but for its volatile
- * field.
+ * fields.
  */
 final class HeldCall implements PieceReader.Source {
   interface Body<T> {
@@ -38,7 +38,7 @@ final class HeldCall implements PieceReader.Source {
   /**
    * Whether the call may have changed something that programs see, so that it cannot begin again.
    */
-  private boolean visible;
+  private volatile boolean visible;
 
   /** Whether a step did not begin, because the hold was no longer valid. */
   private volatile boolean refused;
@@ -100,7 +100,7 @@ final class HeldCall implements PieceReader.Source {
   }
 
   private boolean admits() {
-    boolean valid = hold.isValid();
+    boolean valid = visible ? hold.mayFinish() : hold.isValid();
     if (!valid) {
       refused = true;
     }

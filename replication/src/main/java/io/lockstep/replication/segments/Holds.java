@@ -81,9 +81,11 @@ final class Holds {
   }
 
   private boolean isTrusted(FileLease.ReadGrant held) {
-    return session.isLeaseValid()
-        && !head.lease().isBroken(held.epoch())
-        && !head.buffer().isSizeLeftToMembers();
+    return knowsSize() && !head.lease().isBroken(held.epoch());
+  }
+
+  private boolean knowsSize() {
+    return session.isLeaseValid() && !head.buffer().isSizeLeftToMembers();
   }
 
   void onWanted() {
@@ -160,8 +162,22 @@ final class Holds {
 
     /** Whether the layout, map and size that this mount knows are still right. */
     boolean isValid() {
+      FileLease.ReadGrant held = held();
+      return held != null && isTrusted(held);
+    }
+
+    /**
+     * The same for a change that has begun. After an orderly restart of the members, it may finish,
+     * as buffered writes do: they have lost nothing, and lockd waits for this hold (P3).
+     */
+    boolean mayFinish() {
+      FileLease.ReadGrant held = held();
+      return held != null && knowsSize() && !head.lease().isBrokenWithLoss(held.epoch());
+    }
+
+    private FileLease.@Nullable ReadGrant held() {
       FileLease.ReadGrant held = head.lease().readable();
-      return users.get() > 0 && held != null && held.lease() == started.lease() && isTrusted(held);
+      return users.get() > 0 && held != null && held.lease() == started.lease() ? held : null;
     }
 
     /** Whether other sessions have waited too long for this hold. */
