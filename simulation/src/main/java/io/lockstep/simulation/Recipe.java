@@ -66,6 +66,9 @@ record Recipe(
 
   private static final int ORDERLY_EVERY = 11;
 
+  /** From this seed on, half of those have short deadlines, which no call may notice. */
+  static final long FIRST_HASTY = 4_000_000;
+
   /** What the applications do. */
   enum Work {
     BURSTS,
@@ -401,6 +404,9 @@ record Recipe(
     }
     if (isPatient()) {
       variants.withPatientMounts();
+      if (seed >= FIRST_HASTY && seed % 2 == 0) {
+        variants.withShortDeadlines();
+      }
     }
     if (rollsDisksBack()) {
       simulation.withDiskRollbacks();

@@ -13,6 +13,7 @@ import io.lockstep.replication.segments.Piece;
 import io.lockstep.replication.segments.SegmentedFile;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
+import io.lockstep.replication.session.UncancelledWork;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.Losses;
@@ -30,12 +31,10 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
-import org.jspecify.annotations.Nullable;
 
 /**
  * One file as its descriptors and the kernel see it: reports losses, and keeps track of pages.
- * {@link SegmentedFile} passes each call on to the objects that it concerns. Immutable, but for one
- * volatile field.
+ * {@link SegmentedFile} passes each call on to the objects that it concerns. Immutable.
  */
 final class InodeContent implements FileContent {
   private static final int NANOS = 1_000_000_000;
@@ -53,9 +52,7 @@ final class InodeContent implements FileContent {
   private final SegmentedFile pieces;
   private final EagerLockHooks hooks;
   private final Runnable onClose;
-
-  /** The last sync whose caller has left. The next waits for it, so that they cannot pile up. */
-  private volatile @Nullable CompletableFuture<ErrorCode> leftSync;
+  private final UncancelledWork syncs;
 
   InodeContent(ObjectContent head, Piece.Table segments, EagerLockHooks hooks, Runnable onClose) {
     this.head = head;
@@ -65,6 +62,7 @@ final class InodeContent implements FileContent {
     this.reads = head.reads();
     this.hooks = hooks;
     this.onClose = onClose;
+    this.syncs = new UncancelledWork(session);
   }
 
   ObjectContent object() {
@@ -438,7 +436,7 @@ final class InodeContent implements FileContent {
       if (ofOthers) {
         pieces.recallWriter();
       }
-      code = syncPieces(upTo, times);
+      code = syncs.await(synced -> pieces.sync(upTo, times, synced::complete));
     } catch (Outcome late) {
       if (session.waits().isGivenUp()) {
         // Nobody reads this answer, so a loss stays for the other users of the descriptor.
@@ -449,22 +447,6 @@ final class InodeContent implements FileContent {
     throwLoss(descriptor);
     if (!code.isOk()) {
       throw new Outcome(code, "");
-    }
-  }
-
-  private ErrorCode syncPieces(long upTo, boolean times) throws Outcome {
-    CompletableFuture<ErrorCode> earlier = leftSync;
-    if (earlier != null) {
-      session.await(earlier.copy());
-    }
-    CompletableFuture<ErrorCode> synced = new CompletableFuture<>();
-    session.run(() -> pieces.sync(upTo, times, synced::complete));
-    try {
-      return session.await(synced.copy());
-    } finally {
-      if (!synced.isDone() && session.isPatient()) {
-        leftSync = synced;
-      }
     }
   }
 

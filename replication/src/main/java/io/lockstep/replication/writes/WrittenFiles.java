@@ -4,6 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
+import io.lockstep.replication.session.UncancelledWork;
 import io.lockstep.wire.Gather;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -11,7 +12,6 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -29,6 +29,7 @@ public final class WrittenFiles {
   private static final int FORGOTTEN_BATCH = 256;
 
   private final MountSession session;
+  private final UncancelledWork syncs;
   private final Set<FileWrites> files = ConcurrentHashMap.newKeySet();
 
   /** Closed files whose writes were left to settling. The mount does not hear when that ends. */
@@ -41,6 +42,7 @@ public final class WrittenFiles {
 
   public WrittenFiles(MountSession session) {
     this.session = session;
+    this.syncs = new UncancelledWork(session);
   }
 
   /** By any thread, before the file's first change. */
@@ -94,15 +96,15 @@ public final class WrittenFiles {
     for (FileWrites file : some) {
       file.awaitFirstLease();
     }
-    CompletableFuture<List<ErrorCode>> synced = new CompletableFuture<>();
-    session.run(
-        () -> {
-          Gather<ErrorCode> all = new Gather<>(some.size(), synced::complete);
-          for (int i = 0; i < some.size(); i++) {
-            sync(some.get(i), all.part(i));
-          }
-        });
-    for (ErrorCode code : session.await(synced)) {
+    List<ErrorCode> codes =
+        syncs.await(
+            synced -> {
+              Gather<ErrorCode> all = new Gather<>(some.size(), synced::complete);
+              for (int i = 0; i < some.size(); i++) {
+                sync(some.get(i), all.part(i));
+              }
+            });
+    for (ErrorCode code : codes) {
       if (!code.isOk()) {
         throw new Outcome(code, "a file of this mount is not synced");
       }

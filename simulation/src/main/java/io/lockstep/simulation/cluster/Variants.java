@@ -30,6 +30,7 @@ import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.netty.SessionConnectionTable;
 import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import java.util.function.Predicate;
@@ -237,6 +238,11 @@ public final class Variants {
   public Variants withPatientMounts() {
     patient = true;
     return this;
+  }
+
+  /** The deadlines inside mounts are shorter than most outages. */
+  public Variants withShortDeadlines() {
+    return withMountTimes(mountTimes.withOperationNs(TimeUnit.SECONDS.toNanos(5)));
   }
 
   /** Sets how long mounts rely on their leases (P13). */

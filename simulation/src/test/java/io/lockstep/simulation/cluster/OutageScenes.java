@@ -120,6 +120,16 @@ final class OutageScenes implements AutoCloseable {
     expect("ab");
   }
 
+  void syncsAreKilled() {
+    succeed(begin(() -> Applications.write(mount, handle, "b")));
+    cluster.storages().get(0).host().pause(TimeUnit.SECONDS.toNanos(4));
+    kill(begin(this::sync));
+    long begun = mount.counters().get("syncs");
+    kill(begin(this::sync));
+    assertThat(mount.counters().get("syncs")).isEqualTo(begun);
+    succeed(begin(this::sync));
+  }
+
   void readerFindsNoReplica() {
     pass(6);
     cluster.storages().get(0).kill(false);

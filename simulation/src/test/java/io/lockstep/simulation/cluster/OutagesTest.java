@@ -11,6 +11,7 @@ class OutagesTest {
   enum Scene {
     NO_MASTER(1, OutageScenes::masterIsAway),
     KILLS(1, OutageScenes::callsAreKilled),
+    KILLED_SYNCS(1, OutageScenes::syncsAreKilled),
     TOO_FEW(2, OutageScenes::replicasAreTooFew),
     HUNG_REPLICA(1, OutageScenes::onlyReplicaHangs),
     NO_REPLICA(1, OutageScenes::readerFindsNoReplica),
@@ -44,6 +45,7 @@ class OutagesTest {
     REPEATS_A_KILLED_CHANGE(Scene.KILLS, "wire.master.MasterClient", "call.giveUp();", ""),
     KEEPS_A_KILLED_WRITE(
         Scene.KILLS, "replication.leases.FileLease", "op.result.isCancelled()", "false"),
+    PILES_UP_SYNCS(Scene.KILLED_SYNCS, "replication.session.UncancelledWork", "left = done;", ""),
     FAILS_WITH_TOO_FEW(
         Scene.TOO_FEW,
         "replication.transaction.Transaction",
