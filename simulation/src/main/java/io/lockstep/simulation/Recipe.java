@@ -66,7 +66,9 @@ record Recipe(
 
   private static final int ORDERLY_EVERY = 11;
 
-  /** From this seed on, half of those have short deadlines, which no call may notice. */
+  /**
+   * From this seed on, half of the patient seeds have short deadlines, which no call may notice.
+   */
   static final long FIRST_HASTY = 4_000_000;
 
   /** What the applications do. */

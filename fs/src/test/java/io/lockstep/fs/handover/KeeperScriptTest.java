@@ -2,10 +2,12 @@ package io.lockstep.fs.handover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -14,11 +16,30 @@ import org.junit.jupiter.api.io.TempDir;
 class KeeperScriptTest {
   @Test
   void givesUpIfSuccessorsDieSoonAfterTheyServe(@TempDir Path directory) throws Exception {
-    String script;
-    try (InputStream in = Keeper.class.getResourceAsStream("keeper.sh")) {
-      script = new String(in.readAllBytes(), StandardCharsets.UTF_8);
-    }
+
     String program = "sh\t-c\techo started; echo serving $$ >/proc/$PPID/fd/0";
+    assertThat(run(script(), program, directory)).hasSize(3);
+  }
+
+  /** Here the keeper has patience for 1 s, and does not start a second successor. */
+  @Test
+  void waitsForASuccessorThatWaitsForAMaster(@TempDir Path directory) throws Exception {
+    String script = script().replace("ticks_max=300 starts_max=3", "ticks_max=10 starts_max=1");
+    String program =
+        "sh\t-c\tfor i in $(seq %d); do echo waiting $$ >/proc/$PPID/fd/0; sleep 0.1; done; echo lived";
+    assertThat(run(script, program.formatted(15), directory)).containsExactly("lived");
+    String mutant = script.replace("$kind == waiting", "$kind == other");
+    assertThat(run(mutant, program.formatted(100), directory)).isEmpty();
+  }
+
+  private static String script() throws IOException {
+    try (InputStream in = Keeper.class.getResourceAsStream("keeper.sh")) {
+      return new String(in.readAllBytes(), StandardCharsets.UTF_8);
+    }
+  }
+
+  /** Returns what the successors have printed until the keeper's end. */
+  private static List<String> run(String script, String program, Path directory) throws Exception {
     Path said = directory.resolve("said");
     Process keeper =
         new ProcessBuilder(
@@ -27,7 +48,7 @@ class KeeperScriptTest {
             .start();
     try {
       assertThat(keeper.waitFor(30, TimeUnit.SECONDS)).as("the keeper ends").isTrue();
-      assertThat(Files.readAllLines(said)).hasSize(3);
+      return Files.readAllLines(said);
     } finally {
       keeper.destroyForcibly();
     }
