@@ -118,11 +118,11 @@ class DoctorCuresIT extends ClusterCase {
     cluster.kill("storage-1");
     cluster.kill("storage-2");
     operator.finds("volume demo takes no writes", "needs 2 replicas", "storage-1, storage-2");
-    assertThat(operator.tries(Operator.briefly(dd("refused", 1))).exitCode())
-        .isEqualTo(Operator.TIMED_OUT);
     cluster.kill("storage-3");
     with(Map.of()).startStorage("storage-3", cluster.directory().masterAddress());
     operator.finds("volume demo is closed", "no replica in step", "storage-1, storage-2");
+    assertThat(operator.tries(Operator.briefly(dd("refused", 1))).exitCode())
+        .isEqualTo(Operator.TIMED_OUT);
     operator.cures("storage-1 is dead", "it was killed", START);
     write("refused", 1);
   }
