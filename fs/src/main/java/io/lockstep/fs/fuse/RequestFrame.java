@@ -4,6 +4,7 @@ import io.lockstep.core.Check.BrokenInvariant;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.kernel.KernelCaches;
+import io.lockstep.fs.kernel.VanishedNodes;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.Vfs;
 import java.util.Set;
@@ -38,6 +39,7 @@ final class RequestFrame {
   private final FuseLibrary fuse;
   private final Vfs vfs;
   private final KernelCaches caches;
+  private final VanishedNodes vanished = new VanishedNodes();
   private final Set<String> reported = ConcurrentHashMap.newKeySet();
 
   RequestFrame(FuseLibrary fuse, Vfs vfs, KernelCaches caches) {
@@ -68,7 +70,7 @@ final class RequestFrame {
     try {
       body.run(thread);
     } catch (Outcome e) {
-      errno = errno(e.code());
+      errno = errno(vanished.onFailed(thread.memory().pid(), kind, node, e.code()));
     } catch (BrokenInvariant e) {
       LOG.error("BROKEN INVARIANT in {} of inode {}: the operation fails", kind, inode(node), e);
       errno = EIO;

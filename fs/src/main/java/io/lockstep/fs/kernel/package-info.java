@@ -46,8 +46,8 @@
  *   <li>{@code KernelAcls}: It forgets an ACL at a notice, a new {@code stat} and a repeated
  *       lookup, but not at the lookup of a new name ({@code fuse_dentry_revalidate}, {@code
  *       fuse_lookup}).
- *   <li>{@code MovedDirectories}: After ESTALE, it looks a path up once more ({@code
- *       filename_lookup}).
+ *   <li>{@code MovedDirectories}, {@code VanishedNodes}: After ESTALE, it looks a path up once more
+ *       ({@code filename_lookup}).
  *   <li>{@code FlagOperations}: It reads the flags of chattr before it sets them, and asks for a
  *       capability only if they differ. It does not keep them ({@code vfs_fileattr_set}, {@code
  *       fuse_fileattr_set}).

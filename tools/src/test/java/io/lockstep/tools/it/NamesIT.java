@@ -24,11 +24,13 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInfo;
 import org.junit.jupiter.api.TestInstance;
@@ -226,6 +228,54 @@ class NamesIT extends ClusterCase {
         CALLS, TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNs), calls.changes);
     assertThat(calls.wrong).isEmpty();
     assertThat(calls.changes).as("names that were changed meanwhile").hasSize(6);
+  }
+
+  /** The stop outlasts the time for which the master keeps a file without a name. */
+  @Test
+  @Tag("soak")
+  void callThatIsHeldUpAfterItsLookupFindsTheNewFile() throws Exception {
+    Path file = Files.writeString(here.resolve(top).resolve("file"), "text");
+    AtomicBoolean over = new AtomicBoolean();
+    AtomicInteger replaced = new AtomicInteger();
+    Threads threads = new Threads();
+    threads.start(
+        "replacer",
+        () -> {
+          while (!over.get()) {
+            Path fresh = Files.writeString(there.resolve(top).resolve("fresh"), "text");
+            Files.move(fresh, fresh.resolveSibling("file"), StandardCopyOption.ATOMIC_MOVE);
+            replaced.incrementAndGet();
+          }
+        });
+    for (int i = 0; i < 8; i++) {
+      threads.start(
+          "caller " + i,
+          () -> {
+            while (!over.get()) {
+              Files.getLastModifiedTime(file);
+              Posix.check(
+                  "setxattr",
+                  Posix.C.setxattr(
+                      Posix.path(file.toString()), Posix.path("user.x"), new byte[1], 1, 0));
+            }
+          });
+    }
+    int stopsWithChanges = 0;
+    try {
+      for (int stop = 0; stop < 4; stop++) {
+        int goal = replaced.get() + 50;
+        cluster.eventually("the file is replaced", 30, () -> replaced.get() >= goal);
+        cluster.freeze(TestCluster.MOUNT);
+        int before = replaced.get();
+        TimeUnit.SECONDS.sleep(5);
+        stopsWithChanges += replaced.get() > before + 1 ? 1 : 0;
+        cluster.resume(TestCluster.MOUNT);
+      }
+    } finally {
+      over.set(true);
+    }
+    threads.join(60);
+    assertThat(stopsWithChanges).as("else INCONCLUSIVE").isPositive();
   }
 
   /**
