@@ -197,7 +197,8 @@ class CutsTest implements AutoCloseable {
 
   @Test
   void restOfARevertedFileStaysCut() {
-    fill(24);
+    // So many that the restored master finds the label before it has dropped them all.
+    fill(64);
     cutWithRest(1);
     snapshot();
     it.cluster.mounts().forEach(mount -> mount.host().crash());
@@ -220,9 +221,9 @@ class CutsTest implements AutoCloseable {
     it.pass(5);
     it.second.mount.start();
     it.pass(2);
-    it.second.run(file -> file.truncate(24 * SEGMENT));
+    it.second.run(file -> file.truncate(64 * SEGMENT));
     it.restore(backup);
-    assertThat(pieces()).isEqualTo("x" + ".".repeat(23));
+    assertThat(pieces()).isEqualTo("x" + ".".repeat(63));
   }
 
   @Test

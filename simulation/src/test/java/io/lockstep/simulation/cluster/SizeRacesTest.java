@@ -147,11 +147,13 @@ class SizeRacesTest {
           it.first.start(file -> file.set(new AttributeChange().mode(0600)));
           it.holdPastTimeout(Request::hasRefreshInodes);
           // The lease must not become idle.
-          for (int second = 0; second < 32; second++) {
+          for (int second = 0; second < 31; second++) {
             it.pass(1);
             it.first.content();
           }
           it.holdNoMore();
+          // The report is given up now, and the older request 2 s later.
+          it.pass(0.5);
           it.first.run(file -> file.append("new").fsync());
           it.pass(10);
           it.deliver();

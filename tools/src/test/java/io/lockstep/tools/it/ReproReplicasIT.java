@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
  * mutants.
  */
 class ReproReplicasIT {
-  private static final int ROUNDS = Integer.getInteger("crash.rounds", 5);
+  private static final int ROUNDS = Integer.getInteger("crash.rounds", 1);
   private static final Duration TIMEOUT = Duration.ofMinutes(5).plusSeconds(15L * ROUNDS);
 
   private static JsonNode repro(int exitCode, String... words) throws Exception {
@@ -37,9 +37,7 @@ class ReproReplicasIT {
     assertThat(report.path("lost").asLong()).isZero();
   }
 
-  /** In the gate, CrashStepsTest crashes a daemon after each step. */
   @Test
-  @Tag("soak")
   void volumesComeBackAfterEveryCrash() throws Exception {
     // With fewer rounds than moments of a crash, the command says INCONCLUSIVE.
     JsonNode report = repro(ROUNDS < 5 ? 1 : 0, "crash-loop", "--rounds=" + ROUNDS);

@@ -10,10 +10,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * The reproduction of CubeFS's issue 3152, as a user runs it: three masters for each variant. In
- * the gate, CheckpointInstallTest has the same check and the same mutants.
+ * The reproduction of CubeFS's issue 3152, as a user runs it: three masters for each variant. Those
+ * of CubeFS run in {@code verify --soak}; CheckpointInstallTest has the same mutants.
  */
-@Tag("soak")
 class ReproSnapshotApplyIT {
   private static JsonNode repro(String variant, int exitCode) throws Exception {
     Said said =
@@ -34,6 +33,7 @@ class ReproSnapshotApplyIT {
   }
 
   @Test
+  @Tag("soak")
   void cubefsBeforeItsFixDies() throws Exception {
     JsonNode report = repro("cubefs-before", 1);
     assertThat(report.path("crashes").asInt()).isPositive();
@@ -41,6 +41,7 @@ class ReproSnapshotApplyIT {
   }
 
   @Test
+  @Tag("soak")
   void cubefsAfterItsFixAnswersHalfOfAState() throws Exception {
     assertThat(repro("cubefs-after", 1).path("partialReads").asLong()).isPositive();
   }
