@@ -56,6 +56,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Drives the sockets of the Kubernetes driver, with real mounts, certificates and kills. */
+@Tag("long")
 class CsiIT extends ClusterCase {
   private static final String MANY = "MULTI_NODE_MULTI_WRITER";
   private static final String ONCE = "SINGLE_NODE_WRITER";

@@ -84,12 +84,12 @@ public final class LeaseChannel {
   }
 
   /** By any thread. Whether the replica set may have lost unsynced writes since this epoch. */
-boolean mayHaveLostSince(long set, long epoch) {
+  boolean mayHaveLostSince(long set, long epoch) {
     return configs.view(set).config().lossEpoch() > epoch;
   }
 
   /** By any thread. Whether all members of the replica set have restarted since this epoch. */
-boolean hasReopenedSince(long set, long epoch) {
+  boolean hasReopenedSince(long set, long epoch) {
     return configs.view(set).config().reopenedEpoch() > epoch;
   }
 

@@ -16,6 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Backs up a varied tree, deletes its cluster, and restores the tree into the shared one. */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 @SharedCluster
+@Tag("long")
 class BackupIT extends ClusterCase {
   private static final String TREE =
       """

@@ -130,7 +130,7 @@ class HealIT extends ClusterCase {
         });
   }
 
-  /** In the gate, {@link WorkdayIT} freezes a daemon, and checks the stall and the heal. */
+  /** Outside the soak, {@link WorkdayIT} freezes a daemon, and checks the stall and the heal. */
   @Test
   @Tag("soak")
   void frozenDaemonIsLeftBehindAndHealed() throws Exception {

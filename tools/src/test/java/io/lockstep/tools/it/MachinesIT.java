@@ -29,6 +29,7 @@ import org.junit.jupiter.api.Timeout;
  */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Timeout(value = 5, unit = TimeUnit.MINUTES)
+@Tag("long")
 class MachinesIT {
   private static final int HEAL_S = 60;
 

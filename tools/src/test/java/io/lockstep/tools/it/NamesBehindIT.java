@@ -41,7 +41,7 @@ class NamesBehindIT extends ClusterCase {
   private static final String COPY =
       """
       mkdir "$3/$2"
-      for i in $(seq 10); do seq $i > "$3/$2/$2$i"; done
+      for i in $(seq 20); do seq $i > "$3/$2/$2$i"; done
       rsync -a "$3/$2/" $2
       rsync -a "$3/$2/" same
       """;

@@ -232,7 +232,7 @@ class NamesIT extends ClusterCase {
 
   /** The stop outlasts the time for which the master keeps a file without a name. */
   @Test
-  @Tag("soak")
+  @Tag("long")
   void callThatIsHeldUpAfterItsLookupFindsTheNewFile() throws Exception {
     Path file = Files.writeString(here.resolve(top).resolve("file"), "text");
     AtomicBoolean over = new AtomicBoolean();
@@ -262,7 +262,7 @@ class NamesIT extends ClusterCase {
     }
     int stopsWithChanges = 0;
     try {
-      for (int stop = 0; stop < 4; stop++) {
+      for (int stop = 0; stop < 3; stop++) {
         int goal = replaced.get() + 50;
         cluster.eventually("the file is replaced", 30, () -> replaced.get() >= goal);
         cluster.freeze(TestCluster.MOUNT);

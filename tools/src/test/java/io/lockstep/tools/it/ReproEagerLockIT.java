@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Test;
  * Tests the reproduction of GlusterFS's issue 4425 as a user runs it, each variant on a cluster of
  * its own.
  */
+@Tag("long")
 class ReproEagerLockIT {
   private static Said repro(String variant) throws Exception {
     Said said =

@@ -38,6 +38,7 @@ class ReproReplicasIT {
   }
 
   @Test
+  @Tag("long")
   void volumesComeBackAfterEveryCrash() throws Exception {
     // With fewer rounds than moments of a crash, the command says INCONCLUSIVE.
     JsonNode report = repro(ROUNDS < 5 ? 1 : 0, "crash-loop", "--rounds=" + ROUNDS);

@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Test;
  * The reproduction of CubeFS's issue 3152, as a user runs it: three masters for each variant. Those
  * of CubeFS run in {@code verify --soak}; CheckpointInstallTest has the same mutants.
  */
+@Tag("long")
 class ReproSnapshotApplyIT {
   private static JsonNode repro(String variant, int exitCode) throws Exception {
     Said said =

@@ -55,6 +55,7 @@ class StoredClustersIT extends ClusterCase {
   }
 
   @Test
+  @Tag("long")
   void clusterWithOneMaster() throws Exception {
     unpack("0864a65");
     growsInSegments(opensWhole());
@@ -93,7 +94,7 @@ class StoredClustersIT extends ClusterCase {
 
   /** The gate checks all this in the last release. */
   @Test
-  @Tag("soak")
+  @Tag("long")
   void clusterWithSeveralSetsAQuotaAndAcls() throws Exception {
     unpack("e24f1d5c");
     Path demo = opensWhole();
@@ -164,6 +165,7 @@ class StoredClustersIT extends ClusterCase {
   }
 
   @Test
+  @Tag("long")
   void backupInPlaceOfAllMasters() throws Exception {
     restoresTheMasters("2944d894");
   }

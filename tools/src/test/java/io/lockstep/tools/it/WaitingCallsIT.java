@@ -7,6 +7,7 @@ import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Real programs wait for the master or for replicas, and get signals meanwhile (I10). */
@@ -29,7 +30,9 @@ class WaitingCallsIT extends ClusterCase {
     }
   }
 
+  /** In the gate, OutagesTest and OrderlyStopTest simulate this. */
   @Test
+  @Tag("long")
   void writerWaitsWhileTwoDaemonsRestart() throws Exception {
     Path file = mounted(TestCluster.MOUNT).resolve("waiting-writer");
     cluster.eventually("all replicas are in step", 60, cluster::isClean);

@@ -6,11 +6,13 @@ import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests that real programs see no error while processes of the cluster die and hang. */
 @SharedCluster
 @Order(Integer.MAX_VALUE - 1) // Late, because it leaves the most files.
+@Tag("long")
 class WorkdayIT extends ClusterCase {
   /** No stall may be longer than 10 s; plus 5 s. */
   private static final long STALL_MS_MAX = 15_000;
