@@ -84,7 +84,8 @@ class HuntTest {
    * the last reads, lose the last readable or syncable copy, kill all masters just after an entry,
    * delete a marked object, have a pre-op refused, wake a former leader, ambush a mount that is
    * starting, read hidden bytes of a first piece, hold a new epoch until a scrub, roll a disk back
-   * to an earlier member id, or lose a write after a chmod.
+   * to an earlier member id, lose a write after a chmod, or lose a frame of a call without a
+   * deadline.
    */
   @ParameterizedTest
   @ValueSource(
@@ -106,6 +107,7 @@ class HuntTest {
         243045,
         3000149,
         3000221,
+        5000421,
         1798677248,
         1798728571630L
       })

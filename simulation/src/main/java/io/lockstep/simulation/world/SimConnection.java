@@ -19,6 +19,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.zip.CRC32C;
 
 /**
@@ -28,6 +29,9 @@ import java.util.zip.CRC32C;
 final class SimConnection implements SessionConnectionTable.Line {
   private static final long HANDSHAKE_NS = ClientLimits.DEFAULT.handshakeNs();
   private static final long CONNECT_NS = 1_000_000_000L;
+
+  /** As TCP_USER_TIMEOUT of the real transport. */
+  private static final long GIVE_UP_NS = TimeUnit.SECONDS.toNanos(15);
 
   /** One direction: frames arrive in the order in which they were sent. */
   private final class Stream {
@@ -173,7 +177,7 @@ final class SimConnection implements SessionConnectionTable.Line {
     }
     if (network.random().nextDouble() < network.weather().loss()
         || network.swallows(request.getBodyCase())) {
-      network.onEvent("lost");
+      onLost(request);
       return;
     }
     SimNetwork.Stall stall =
@@ -184,6 +188,18 @@ final class SimConnection implements SessionConnectionTable.Line {
     if (!isOrdered(request) && network.random().nextDouble() < network.weather().duplication()) {
       network.onEvent("duplicated");
       server.host.after(network.random().nextInt(500_000_000), "duplicate", () -> onRequest(frame));
+    }
+  }
+
+  /**
+   * TCP loses no single frame: it delivers it, or breaks the connection. A call with a deadline may
+   * time out first. For one without, only the break is left.
+   */
+  private void onLost(Request request) {
+    network.onEvent("lost");
+    if (request.getTimeoutMs() > TimeUnit.DAYS.toMillis(1)) {
+      clientHost()
+          .after(GIVE_UP_NS, "no retransmission arrives", () -> breakIt("connection timed out"));
     }
   }
 
@@ -362,7 +378,7 @@ final class SimConnection implements SessionConnectionTable.Line {
       mix(frame);
       if (served == End.READY || served == End.RETIRED) {
         if (network.random().nextDouble() < network.weather().loss()) {
-          network.onEvent("lost");
+          onLost(request);
         } else {
           toClient.send(() -> onReply(frame));
         }
