@@ -45,6 +45,11 @@ class RestoresIT extends ClusterCase {
     restoreBesideOlderReplica();
     succeeds("storage", "remove", "--gone", TestCluster.storage(1));
     assertThat(script(cluster.mount("there", VOLUME), "cat file")).startsWith("old");
+    // A daemon that returns earlier stays retired, and so gets no replica.
+    cluster.eventually(
+        "the daemon is forgotten",
+        30,
+        () -> !cluster.ask("storage", "list").out().contains(TestCluster.storage(1)));
     startStorage(1);
     cluster.eventually(
         "both replicas are in step", 90, () -> cluster.members().size() == 2 && cluster.isClean());
