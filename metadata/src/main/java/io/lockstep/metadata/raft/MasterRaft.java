@@ -4,6 +4,7 @@ import io.lockstep.core.AgentThread;
 import io.lockstep.core.Clock;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Shell;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
@@ -68,6 +69,7 @@ public final class MasterRaft implements ReplicatedLog {
   private final MasterGroup masters;
   private final Witnesses witnesses;
   private final LogGuard guard;
+  private volatile boolean atHighestLevel;
 
   /**
    * Opens the log. It owns {@code directory} from now on, and closes it if opening fails.
@@ -288,6 +290,17 @@ public final class MasterRaft implements ReplicatedLog {
   @Override
   public KvStore.Snapshot snapshot() {
     return generations.snapshot();
+  }
+
+  /** Each entry needs the level. It never falls, so the highest one is read only once. */
+  @Override
+  public int level() {
+    if (atHighestLevel) {
+      return FeatureLevel.HIGHEST;
+    }
+    int level = ReplicatedLog.super.level();
+    atHighestLevel = level == FeatureLevel.HIGHEST;
+    return level;
   }
 
   /** The last log entry that {@code state} contains; -1 = none. */

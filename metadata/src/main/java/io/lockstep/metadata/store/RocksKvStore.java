@@ -4,6 +4,7 @@ import io.lockstep.core.Check;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Life;
+import io.lockstep.csi.message.Snapshot;
 import io.lockstep.metadata.kv.KvOverlay;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
@@ -54,6 +55,7 @@ public final class RocksKvStore implements KvStore {
   private static final long MEMTABLE_BYTES = 8L << 20;
   private static final int OPEN_FILES_MAX = 256;
   private static final int BLOOM_BITS_PER_KEY = 10;
+  private static final double MEMTABLE_BLOOM_SHARE = 0.02;
 
   /**
    * A file with so many tombstones among twice as many keys is compacted at once. Otherwise each
@@ -152,6 +154,9 @@ public final class RocksKvStore implements KvStore {
             .setTableFormatConfig(table)
             .setCompressionType(CompressionType.NO_COMPRESSION)
             .setWriteBufferSize(MEMTABLE_BYTES)
+            // Most changes look for absent keys: a new name, and an earlier answer (P11).
+            .setMemtableWholeKeyFiltering(true)
+            .setMemtablePrefixBloomSizeRatio(MEMTABLE_BLOOM_SHARE)
             .setMaxWriteBufferNumber(3)
             .setDbWriteBufferSize(3 * MEMTABLE_BYTES)
             .setMaxTotalWalSize(4 * MEMTABLE_BYTES)
