@@ -4,7 +4,6 @@ import io.lockstep.core.Check;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Life;
-import io.lockstep.csi.message.Snapshot;
 import io.lockstep.metadata.kv.KvOverlay;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
