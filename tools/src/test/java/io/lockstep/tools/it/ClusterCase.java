@@ -12,6 +12,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.extension.AfterTestExecutionCallback;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.ExtensionContext;
+import org.junit.jupiter.api.extension.LifecycleMethodExecutionExceptionHandler;
 
 /**
  * Base of tests that share one cluster of real processes for the whole class. If a test fails, the
@@ -90,8 +91,18 @@ abstract class ClusterCase {
         .isBetween(membersBefore, cluster.members().size());
   }
 
-  /** Tells the cluster that a test failed. */
-  static final class FailureWatch implements AfterTestExecutionCallback {
+  /** Tells the cluster that a test or the set-up of its class failed. */
+  static final class FailureWatch
+      implements AfterTestExecutionCallback, LifecycleMethodExecutionExceptionHandler {
+    @Override
+    public void handleBeforeAllMethodExecutionException(ExtensionContext context, Throwable failure)
+        throws Throwable {
+      if (cluster != null) {
+        cluster.fail();
+      }
+      throw failure;
+    }
+
     @Override
     public void afterTestExecution(ExtensionContext context) {
       if (context.getExecutionException().isPresent() && cluster != null) {
