@@ -22,6 +22,7 @@ import io.lockstep.replication.session.Awaited;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.session.ReplicationOptions;
+import io.lockstep.replication.session.Tenure;
 import io.lockstep.replication.session.Waits;
 import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.NewFile;
@@ -568,6 +569,34 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     session.onEnded();
     rides.end();
     session.run(() -> forEach(FileWrites::onSessionEnded));
+  }
+
+  /** Internal. Call this before the first change. */
+  public void useTenure(Tenure tenure) {
+    session.useTenure(tenure);
+  }
+
+  /**
+   * Internal. On the agent. The session has ended, and with it all leases, but an heir may follow
+   * (P32). Next comes {@link #onSessionInherited}, or else {@link #onSessionEnded}.
+   */
+  public void onSessionExpired() {
+    onSessionEnded("expired");
+  }
+
+  /**
+   * Internal. On the agent. An heir is open. It gets no lease before its file locks are decided.
+   */
+  public void onSessionInherited(SessionReply opened, long openedNs) {
+    onSessionReopened(opened, openedNs);
+  }
+
+  /**
+   * Internal. On the agent. The session goes on, but all work that was kept through the outage is
+   * lost. This comes before the renewal or grant that would let that work go on.
+   */
+  public void onForfeited() {
+    forEach(FileWrites::onSessionEnded);
   }
 
   @Override

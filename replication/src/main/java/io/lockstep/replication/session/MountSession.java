@@ -51,6 +51,7 @@ public final class MountSession {
 
   private volatile Clock clusterClock;
   private volatile LongPredicate replacedCtimes = ctimeNs -> false;
+  private volatile Tenure tenure = Tenure.NONE;
   private volatile int leaseBudget;
   private volatile GrowthTerms growth = GrowthTerms.getDefaultInstance();
   private final AtomicInteger generation = new AtomicInteger();
@@ -208,6 +209,16 @@ public final class MountSession {
   }
 
   // ---- the life of leases
+
+  /** Internal. */
+  public Tenure tenure() {
+    return tenure;
+  }
+
+  /** Internal. Call this before the first change. */
+  public void useTenure(Tenure ofMount) {
+    tenure = ofMount;
+  }
 
   /** Whether the leases that this mount holds are still valid. */
   public boolean isLeaseValid() {
