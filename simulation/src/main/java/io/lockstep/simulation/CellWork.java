@@ -205,6 +205,7 @@ final class CellWork implements Application.Work {
         app.vfs().files().flush(file.handle);
       }
       app.history.kept(app.client, file.name, promise, file.openedNs, beganNs);
+      app.history.sent(app.client, file.name, beganNs, app.time.nowNs());
       note(file, promise == Promise.DURABLE ? "fsync" : "flush");
     } catch (Outcome e) {
       onFailure(file, promise == Promise.DURABLE ? "fsync" : "flush", e);

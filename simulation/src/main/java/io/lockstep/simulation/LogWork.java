@@ -124,6 +124,7 @@ final class LogWork implements Application.Work {
         app.vfs().files().flush(handle);
       }
       app.history.kept(app.client, NAME, promise, openedNs, beganNs);
+      app.history.sent(app.client, NAME, beganNs, app.time.nowNs());
       app.note(NAME + ": " + promise);
     } catch (Outcome e) {
       onFailure("sync", e);

@@ -85,6 +85,7 @@ final class ModelledFile {
   }
 
   private void runAndRelease(Calls calls) throws Outcome {
+    model.onOpened(app.client);
     try {
       calls.run();
     } finally {

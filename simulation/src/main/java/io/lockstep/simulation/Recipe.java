@@ -71,6 +71,11 @@ record Recipe(
    */
   static final long FIRST_HASTY = 4_000_000;
 
+  /** From this seed on, one in four has only outages, in which each error needs a cause. */
+  static final long FIRST_OUTAGES = 8_000_000;
+
+  private static final int OUTAGE_ROUNDS = 3;
+
   /** What the applications do. */
   enum Work {
     BURSTS,
@@ -79,7 +84,8 @@ record Recipe(
     SCANS,
     IMAGES,
     WATCHED_FILES,
-    LARGE_FILES
+    LARGE_FILES,
+    OUTAGES
   }
 
   /** What else goes on. */
@@ -105,6 +111,9 @@ record Recipe(
   static Recipe of(long seed) {
     // Unlike Random, it gives neighbouring seeds unrelated first numbers.
     SplittableRandom random = new SplittableRandom(seed);
+    if (hasOutages(seed)) {
+      return outages(seed, random);
+    }
     if (isOrderly(seed)) {
       return orderly(seed, random);
     }
@@ -169,8 +178,30 @@ record Recipe(
         new Simulation.Agenda(1, 1, false, Set.of(), Set.of(Drill.BUSY_RESTORES)));
   }
 
+  private static boolean hasOutages(long seed) {
+    return seed >= FIRST_OUTAGES && new SplittableRandom(-seed).split().nextInt(4) == 0;
+  }
+
+  private static Recipe outages(long seed, SplittableRandom random) {
+    Set<Feature> features = some(random, EnumSet.of(Feature.SEGMENTS, Feature.TIMEOUTS), 3);
+    if (random.nextInt(4) > 0) {
+      features.add(Feature.NAMES_BEHIND);
+    }
+    int replicas = random.nextInt(1, 4);
+    return new Recipe(
+        seed,
+        new Simulation.Shape(
+            pick(random, List.of(1, 1, 3)), replicas, random.nextInt(2, 4), replicas),
+        FeatureLevel.HIGHEST,
+        Work.OUTAGES,
+        0,
+        features,
+        Set.of(),
+        Simulation.Agenda.NONE);
+  }
+
   private static boolean isOrderly(long seed) {
-    return seed >= FIRST_ORDERLY && seed % ORDERLY_EVERY == 0;
+    return seed >= FIRST_ORDERLY && seed % ORDERLY_EVERY == 0 && !hasOutages(seed);
   }
 
   private static Recipe orderly(long seed, SplittableRandom random) {
@@ -434,16 +465,23 @@ record Recipe(
       case IMAGES -> simulation.withImages();
       case WATCHED_FILES -> simulation.withWatchedFiles();
       case LARGE_FILES -> simulation.withLargeFiles();
+      case OUTAGES -> simulation.withOutages(OUTAGE_ROUNDS);
     };
   }
 
   /** Tests rely on the runs of lower seeds. With moves, a second disk would be lost for good. */
   boolean rollsDisksBack() {
-    return seed >= 1_000_000 && seed % 4 == 1 && !features.contains(Feature.MOVES) && !isHealthy();
+    return seed >= 1_000_000
+        && seed % 4 == 1
+        && !features.contains(Feature.MOVES)
+        && !isHealthy()
+        && !hasOutages(seed);
   }
 
   boolean isPatient() {
-    return isOrderly(seed) || (seed >= FIRST_PATIENT && new SplittableRandom(~seed).nextInt(3) > 0);
+    return isOrderly(seed)
+        || hasOutages(seed)
+        || (seed >= FIRST_PATIENT && new SplittableRandom(~seed).nextInt(3) > 0);
   }
 
   /** In such a seed, no call may fail. */

@@ -6,8 +6,10 @@ import io.lockstep.core.SetConfig;
 import io.lockstep.simulation.check.History;
 import io.lockstep.simulation.check.Violation;
 import io.lockstep.simulation.cluster.Cluster;
+import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.simulation.cluster.Variants;
+import io.lockstep.simulation.outage.OutageRound;
 import io.lockstep.simulation.watched.WatchedFiles;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -114,6 +116,7 @@ public final class Simulation {
   private Optional<OrderlyStops.Mode> stopMode = Optional.empty();
   private Optional<OrderlyStops> orderlyStops = Optional.empty();
   private int formerFaults;
+  private int outageRounds;
 
   /** Runs with some of the possible faults, which the seed chooses. */
   public Simulation(long seed, int operations, Variants variants, Set<Fault> possible) {
@@ -159,6 +162,14 @@ public final class Simulation {
         new Cluster(clusterSeed, shape.masters(), shape.daemons(), shape.mounts(), variants);
     this.moves = new MoveWatch(cluster);
     watch.begin(cluster);
+    for (MountNode mount : cluster.mounts()) {
+      mount
+          .lapses()
+          .listen(
+              files ->
+                  history.lapsed(
+                      mount.host().name() + "#" + mount.run(), files, cluster.time().nowNs()));
+    }
   }
 
   private Shape usualShape() {
@@ -242,6 +253,12 @@ public final class Simulation {
     return this;
   }
 
+  /** The run begins with outages in which each error needs a cause. */
+  Simulation withOutages(int rounds) {
+    outageRounds = rounds;
+    return this;
+  }
+
   Simulation withMasterRollbacks() {
     rollsMastersBack = true;
     return this;
@@ -316,6 +333,10 @@ public final class Simulation {
     Set<String> problems = new LinkedHashSet<>();
     try {
       prepare();
+      for (int round = 1; round <= outageRounds; round++) {
+        formerFaults += new OutageRound(cluster, random, round, variants.hasNamesBehind()).run();
+        cluster.await("all members to be in step", REST_SECONDS, this::isReplicated);
+      }
       for (int round = 0; round < agenda.rounds(); round++) {
         safety();
         liveness();

@@ -41,6 +41,7 @@ final class TreeBuild {
 
   private final MountNode mount;
   private final long session;
+  private final long startNs;
 
   /** How many steps have begun, have returned, and have an fsync of the directory behind them. */
   int begun;
@@ -54,6 +55,7 @@ final class TreeBuild {
     this.directory = directory;
     this.mount = mount;
     this.session = session;
+    this.startNs = mount.host().time().nowNs();
     int files = 3 + chance.nextInt(8);
     for (int file = 1; file <= files; file++) {
       steps.add(new Step(Kind.CREATE, file));
@@ -132,6 +134,6 @@ final class TreeBuild {
   }
 
   boolean mayHaveLostBytes() {
-    return mayHaveLostNames() || mount.losses() > 0;
+    return mayHaveLostNames() || mount.losses() > 0 || mount.lapses().hasAnySince(startNs);
   }
 }

@@ -94,11 +94,13 @@ public final class AppendHistory {
   }
 
   private final Consumer<FileChange> opened;
+  private final LateChanges late;
   private final List<Append> appends = new ArrayList<>();
   private final List<Read> reads = new ArrayList<>();
   private int lastValue;
 
-  AppendHistory(Consumer<FileChange> opened) {
+  AppendHistory(Consumer<FileChange> opened, LateChanges late) {
+    this.late = late;
     this.opened = opened;
   }
 
@@ -238,7 +240,7 @@ public final class AppendHistory {
         }
         gaps++;
         for (Append was : places.subMap(read.places[i], read.places[i + 1]).values()) {
-          if (!was.stays() || !was.isDone() || was.endNs() >= read.startNs) {
+          if (!was.stays() || !was.isDone() || was.endNs() >= read.startNs || mayMiss(was, read)) {
             continue;
           }
           problems.add(
@@ -262,9 +264,16 @@ public final class AppendHistory {
       }
     }
 
+    private boolean mayMiss(Append append, Read read) {
+      return late.mayMiss(append, read.who, read.startNs, read.endNs);
+    }
+
     private long excuses(Read read) {
       return appends.stream()
-          .filter(a -> a.startNs <= read.endNs && (!a.stays() || a.endNs() > read.endNs))
+          .filter(
+              a ->
+                  a.startNs <= read.endNs
+                      && (!a.stays() || a.endNs() > read.endNs || mayMiss(a, read)))
           .count();
     }
 
@@ -307,6 +316,15 @@ public final class AppendHistory {
         if (append.stays() && append.isDone()) {
           int after = firstAfter(ends, append.endNs());
           Read without = append.place < 0 ? whole[after] : shortest[after];
+          if (late.contains(append)) {
+            without =
+                ends.stream()
+                    .skip(after)
+                    .filter(
+                        read -> !mayMiss(append, read) && (append.place >= 0 || read.first() == 0))
+                    .min(Comparator.comparingLong(Read::end))
+                    .orElse(null);
+          }
           if (without != null && (append.place < 0 || append.place >= without.end())) {
             problems.add(
                 "record "

@@ -32,6 +32,7 @@ public abstract class FileChange {
   private Fate fate = Fate.STAYS;
   private long lostNs = RegisterHistory.NEVER;
   private boolean seenByAll;
+  private boolean buffered;
 
   FileChange(int value, String who, String file, long startNs) {
     this.value = value;
@@ -64,6 +65,15 @@ public abstract class FileChange {
     return promise == Promise.RECEIVED && stays();
   }
 
+  boolean mayBeUnsent() {
+    return promise == Promise.ACCEPTED;
+  }
+
+  /** Whether its call has returned without waiting for the members. */
+  boolean wasBuffered() {
+    return buffered;
+  }
+
   /** Whether this change is durable and can no longer be lost. */
   boolean isSettled() {
     return promise == Promise.DURABLE && fate == Fate.STAYS;
@@ -79,6 +89,7 @@ public abstract class FileChange {
 
   void end(Promise reached, long nowNs) {
     endNs = nowNs;
+    buffered = reached == Promise.ACCEPTED;
     promise = reached;
   }
 

@@ -3,9 +3,11 @@ package io.lockstep.simulation.check;
 import io.lockstep.core.Check;
 import io.lockstep.simulation.check.FileChange.Promise;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.StringJoiner;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -21,6 +23,8 @@ import org.jspecify.annotations.Nullable;
  *       all.
  *   <li>An fsync decides all earlier changes. The next read shows how, and that state stays.
  *   <li>A snapshot has each change that had returned before its cut, unless that was lost by then.
+ *   <li>The unsent changes of a patient mount whose lease has ended may arrive after a snapshot,
+ *       and after another mount's fsync, but not after its change.
  * </ul>
  *
  * <p>Confined to its owner.
@@ -52,6 +56,8 @@ public final class FileModel {
     Promise promise = Promise.ACCEPTED;
     boolean sawBlackout;
     boolean returned;
+    String client = "";
+    boolean late;
 
     Change(Kind kind, int offset, int length, int value) {
       this.kind = kind;
@@ -67,11 +73,15 @@ public final class FileModel {
           && (end - 1) / pieceBytes > (before.sizeMax() - 1) / pieceBytes;
     }
 
+    boolean isLate() {
+      return late && promise == Promise.ACCEPTED;
+    }
+
     /** Only a later flush or fsync shows that the mount had not lost this change at the cut. */
     Supplier<Change> atCut() {
       Change then = new Change(kind, offset, length, value);
       then.sawBlackout = sawBlackout;
-      then.returned = returned;
+      then.returned = returned && !isLate();
       return () -> {
         then.promise = then.returned ? promise : Promise.ACCEPTED;
         return then;
@@ -114,6 +124,7 @@ public final class FileModel {
   private final List<Change> all = new ArrayList<>();
   private int changes;
   private int pieceBytes;
+  private String client = "";
   private @Nullable Violation violation;
 
   FileModel(String name) {
@@ -153,6 +164,7 @@ public final class FileModel {
     Change change = new Change(kind, kind == Kind.APPEND ? UNKNOWN : offset, length, changes);
     unconfirmed.add(change);
     covered.add(change);
+    change.client = client;
     all.add(change);
     return (byte) changes;
   }
@@ -179,9 +191,33 @@ public final class FileModel {
   /** An fsync has succeeded. */
   public void onSynced() {
     covered.forEach(change -> change.promise = Promise.DURABLE);
-    confirmed = possible();
     covered.clear();
-    unconfirmed.clear();
+    if (!awaitsLateChange()) {
+      confirmed = possible();
+      unconfirmed.clear();
+    }
+  }
+
+  private boolean awaitsLateChange() {
+    Set<String> awaited = new HashSet<>();
+    for (Change change : unconfirmed) {
+      if (change.isLate()) {
+        awaited.add(change.client);
+      } else if (change.promise == Promise.DURABLE) {
+        awaited.clear();
+      }
+    }
+    awaited.remove(client);
+    return !awaited.isEmpty();
+  }
+
+  /** The calls that follow are those of this client. */
+  public void onOpened(String who) {
+    client = who;
+  }
+
+  void onLapsed(String who) {
+    unconfirmed.forEach(change -> change.late |= change.client.equals(who));
   }
 
   /**

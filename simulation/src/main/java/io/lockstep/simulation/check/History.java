@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -42,7 +43,8 @@ public final class History {
   private final List<Write> writes = new ArrayList<>();
   private final List<Read> reads = new ArrayList<>();
   private final List<Violation> torn = new ArrayList<>();
-  private final AppendHistory appends = new AppendHistory(this::open);
+  private final LateChanges late = new LateChanges();
+  private final AppendHistory appends = new AppendHistory(this::open, late);
   private final List<FileModel> models = new ArrayList<>();
   private final Map<String, ImageModel> images = new TreeMap<>();
   private final List<Consumer<Blackout>> blackoutListeners = new ArrayList<>();
@@ -211,6 +213,21 @@ public final class History {
     }
   }
 
+  /** A patient client has lost its leases on these files, so its unsent changes may arrive late. */
+  public void lapsed(String who, Predicate<String> files, long nowNs) {
+    models.stream()
+        .filter(model -> model.hasUnconfirmed() && files.test(model.name()))
+        .forEach(model -> model.onLapsed(who));
+    open.getOrDefault(who, Map.of()).entrySet().stream()
+        .filter(file -> files.test(file.getKey()))
+        .forEach(file -> file.getValue().forEach(change -> late.onLapsed(change, nowNs)));
+  }
+
+  /** A flush or fsync has succeeded, so no earlier change of that client is late any more. */
+  public void sent(String who, String file, long beganNs, long nowNs) {
+    late.onSent(who, file, beganNs, nowNs);
+  }
+
   /** No replica in step was left running: every change that is not durable may be lost. */
   public void blackout(long nowNs) {
     blackout(Blackout.TOTAL, nowNs);
@@ -279,13 +296,15 @@ public final class History {
         cell.register.write(write.value(), write.startNs, endNs);
       }
     }
-    for (Read read : reads) {
+    List<Read> dated =
+        reads.stream().map(read -> backdated(cell(files, read.file, read.cell), read)).toList();
+    for (Read read : dated) {
       Write found = writtenBy(read);
       if (found != null && found.stays()) {
         cell(files, read.file, read.cell).reads.add(read);
       }
     }
-    for (Read read : reads) {
+    for (Read read : dated) {
       Cell cell = cell(files, read.file, read.cell);
       if (counts(read) && (read.value != RegisterHistory.INITIAL || !mayBeCut(cell, read))) {
         cell.register.read(read.value, read.startNs, read.endNs);
@@ -296,6 +315,17 @@ public final class History {
         (file, cells) ->
             cells.forEach((number, cell) -> all.put(name(file, number), cell.register)));
     return all;
+  }
+
+  /** A read that may miss late writes counts as if it had begun before them. */
+  private Read backdated(Cell cell, Read read) {
+    long startNs = read.startNs;
+    for (Write write : cell.writes) {
+      if (write.value() != read.value && late.mayMiss(write, read.who, read.startNs, read.endNs)) {
+        startNs = Math.min(startNs, write.startNs);
+      }
+    }
+    return new Read(read.who, read.file, read.cell, read.value, startNs, read.endNs);
   }
 
   private static Cell cell(Map<String, Map<Integer, Cell>> files, String file, int number) {

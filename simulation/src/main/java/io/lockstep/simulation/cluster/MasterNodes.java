@@ -1,17 +1,24 @@
 package io.lockstep.simulation.cluster;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
+import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.SimNetwork;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.VolumeRecord;
+import io.lockstep.wire.message.Walk;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -139,6 +146,17 @@ public final class MasterNodes {
 
   public <T> T catalogue(Function<Catalogue, T> reader) {
     return read(state -> reader.apply(new Catalogue(state)));
+  }
+
+  /** What the log has under this name in the root of the volume. */
+  Optional<Long> inodeInRoot(String name) {
+    Walk.Builder walk =
+        Walk.newBuilder().setInode(volume().getRoot()).addNames(ByteString.copyFromUtf8(name));
+    Reply found =
+        read(state -> new Namespace().query(state, Request.newBuilder().setWalk(walk).build()));
+    return Replies.isOk(found)
+        ? Optional.of(found.getWalk().getFound(0).getInode())
+        : Optional.empty();
   }
 
   /** The last entry that any master has executed. */

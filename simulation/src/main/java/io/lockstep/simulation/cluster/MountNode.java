@@ -53,6 +53,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   private final Random random;
   private final Variants variants;
   private final MasterNodes masters;
+  private final Lapses lapses;
   private MasterSession master;
   private boolean lostSession;
   private MountClient client;
@@ -74,6 +75,18 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
     this.fibers = fibers;
     this.random = random;
     this.variants = variants;
+    this.lapses = new Lapses(host, masters);
+    host.time().watch(this::afterEvent);
+  }
+
+  private void afterEvent() {
+    if (variants.patient && isMounted() && !isLeaseValid()) {
+      lapses.lookAt(session());
+    }
+  }
+
+  public Lapses lapses() {
+    return lapses;
   }
 
   @Override
@@ -192,7 +205,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
     master =
         new MasterSession(
             masters.addresses(),
-            peers,
+            variants.patient ? lapses.watching(peers) : peers,
             host.newAgent("mount"),
             variants.patient ? threads.patient() : threads,
             random);

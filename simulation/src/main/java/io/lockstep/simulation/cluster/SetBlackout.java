@@ -1,15 +1,12 @@
 package io.lockstep.simulation.cluster;
 
-import com.google.protobuf.ByteString;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.simulation.check.Blackout;
-import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FindSegments;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Segment;
-import io.lockstep.wire.message.Walk;
 import java.util.List;
 import java.util.Set;
 
@@ -20,14 +17,7 @@ import java.util.Set;
 public record SetBlackout(MasterNodes masters, Set<Long> sets) implements Blackout {
   @Override
   public boolean hits(String name) {
-    Reply found =
-        query(
-            Request.newBuilder()
-                .setWalk(
-                    Walk.newBuilder()
-                        .setInode(masters.volume().getRoot())
-                        .addNames(ByteString.copyFromUtf8(name))));
-    return !Replies.isOk(found) || hits(found.getWalk().getFound(0).getInode());
+    return masters.inodeInRoot(name).map(this::hits).orElse(true);
   }
 
   @Override

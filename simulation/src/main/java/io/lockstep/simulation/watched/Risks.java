@@ -79,8 +79,10 @@ final class Risks {
    */
   BooleanSupplier ofBytes(MountNode writer, Node file) {
     falls.putIfAbsent(file, 0L);
+    long startNs = cluster.time().nowNs();
+    BooleanSupplier late = () -> !healthy && writer.lapses().hasLostLeaseSince(file.inode, startNs);
     return either(
-        either(ofNames(writer), cluster::hasClearedLeases),
+        either(either(ofNames(writer), late), cluster::hasClearedLeases),
         fromNow(() -> falls.get(file) + writer.losses()));
   }
 

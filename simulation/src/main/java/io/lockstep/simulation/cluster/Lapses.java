@@ -1,0 +1,93 @@
+package io.lockstep.simulation.cluster;
+
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.simulation.world.SimHost;
+import io.lockstep.wire.PeerDirectory;
+import io.lockstep.wire.message.ReleaseLeaseItem;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+
+/**
+ * Notes when a patient mount loses a lease under which it may have unsent work: the log ends its
+ * session, or it releases the lease unclean. Only such work may arrive late (P33). Confined to the
+ * thread of the simulation.
+ */
+public final class Lapses {
+  private final SimHost host;
+  private final MasterNodes masters;
+  private final Map<Long, Long> releasedNs = new HashMap<>();
+  private Consumer<Predicate<String>> listener = files -> {};
+  private long endedSession;
+  private long endedNs = -1;
+  private long lastNs = -1;
+  private long appliedIndex;
+
+  Lapses(SimHost host, MasterNodes masters) {
+    this.host = host;
+    this.masters = masters;
+  }
+
+  /** At each lapse, the listener gets a test for the names of its files in the root. */
+  public void listen(Consumer<Predicate<String>> told) {
+    listener = told;
+  }
+
+  public boolean hasAnySince(long sinceNs) {
+    return lastNs >= sinceNs;
+  }
+
+  public boolean hasLostSessionSince(long sinceNs) {
+    return endedNs >= sinceNs;
+  }
+
+  public boolean hasLostLeaseSince(long inode, long sinceNs) {
+    return hasLostSessionSince(sinceNs) || releasedNs.getOrDefault(inode, -1L) >= sinceNs;
+  }
+
+  /** Called after each event while the mount does not rely on this session. */
+  void lookAt(long session) {
+    if (session != endedSession && masters.appliedIndex() != appliedIndex) {
+      appliedIndex = masters.appliedIndex();
+      if (masters.catalogue(all -> all.session(session)) == null && keepsWork()) {
+        endedSession = session;
+        endedNs = host.time().nowNs();
+        host.time().note("watch", "the log has ended the session of " + host.name());
+        onLapse(name -> true);
+      }
+    }
+  }
+
+  PeerDirectory watching(PeerDirectory peers) {
+    return address ->
+        (request, payload, timeoutNs, onReply) -> {
+          if (request.hasReleaseLease() && !request.getReleaseLease().getClean()) {
+            onUnclean(request.getReleaseLease().getInode());
+          }
+          for (ReleaseLeaseItem item : request.getReleaseLeases().getLeasesList()) {
+            if (!item.getClean()) {
+              onUnclean(item.getInode());
+            }
+          }
+          peers.peer(address).call(request, payload, timeoutNs, onReply);
+        };
+  }
+
+  private void onUnclean(long inode) {
+    if (keepsWork()) {
+      releasedNs.put(inode, host.time().nowNs());
+      onLapse(name -> masters.inodeInRoot(name).orElse(inode) == inode);
+    }
+  }
+
+  private boolean keepsWork() {
+    return masters.catalogue(Catalogue::level) >= FeatureLevel.FOURTH;
+  }
+
+  private void onLapse(Predicate<String> files) {
+    lastNs = host.time().nowNs();
+    listener.accept(files);
+  }
+}
