@@ -362,7 +362,8 @@ public final class FileLockTable {
     List<LockRequest> refused = new ArrayList<>();
     for (LockRequest item : told) {
       InodeLocks there = there(item.place());
-      boolean held = there.has(item);
+      // A new mount reports to a lockd that it has used, which may be changing this lock's mode.
+      boolean held = there.covers(item.holder(), item);
       boolean free = inTime && there.conflict(item) == null && locks < limits.locksMax();
       if (!held && (free || predecessors.hold(there, item))) {
         take(there, item);

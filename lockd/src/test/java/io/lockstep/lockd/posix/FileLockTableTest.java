@@ -63,6 +63,17 @@ class FileLockTableTest {
   }
 
   @Test
+  void reportThatCrossesAnUpgradeLosesNoLock() {
+    table.onStarted(List.of(), nowNs);
+    LockRequest shared = request(A, Kind.READ, false, 0, 10);
+    table.onRequest(shared, nowNs);
+    table.onRequest(request(A, Kind.WRITE, false, 0, 10), nowNs);
+
+    assertThat(table.onReclaim(A, List.of(shared), true, nowNs)).isEmpty();
+    assertThat(code(request(B, Kind.READ, false, 0, 10))).isEqualTo(ErrorCode.WOULD_BLOCK);
+  }
+
+  @Test
   void waitersAreServedInOrder() {
     table.onStarted(List.of(), nowNs);
     LockRequest held = request(A, Kind.WRITE, false, 0, 10);
