@@ -15,6 +15,7 @@ import java.util.ArrayDeque;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -36,7 +37,7 @@ import org.slf4j.LoggerFactory;
  * and the change is accepted only if nothing has happened since that could outdate what it read.
  *
  * <p>Guarded by its own lock. Batches are sent and ended on the agent, like the events of the
- * session, so none goes out under a later session.
+ * session, so none goes out under a later session, unless that is an heir (P32).
  */
 public final class ChangeQueue {
   private static final Logger LOG = LoggerFactory.getLogger(ChangeQueue.class);
@@ -112,6 +113,9 @@ public final class ChangeQueue {
   /** How many changes it has accepted. */
   @GuardedBy("lock")
   private long accepted;
+
+  /** Whether the session is an heir. Confined to the agent. */
+  private boolean heir;
 
   /**
    * @param master numbers and repeats requests
@@ -472,6 +476,9 @@ public final class ChangeQueue {
       if (lose()) {
         giveBack(Delegation.getDefaultInstance());
       }
+      if (heir && !batch.directories.isEmpty()) {
+        endLateChanges();
+      }
       return;
     }
     ApplyChangesReply applied = reply.getApplyChanges();
@@ -509,10 +516,58 @@ public final class ChangeQueue {
     maybeSend();
   }
 
+  // ---- an heir (P32), on the agent
+
+  /** Internal. The batches wait for an heir. No change joins them: its directory may be taken. */
+  public void onSessionExpired() {
+    lock.lock();
+    try {
+      delegations.giveUp(Delegation.getDefaultInstance());
+      delegations.forgetInodes();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Internal. When the oldest change was accepted that the master may lack. */
+  public OptionalLong oldestChangeNs() {
+    lock.lock();
+    try {
+      return batches().stream()
+          .filter(batch -> !batch.directories.isEmpty())
+          .mapToLong(batch -> batch.openedNs)
+          .findFirst();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Internal. The heir sends the batches, or else they are lost. */
+  public void onInherited(boolean keepsChanges) {
+    heir = true;
+    if (!keepsChanges) {
+      lose();
+    }
+    endLateChanges();
+  }
+
+  /** In a batch of its own, so that the new files have their leases before (P18). */
+  private void endLateChanges() {
+    lock.lock();
+    try {
+      open(true).add(ApplyChanges.Change.newBuilder().setCaughtUp(true).build());
+      urgent = true;
+    } finally {
+      lock.unlock();
+    }
+    agent.deliver(this::maybeSend);
+  }
+
   // ---- losses
 
   /** On the agent. The master executes none of the waiting changes any more (P5). */
   public void onSessionEnded() {
+    heir = false;
     lose();
   }
 

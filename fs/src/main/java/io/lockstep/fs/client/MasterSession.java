@@ -7,12 +7,14 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.fs.vfs.MasterPort;
 import io.lockstep.fs.vfs.Threads;
+import io.lockstep.replication.session.Waits;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.SessionEvents;
 import io.lockstep.wire.master.MasterClient;
+import io.lockstep.wire.master.Succession;
 import io.lockstep.wire.message.GrowthTerms;
 import io.lockstep.wire.message.OpenInode;
 import io.lockstep.wire.message.OpenSession;
@@ -26,17 +28,20 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Connects a mount to the master through one session after another. If the master ends a session
  * because the mount was cut off for too long, this class opens the next one as soon as a master
- * answers. Its user handles what was lost with the old session. Other calls only wait. Any thread
- * may call it; its fields are volatile or thread-safe.
+ * answers. With a tenure, that is an heir, and the mount goes on with what no other one has taken
+ * (P32). Its user handles what was lost. Other calls only wait. Any thread may call it; its fields
+ * are volatile or thread-safe.
  */
 public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(MasterSession.class);
@@ -45,6 +50,9 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   private static final long SILENT_NS = 3 * Times.DEFAULT.renewalNs();
   private static final Reply REOPENING =
       Replies.failure(ErrorCode.BUSY, "the next session is being opened");
+
+  private static final Reply ENDED =
+      Replies.failure(ErrorCode.SESSION_ENDED, "the session has ended");
 
   private static final Reply UNANSWERED =
       Replies.failure(ErrorCode.TIMED_OUT, "the session has ended before the answer");
@@ -61,6 +69,22 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   interface User extends SessionEvents {
     /** A new session has replaced one that ended. Called on the thread that opened it. */
     void onReopened(SessionReply opened, long openedNs);
+
+    /** On the agent. Next comes {@link #onInherited}, or else {@link #onSessionEnded}. */
+    void onExpired(long session);
+
+    /**
+     * On the agent. Nothing is asked or changed under the heir before the verdict.
+     *
+     * @param verdict gets whether the work from before may go on, unless the heir ends first
+     */
+    void onInherited(SessionReply heir, long openedNs, Consumer<Boolean> verdict);
+
+    /** On the agent, after the verdict. */
+    void onResumed(SessionReply heir, boolean keepsWork);
+
+    /** On the agent. An operator has cleared the locks of the session. */
+    void onTenureEnded();
 
     /** Lets the client of a session report what the mount has open, and what it does. */
     void reportThrough(MasterClient client);
@@ -84,6 +108,11 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
 
   /** Requests since the start, by kind: shows what an operation costs in messages. */
   private final ConcurrentHashMap<Request.BodyCase, LongAdder> asked = new ConcurrentHashMap<>();
+
+  private final Succession succession = new Succession();
+
+  /** As the last renewal has told it. */
+  private volatile long tenure;
 
   private volatile OpenSession request;
   private volatile MasterClient current;
@@ -113,9 +142,19 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   }
 
   private MasterClient newClient() {
-    MasterClient client =
+    return wired(
         new MasterClient(
-            masters, clock.listeningTo(peers), agent, Times.DEFAULT, new Random(random.nextLong()));
+            masters,
+            clock.listeningTo(peers),
+            agent,
+            Times.DEFAULT,
+            new Random(random.nextLong())));
+  }
+
+  private MasterClient wired(MasterClient client) {
+    if (threads.waits().isPatient()) {
+      client.bePatient(succession);
+    }
     client.addListener(new Events(client));
     client.setWaits(threads.waits()::awaitCluster);
     return client;
@@ -149,6 +188,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
         SessionReply opened = current.openSession(request, Math.max(TRY_NS, deadlineNs - nowNs()));
         renewedNs = nowNs();
         heardNs = renewedNs;
+        succession.resume(opened.getSession());
         return opened;
       } catch (Outcome e) {
         boolean wait = e.code() == ErrorCode.NOT_FOUND || e.code() == ErrorCode.NOT_ENOUGH_REPLICAS;
@@ -173,7 +213,8 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   @Override
   public void call(Request call, Payload payload, long timeoutNs, ReplyHandler onReply) {
     count(call.getBodyCase());
-    if (call.hasAcquireLease() && between && mayReopen()) {
+    boolean heldBack = call.hasAcquireLease() || (call.hasTestLock() && hasTenure());
+    if (heldBack && between && mayReopen()) {
       payload.release();
       onReply.onReply(REOPENING, Payload.EMPTY);
       return;
@@ -205,7 +246,8 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     count(question.getBodyCase());
     long deadlineNs = nowNs() + timeoutNs;
     long aliveNs = renewedNs;
-    Reply reply = current.askAny(question, timeoutNs);
+    MasterClient client = current;
+    Reply reply = between && hasTenure() ? ENDED : client.askAny(question, timeoutNs);
     while (Replies.code(reply) == ErrorCode.SESSION_ENDED && tryPause(aliveNs, deadlineNs)) {
       if (!between) {
         reply = current.askAny(question, deadlineNs - nowNs());
@@ -219,10 +261,11 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     count(mutation.getBodyCase());
     long deadlineNs = nowNs() + timeoutNs;
     long aliveNs = renewedNs;
-    // Once sent, a change cannot move to another session, which would execute it again (P11).
-    boolean waits = true;
-    while (waits && mayEndSoon()) {
-      waits = tryPause(aliveNs, deadlineNs);
+    // Once sent, a change can move only to an heir. Another session would execute it again (P11).
+    boolean waits = mayEndSoon();
+    while (waits) {
+      waits = tryPause(aliveNs, deadlineNs) && mayEndSoon();
+      checkLocks(aliveNs);
     }
     MasterClient client = current;
     Request change = mutation.build();
@@ -245,6 +288,16 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     return threads.waits().isPatient() && mayReopen();
   }
 
+  /** Whether the mount keeps what it holds while its session is not renewed (P32). */
+  boolean hasTenure() {
+    return tenure != 0;
+  }
+
+  private void setTenure(long next) {
+    tenure = next;
+    succession.expectHeir(next != 0);
+  }
+
   private boolean mayReopen() {
     return !closed && !refused && user != null;
   }
@@ -261,10 +314,14 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     if (!threads.waits().tryPause(PAUSE_NS / 4)) {
       throw new Outcome(ErrorCode.TIMED_OUT, "the call was given up");
     }
-    if (user.hasLostLocksSince(aliveNs)) {
+    checkLocks(aliveNs);
+    return true;
+  }
+
+  private void checkLocks(long aliveNs) throws Outcome {
+    if (mayReopen() && user.hasLostLocksSince(aliveNs)) {
       throw new Outcome(ErrorCode.IO_ERROR, "this mount has lost its file locks");
     }
-    return true;
   }
 
   private void count(Request.BodyCase kind) {
@@ -280,6 +337,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   @Override
   public void close() {
     closed = true;
+    succession.expectHeir(false);
     LOG.info("requests to the master by kind: {}", asked);
     try {
       current.closeSession();
@@ -290,16 +348,22 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   }
 
   private void reopen() {
-    MasterClient next = newClient();
+    MasterClient next = hasTenure() ? wired(current.next()) : newClient();
     user.reportThrough(next);
     OpenSession again = request.toBuilder().setFormerSession(current.session()).build();
     while (!closed) {
       try {
-        SessionReply opened = next.openSession(again, TRY_NS);
+        SessionReply opened = next.openSession(again.toBuilder().setTenure(tenure).build(), TRY_NS);
         // The session ages while the open inodes are reported (P13).
         long openedNs = nowNs();
-        current = next;
         LOG.info("session {} is open in place of the one that ended", opened.getSession());
+        if (opened.getInherited() != 0) {
+          agent.deliver(() -> onHeirOpened(next, opened, openedNs));
+          return;
+        }
+        giveUpEstate();
+        succession.restart(opened.getSession());
+        current = next;
         if (next.level() < FeatureLevel.THIRD) {
           tellOpenInodes(next);
         }
@@ -307,6 +371,9 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
         between = false;
         return;
       } catch (Outcome e) {
+        if (e.code() != ErrorCode.TIMED_OUT && e.code() != ErrorCode.RESOURCE_BUSY) {
+          giveUpEstate();
+        }
         if (e.code() == ErrorCode.STALE_HANDLE) {
           LOG.error("this mount gets no session any more: {}", e.getMessage());
           refused = true;
@@ -316,6 +383,41 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
         threads.pause(PAUSE_NS);
       }
     }
+  }
+
+  /** No heir will come. Returns when the user has dropped all that it had kept. */
+  private void giveUpEstate() {
+    if (!hasTenure()) {
+      return;
+    }
+    LOG.warn("session {} has left nothing: its locks and unsent work are lost", current.session());
+    CompletableFuture<Void> dropped = new CompletableFuture<>();
+    agent.deliver(
+        () -> {
+          setTenure(0);
+          succession.restart(current.session());
+          user.onSessionEnded("it has no heir");
+          dropped.complete(null);
+        });
+    threads.waits().await(dropped, Waits.ENDLESS_NS);
+  }
+
+  private void onHeirOpened(MasterClient heir, SessionReply opened, long openedNs) {
+    current = heir;
+    user.onInherited(opened, openedNs, keepsWork -> onVerdict(opened, keepsWork));
+    heir.renewNow();
+  }
+
+  private void onVerdict(SessionReply heir, boolean keepsWork) {
+    if (keepsWork) {
+      LOG.info("session {} has kept all file locks, and sends what is unsent", heir.getSession());
+    } else {
+      LOG.warn("another mount may have used a lock of this one, so all unsent work is lost");
+      succession.restart(0);
+    }
+    user.onResumed(heir, keepsWork);
+    succession.resume(heir.getSession());
+    between = false;
   }
 
   /** Only for older masters. Newer ones ask for them with the renewals. */
@@ -353,6 +455,16 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     }
 
     @Override
+    public void onTenure(long told) {
+      if (client == current && told != tenure) {
+        if (hasTenure() && user != null) {
+          user.onTenureEnded();
+        }
+        setTenure(told);
+      }
+    }
+
+    @Override
     public void onLeaseBudget(int leases) {
       if (isCurrent()) {
         user.onLeaseBudget(leases);
@@ -378,7 +490,13 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
       if (isCurrent()) {
         LOG.warn("the master has ended session {}: {}", client.session(), reason);
         between = true;
-        user.onSessionEnded(reason);
+        if (hasTenure()) {
+          succession.pause();
+          user.onExpired(client.session());
+        } else {
+          succession.restart(client.session());
+          user.onSessionEnded(reason);
+        }
         if (!closed) {
           threads.starter().accept("session", MasterSession.this::reopen);
         }

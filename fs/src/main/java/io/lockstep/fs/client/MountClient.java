@@ -17,6 +17,7 @@ import io.lockstep.fs.vfs.VfsOptions;
 import io.lockstep.replication.client.ReplicationClient;
 import io.lockstep.replication.session.Awaited;
 import io.lockstep.replication.session.ReplicationOptions;
+import io.lockstep.replication.session.Tenure;
 import io.lockstep.wire.master.MasterClient;
 import io.lockstep.wire.message.GrowthTerms;
 import io.lockstep.wire.message.MountWait;
@@ -29,6 +30,7 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -94,7 +96,14 @@ public final class MountClient {
     files.useClusterClock(
         session.clock, ctimeNs -> session.clock.isCtimeReplaced(ctimeNs, session.level()));
     this.locks =
-        new FileLocks(session, session.agent, times, rules.lockDelegation(), session::isPatient);
+        new FileLocks(
+            session,
+            session.agent,
+            times,
+            rules.lockDelegation(),
+            session::isPatient,
+            session::hasTenure);
+    files.useTenure(new LockTenure());
     this.queue = behind == null ? null : new ChangeQueue(session, session.agent, behind);
     this.names = rules.names(session.threads.clock(), this::tell, queue);
     files.attributesListener(names::touched);
@@ -183,6 +192,24 @@ public final class MountClient {
     }
   }
 
+  /** Lets the file locks decide about the bytes that are kept through an outage. Immutable. */
+  private final class LockTenure implements Tenure {
+    @Override
+    public boolean keepsWork() {
+      return session.hasTenure();
+    }
+
+    @Override
+    public void mayArriveLate(long acceptedNs, Consumer<Boolean> then) {
+      locks.session().mayArriveLate(acceptedNs, then);
+    }
+
+    @Override
+    public void onWorkLost(long inode) {
+      locks.session().onWorkLost(inode);
+    }
+  }
+
   /**
    * Names get each event first: they must be dropped before the files report to a new lockd that
    * this session has reported everything. Immutable.
@@ -218,6 +245,43 @@ public final class MountClient {
       if (handover != null) {
         handover.onSessionOpened(reopened.getOrigin());
       }
+    }
+
+    @Override
+    public void onExpired(long expired) {
+      rules.onSessionEnded("it has expired");
+      names.onSessionExpired();
+      files.onSessionExpired();
+      locks.session().onExpired(expired);
+    }
+
+    @Override
+    public void onInherited(SessionReply heir, long openedNs, Consumer<Boolean> verdict) {
+      files.onSessionInherited(heir, openedNs);
+      locks
+          .session()
+          .onInherited(queue == null ? OptionalLong.empty() : queue.oldestChangeNs(), verdict);
+    }
+
+    @Override
+    public void onResumed(SessionReply heir, boolean keepsWork) {
+      if (!keepsWork) {
+        files.onForfeited();
+      }
+      if (queue != null) {
+        queue.onInherited(keepsWork);
+      }
+      if (handover != null) {
+        handover.onSessionOpened(heir.getOrigin());
+      }
+    }
+
+    @Override
+    public void onTenureEnded() {
+      if (!files.isLeaseValid()) {
+        files.onForfeited();
+      }
+      locks.session().onTenureEnded();
     }
 
     @Override

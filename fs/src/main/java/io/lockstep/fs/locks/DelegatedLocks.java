@@ -70,6 +70,11 @@ final class DelegatedLocks {
     this.rules = rules;
   }
 
+  /** Whether lockd may not know the locks that this mount has on the file. */
+  boolean covers(long inode) {
+    return delegations.containsKey(inode) || returning.containsKey(inode);
+  }
+
   /** How many operations have needed no message. */
   long executed() {
     return executed;

@@ -5,7 +5,6 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Times;
 import io.lockstep.fs.locks.LockOperation.State;
 import io.lockstep.fs.locks.LockSpec.Whose;
-import io.lockstep.replication.session.SessionClock;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.SessionEvents;
@@ -27,7 +26,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Sets and releases fcntl and flock locks at lockd, for the applications of one mount.
@@ -37,8 +35,7 @@ import org.jspecify.annotations.Nullable;
  * the owner closes its descriptor, or with the session. An interrupted operation is answered when
  * lockd has said whether the lock was granted before.
  *
- * <p>All locks live as long as the session (P13). They are lost if the session was not renewed in
- * time, or if a new lockd refuses them (P5). Their descriptors then fail.
+ * <p>{@link LockSession} decides for how long the locks hold. The descriptors of lost ones fail.
  *
  * <p>Confined to its agent, but for {@link #set}, {@link #drop}, {@link #close}, {@link
  * #descriptorClosed}, {@link #test}, {@link #interrupt}, {@link #mayHold} and {@link #isUsed},
@@ -58,27 +55,12 @@ public final class FileLocks implements SessionEvents {
   private final Agent agent;
   private final Times times;
   private final BooleanSupplier patient;
-  private final SessionClock life;
-  private volatile @Nullable Long lostNs;
+  private final LockSession session;
   private final LockQuestions questions;
   private final HeldLocks held = new HeldLocks();
   private final AbandonedLocks abandoned;
   private final LockRequests requests;
-  private final LockReclaim reclaim;
   private final DelegatedLocks delegated;
-  private final CompletableFuture<Void> reported = new CompletableFuture<>();
-
-  /**
-   * The newest position that lockd has reported. An operation that begins now is executed behind
-   * it.
-   */
-  private LockdPosition newest = LockdPosition.FIRST;
-
-  /** When the last answered renewal was sent. It counts once lockd has the report. */
-  private long renewedNs;
-
-  /** The locks are those of an earlier process, and no program runs until lockd has judged them. */
-  private boolean inheriting;
 
   /**
    * @param lockd the connection to the leading master; it repeats what gets lost
@@ -89,24 +71,34 @@ public final class FileLocks implements SessionEvents {
 
   /** The same with other rules, for tests. */
   public FileLocks(Peer lockd, Agent agent, Times times, LockDelegationRules rules) {
-    this(lockd, agent, times, rules, () -> false);
+    this(lockd, agent, times, rules, () -> false, () -> false);
   }
 
   /**
    * @param patient whether requests wait for lockd without a deadline
+   * @param tenured whether the locks outlast an outage (P32)
    */
   public FileLocks(
-      Peer lockd, Agent agent, Times times, LockDelegationRules rules, BooleanSupplier patient) {
+      Peer lockd,
+      Agent agent,
+      Times times,
+      LockDelegationRules rules,
+      BooleanSupplier patient,
+      BooleanSupplier tenured) {
     this.patient = patient;
     this.agent = agent;
     this.times = times;
     this.questions = new LockQuestions(lockd, agent, times);
     this.abandoned = new AbandonedLocks(held, this::release);
     this.requests = new LockRequests(lockd, agent, times, this::onAnswer);
-    this.reclaim = new LockReclaim(lockd, agent, times, abandoned::lose, this::onReclaimed);
     this.delegated = new DelegatedLocks(lockd, agent, times, held, rules);
-    this.life = new SessionClock(times, nowNs());
-    life.onOpened(nowNs());
+    this.session =
+        new LockSession(
+            lockd,
+            agent,
+            times,
+            tenured,
+            new LockSession.Parts(held, abandoned, requests, delegated, this::failAll));
     agent.deliver(this::tick);
   }
 
@@ -130,11 +122,14 @@ public final class FileLocks implements SessionEvents {
     agent.deliver(
         () -> {
           held.inherit(inherited, journal, agent);
-          inheriting = true;
-          // Opening the handles may have taken long. lockd judges these locks before their use.
-          life.onOpened(nowNs());
+          session.onTakenOver();
         });
-    return reported;
+    return session.reported();
+  }
+
+  /** Internal. */
+  public LockSession session() {
+    return session;
   }
 
   // ---- by any thread
@@ -227,7 +222,8 @@ public final class FileLocks implements SessionEvents {
 
   /**
    * Ends a wait. The operation is answered INTERRUPTED, or OK if the lock was granted before, or
-   * IO_ERROR if lockd does not say which within the time of an operation.
+   * IO_ERROR if lockd does not say which within the time of an operation. With a tenure, it waits
+   * for lockd, because giving up costs the owner its locks.
    */
   public void interrupt(LockOperation operation) {
     agent.deliver(
@@ -235,7 +231,9 @@ public final class FileLocks implements SessionEvents {
           if (operation.id == 0) {
             operation.interrupted = true;
           } else if (operation.isLock() && !operation.isDone()) {
-            operation.deadlineNs = Math.min(operation.deadlineNs, nowNs() + times.operationNs());
+            if (!session.hasTenure()) {
+              operation.deadlineNs = Math.min(operation.deadlineNs, nowNs() + times.operationNs());
+            }
             requests.cancel(operation);
           }
         });
@@ -275,8 +273,7 @@ public final class FileLocks implements SessionEvents {
 
   /** Whether locks were lost with the session since this time. Any thread may ask. */
   public boolean hasLostSince(long sinceNs) {
-    Long lost = lostNs;
-    return lost != null && lost - sinceNs > 0;
+    return session.hasLostSince(sinceNs);
   }
 
   /** Counts held locks and open operations, for diagnosis. {@code then} runs on the agent. */
@@ -298,23 +295,32 @@ public final class FileLocks implements SessionEvents {
   private void begin(LockOperation operation) {
     if (operation.interrupted && operation.isLock()) {
       answer(operation, ErrorCode.INTERRUPTED);
-    } else if (!isValid()
+    } else if (!session.isValid()
         && operation.isLock()
         && (patient.getAsBoolean() || operation.sessionWaitNs < times.operationNs())) {
       operation.sessionWaitNs += RETRY_NS / 10;
       beginLater(operation);
-    } else if (!isValid()) {
+    } else if (!session.isValid() && !session.hasTenure()) {
       answer(operation, ErrorCode.IO_ERROR);
 
     } else if (operation.isLock() && abandoned.isReleasing(operation.spec.key())) {
       abandoned.afterRelease(operation.spec.key(), () -> agent.deliver(() -> begin(operation)));
-    } else if (delegated.tryExecute(operation)) {
+    } else {
+      execute(operation);
+    }
+  }
+
+  private void execute(LockOperation operation) {
+    if (operation.mayTake()) {
+      session.onReleasing(operation.spec);
+    }
+    if (delegated.tryExecute(operation)) {
       answer(operation, ErrorCode.OK);
     } else if (requests.size() >= OPERATIONS_MAX && operation.isLock()) {
       answer(operation, ErrorCode.NO_LOCKS);
     } else {
       requests.add(operation);
-      operation.since = newest.before(operation.id);
+      operation.since = session.newest().before(operation.id);
       held.begin(operation);
       delegated.onSending(operation, requests);
       requests.begin(operation);
@@ -332,9 +338,10 @@ public final class FileLocks implements SessionEvents {
   private void onAnswer(LockOperation operation, Reply reply) {
     ErrorCode code = Replies.code(reply);
     SetLockReply body = reply.getSetLock();
-    LockdPosition at = seen(body.getLockdTerm(), body.getPosition());
-    boolean former = body.getLockdTerm() != 0 && body.getLockdTerm() < reclaim.term();
-    if (LockRequests.isTemporary(code) || former) {
+    LockdPosition at = session.seen(body.getLockdTerm(), body.getPosition());
+    boolean former = body.getLockdTerm() != 0 && body.getLockdTerm() < session.term();
+    boolean paused = session.hasTenure() && (code == ErrorCode.SESSION_ENDED || !session.isValid());
+    if (LockRequests.isTemporary(code) || former || paused) {
       requests.again(operation, RETRY_NS);
     } else if (code.isOk() && body.getWaiting()) {
       operation.state = State.WAITING;
@@ -343,22 +350,16 @@ public final class FileLocks implements SessionEvents {
       requests.again(operation, operation.blocking ? REPEAT_NS : RETRY_NS);
     } else {
       settle(operation, code == ErrorCode.SESSION_ENDED ? ErrorCode.IO_ERROR : code, at);
-      if (body.getDelegated() && at.term() == reclaim.term() && !reclaim.isUnderWay()) {
+      if (body.getDelegated() && at.term() == session.term() && !session.isReporting()) {
         delegated.onGranted(operation, at);
       }
     }
   }
 
-  private LockdPosition seen(long term, long position) {
-    LockdPosition at = LockdPosition.of(term, position);
-    newest = newest.max(at);
-    return at;
-  }
-
   /** The outcome of the operation is unknown, so its owner's locks on that file are given up. */
   private void giveUp(LockOperation operation) {
     abandoned.add(operation.spec.key());
-    settle(operation, ErrorCode.IO_ERROR, newest);
+    settle(operation, ErrorCode.IO_ERROR, session.newest());
     abandoned.release();
   }
 
@@ -426,17 +427,19 @@ public final class FileLocks implements SessionEvents {
 
   private void onSettled(LockSettled settled) {
     LockOperation operation = requests.operation(settled.getOperation());
-    if (operation != null && settled.getLockdTerm() >= reclaim.term() && !reclaim.isUnderWay()) {
-      LockdPosition at = seen(settled.getLockdTerm(), settled.getPosition());
-      settle(operation, ErrorCode.ofNumber(settled.getCode()), at);
+    if (operation != null && settled.getLockdTerm() >= session.term() && !session.isReporting()) {
+      LockdPosition at = session.seen(settled.getLockdTerm(), settled.getPosition());
+      if (!session.mayBeOutdated(at)) {
+        settle(operation, ErrorCode.ofNumber(settled.getCode()), at);
+      }
     }
   }
 
   private void onLocksLost(LocksLost lost) {
     Whose key = new Whose(lost.getInode(), lost.getFlock(), lost.getOwner());
-    LockdPosition at = seen(lost.getLockdTerm(), lost.getPosition());
+    LockdPosition at = session.seen(lost.getLockdTerm(), lost.getPosition());
     // This mount may have reported to a newer lockd what the former one had taken.
-    boolean former = lost.getLockdTerm() < reclaim.term();
+    boolean former = lost.getLockdTerm() < session.term();
     if (former || held.isLockedBehind(key, at)) {
       // The descriptors fail from here on, so what lockd still counts as locked is of no use.
       abandoned.release(key);
@@ -449,40 +452,12 @@ public final class FileLocks implements SessionEvents {
 
   @Override
   public void onRenewed(long sentNs, long term, List<SetEpoch> epochs) {
-    agent.deliver(
-        () -> {
-          boolean late = !isValid();
-          if (late && !life.hasEnded()) {
-            loseAll();
-          }
-          renewedNs = sentNs;
-          // A new lockd waits for the report only as long as earlier renewals last (P5).
-          boolean known = term <= reclaim.term() && !reclaim.isUnderWay();
-          if (known || inheriting || held.keys().isEmpty()) {
-            life.extend(sentNs);
-          }
-          if (!isValid()) {
-            return;
-          }
-          if (late) {
-            abandoned.release();
-          }
-          if (term > reclaim.term()) {
-            requests.pause();
-            delegated.clear();
-            reclaim.begin(term, held.messages());
-          }
-        });
+    agent.deliver(() -> session.onRenewed(sentNs, term));
   }
 
   @Override
   public void onSessionEnded(String reason) {
-    agent.deliver(
-        () -> {
-          life.onEnded();
-          delegated.clear();
-          loseAll();
-        });
+    agent.deliver(session::onEnded);
   }
 
   /** A new session replaces one that ended. It has no locks. */
@@ -493,21 +468,11 @@ public final class FileLocks implements SessionEvents {
 
   /** The same for a session that was opened at an earlier time. */
   public void onSessionReopened(long openedNs) {
-    agent.deliver(
-        () -> {
-          loseAll();
-          abandoned.clear();
-          delegated.clear();
-          reclaim.reset();
-          requests.resume();
-          life.onOpened(openedNs);
-        });
+    agent.deliver(() -> session.onReopened(openedNs));
   }
 
   private void tick() {
-    if (!life.hasEnded() && !isValid()) {
-      loseAll();
-    }
+    session.onTick();
     // Not with an answer: while the requests are paused, none comes.
     for (LockOperation operation : requests.all()) {
       if (nowNs() >= operation.deadlineNs) {
@@ -517,30 +482,13 @@ public final class FileLocks implements SessionEvents {
     agent.schedule(TICK_NS, this::tick);
   }
 
-  private boolean isValid() {
-    return life.isValid(nowNs());
-  }
-
-  private void loseAll() {
-    if (held.size() > 0) {
-      lostNs = nowNs();
-    }
+  private void failAll() {
     for (LockOperation operation : requests.all()) {
       abandoned.add(operation.spec.key());
       requests.remove(operation);
       held.onEnded(operation);
       answer(operation, ErrorCode.IO_ERROR);
     }
-    abandoned.lose(held.keys());
-  }
-
-  /** The new lockd knows what this mount holds, so operations go on. */
-  private void onReclaimed() {
-    life.tryExtend(renewedNs, nowNs());
-    inheriting = false;
-    reported.complete(null);
-    requests.resume();
-    abandoned.release();
   }
 
   private long nowNs() {

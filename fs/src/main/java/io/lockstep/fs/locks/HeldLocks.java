@@ -195,6 +195,10 @@ final class HeldLocks {
     return owned.containsKey(key) ? owned.get(key).size() : 0;
   }
 
+  Collection<Piece> pieces(Whose key) {
+    return owned.containsKey(key) ? owned.get(key).pieces() : List.of();
+  }
+
   Set<Whose> fcntlOwners(long inode) {
     return owned.keySet().stream()
         .filter(key -> key.inode() == inode && !key.flock())
@@ -235,19 +239,22 @@ final class HeldLocks {
     List<SetLock> all = new ArrayList<>();
     for (Whose key : owners) {
       for (Piece piece : owned.containsKey(key) ? owned.get(key).tell() : List.<Piece>of()) {
-        all.add(
-            SetLock.newBuilder()
-                .setInode(key.inode())
-                .setOperation(1)
-                .setFlock(key.flock())
-                .setOwner(key.owner())
-                .setStart(piece.start())
-                .setEnd(piece.end())
-                .setAction(piece.write() ? LockAction.LOCK_WRITE : LockAction.LOCK_READ)
-                .setPid(piece.pid())
-                .build());
+        all.add(message(key, piece));
       }
     }
     return all;
+  }
+
+  static SetLock message(Whose key, Piece piece) {
+    return SetLock.newBuilder()
+        .setInode(key.inode())
+        .setOperation(1)
+        .setFlock(key.flock())
+        .setOwner(key.owner())
+        .setStart(piece.start())
+        .setEnd(piece.end())
+        .setAction(piece.write() ? LockAction.LOCK_WRITE : LockAction.LOCK_READ)
+        .setPid(piece.pid())
+        .build();
   }
 }

@@ -30,7 +30,7 @@ final class LockReclaim {
   private final Agent agent;
   private final Times times;
   private final Consumer<List<Whose>> onRefused;
-  private final Runnable onDone;
+  private final Consumer<LockdPosition> onDone;
 
   /** The newest term of lockd that this mount has heard of. */
   private long term;
@@ -40,12 +40,19 @@ final class LockReclaim {
 
   private boolean underWay;
 
+  /** What each message of the report has besides its locks. */
+  private ReclaimLocks heading = ReclaimLocks.getDefaultInstance();
+
   /**
    * @param onRefused receives the owners of locks that the new lockd refused
    * @param onDone called when the new lockd knows the others
    */
   LockReclaim(
-      Peer lockd, Agent agent, Times times, Consumer<List<Whose>> onRefused, Runnable onDone) {
+      Peer lockd,
+      Agent agent,
+      Times times,
+      Consumer<List<Whose>> onRefused,
+      Consumer<LockdPosition> onDone) {
     this.lockd = lockd;
     this.agent = agent;
     this.times = times;
@@ -61,9 +68,10 @@ final class LockReclaim {
     return underWay;
   }
 
-  /** Begins the report to the lockd of a newer term. */
-  void begin(long newTerm, List<SetLock> held) {
-    term = newTerm;
+  /** Begins the report to the lockd of the term in the heading. */
+  void begin(ReclaimLocks newHeading, List<SetLock> held) {
+    heading = newHeading;
+    term = heading.getLockdTerm();
     number++;
     underWay = true;
     send(held, 0);
@@ -79,11 +87,7 @@ final class LockReclaim {
   private void send(List<SetLock> all, int from) {
     int to = Math.min(all.size(), from + LOCKS_MAX);
     ReclaimLocks message =
-        ReclaimLocks.newBuilder()
-            .addAllLocks(all.subList(from, to))
-            .setLast(to == all.size())
-            .setLockdTerm(term)
-            .build();
+        heading.toBuilder().addAllLocks(all.subList(from, to)).setLast(to == all.size()).build();
     long asked = number;
     lockd.call(
         Request.newBuilder().setReclaimLocks(message).build(),
@@ -101,8 +105,7 @@ final class LockReclaim {
 
   private void onAnswer(List<SetLock> all, int from, int to, Reply reply) {
     ErrorCode code = Replies.code(reply);
-    // CONFLICT: the lockd that this report is for has not begun, or the next one has.
-    if (LockRequests.isTemporary(code) || code == ErrorCode.CONFLICT) {
+    if (isWorthRepeating(code)) {
       long asked = number;
       agent.schedule(
           RETRY_NS,
@@ -119,7 +122,17 @@ final class LockReclaim {
       return;
     }
     underWay = false;
-    onDone.run();
+    onDone.accept(LockdPosition.of(term, reply.getReclaimLocks().getPosition()));
+  }
+
+  /**
+   * CONFLICT: the lockd that the message is for has not begun, or the next one has. The end of a
+   * session comes as an event of its own.
+   */
+  static boolean isWorthRepeating(ErrorCode code) {
+    return LockRequests.isTemporary(code)
+        || code == ErrorCode.CONFLICT
+        || code == ErrorCode.SESSION_ENDED;
   }
 
   /**

@@ -106,6 +106,11 @@ final class LockRequests {
     paused = true;
   }
 
+  /** Ignores the answers to all messages so far. */
+  void outdate() {
+    operations.values().forEach(operation -> operation.attempt++);
+  }
+
   /** Sends all operations, also those that a former lockd may have executed. */
   void resume() {
     paused = false;

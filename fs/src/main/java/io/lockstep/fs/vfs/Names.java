@@ -269,11 +269,19 @@ public final class Names implements SessionEvents {
 
   @Override
   public void onSessionEnded(String reason) {
+    onSessionExpired();
+    if (queue != null) {
+      queue.onSessionEnded();
+    }
+  }
+
+  /** Internal. The session has ended, but the queued changes wait for an heir (P32). */
+  public void onSessionExpired() {
     life.onEnded();
     cache.clear(true);
     cache.dropOutdated(kernel);
     if (queue != null) {
-      queue.onSessionEnded();
+      queue.onSessionExpired();
     }
   }
 }

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.LongPredicate;
 
 /**
  * All leases on inodes that one lockd has granted, as a pure state machine. Each input is one
@@ -43,6 +44,7 @@ public final class LeaseTable {
   private final ArrayDeque<GraceAsker> graceAskers = new ArrayDeque<>();
   private TermPhase phase = TermPhase.STARTING;
   private long graceEndNs;
+  private LongPredicate awaited = session -> false;
 
   /** Sessions that are open: they may hold and request leases. */
   private final Set<Long> openSessions = new LinkedHashSet<>();
@@ -64,6 +66,11 @@ public final class LeaseTable {
   /** Uses other decisions than production, for tests and reproductions. */
   public LeaseTable(LeaseLimits limits, LeaseRules rules) {
     this.book = new LeaseLedger(rules, limits);
+  }
+
+  /** Sets for which sessions the grace period goes on after its time, until they report or end. */
+  public void awaitReports(LongPredicate sessions) {
+    awaited = sessions;
   }
 
   public TermPhase phase() {
@@ -583,7 +590,7 @@ public final class LeaseTable {
 
   /** Ends every transition: checks whether the grace period is over and whether a sweep is due. */
   private List<LeaseEffect> finish(long nowNs) {
-    if (phase == TermPhase.GRACE && (untold.isEmpty() || nowNs - graceEndNs >= 0)) {
+    if (phase == TermPhase.GRACE && isGraceOver(nowNs)) {
       become(TermPhase.SWEEPING, untold.isEmpty() ? "all sessions have told" : "grace is over");
       untold.clear();
       sweepWanted = true;
@@ -591,6 +598,11 @@ public final class LeaseTable {
     maybeSweep(nowNs);
     maybeAnswerFreeze(nowNs);
     return book.takeEffects();
+  }
+
+  private boolean isGraceOver(long nowNs) {
+    return untold.isEmpty()
+        || (nowNs - graceEndNs >= 0 && untold.stream().noneMatch(awaited::test));
   }
 
   /** Starts a sweep if one is due, but lets settles that have just begun finish first. */

@@ -52,6 +52,10 @@ final class AnsweredOperations {
     return known.answered.size() >= WINDOW_MAX ? ErrorCode.BUSY : null;
   }
 
+  long newestPosition() {
+    return position;
+  }
+
   /** The next place in the order of execution. */
   long nextPosition() {
     position++;

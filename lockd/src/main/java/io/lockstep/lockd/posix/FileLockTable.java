@@ -18,7 +18,10 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.Set;
+import java.util.function.LongPredicate;
+import java.util.function.Predicate;
 
 /**
  * All file locks of one lockd, as a pure state machine. Each input is one transition and returns
@@ -53,6 +56,7 @@ public final class FileLockTable {
   private final Map<Holder, Set<Wait>> waits = new LinkedHashMap<>();
   private final AnsweredOperations operations;
   private final Predecessors predecessors = new Predecessors();
+  private final LockUses uses = new LockUses();
   private final LockDelegations delegations = new LockDelegations();
 
   /** Places where a holder may be closing its file. */
@@ -64,6 +68,7 @@ public final class FileLockTable {
   private List<FileLockEffect> effects = new ArrayList<>();
   private boolean granting;
   private long graceEndNs;
+  private LongPredicate awaited = session -> false;
   private int locks;
   private int waiters;
 
@@ -84,8 +89,14 @@ public final class FileLockTable {
    */
   public List<FileLockEffect> onStarted(Collection<Long> sessions, long nowNs) {
     untold.addAll(sessions);
+    uses.onStarted(sessions);
     graceEndNs = nowNs + limits.graceNs();
     return finish(nowNs);
+  }
+
+  /** Sets for which sessions the grace period goes on after its time, until they report or end. */
+  public void awaitReports(LongPredicate sessions) {
+    awaited = sessions;
   }
 
   // ---- what sessions ask
@@ -194,11 +205,16 @@ public final class FileLockTable {
   }
 
   private void take(InodeLocks there, LockRequest request) {
+    grant(there, request);
+    // The owner may have changed an exclusive lock into a shared one.
+    regrant(request.place());
+  }
+
+  private void grant(InodeLocks there, LockRequest request) {
     locks -= there.size();
     there.lock(request);
     locks += there.size();
-    // The owner may have changed an exclusive lock into a shared one.
-    regrant(request.place());
+    uses.onUsed(request, operations.newestPosition());
   }
 
   private void unlock(Place place, Holder holder, long start, long end) {
@@ -256,7 +272,12 @@ public final class FileLockTable {
   public Row test(LockRequest request) {
     InodeLocks there = places.get(request.place());
     InodeLocks.Conflict conflict = there == null ? null : there.conflict(request);
-    return conflict == null ? null : row(request.place(), conflict.holder(), conflict.piece());
+    if (conflict == null) {
+      // Programs such as qemu take only shared locks, and keep each other out by this test.
+      uses.onUsed(request, operations.newestPosition());
+      return null;
+    }
+    return row(request.place(), conflict.holder(), conflict.piece());
   }
 
   /** Whether the conflicting locks may be over, because their holders have closed the file. */
@@ -304,6 +325,7 @@ public final class FileLockTable {
     // Returned locks cannot be refused, so a table that fills up stops delegating.
     if (granting && alone && !request.flock() && locks < limits.locksMax() / 2) {
       delegations.maybeGrant(request, nowNs);
+      uses.onDelegated(request, operations.newestPosition());
     }
   }
 
@@ -358,13 +380,45 @@ public final class FileLockTable {
    */
   public List<LockRequest> onReclaim(
       long session, List<LockRequest> told, boolean last, long nowNs) {
-    boolean inTime = untold.contains(session);
+    return reclaim(session, told, last, item -> untold.contains(session), nowNs);
+  }
+
+  /**
+   * The same for an heir (P32). It gets the locks that no other mount has used since.
+   *
+   * @param expired the session that has held them
+   * @param own the sessions of its mount
+   */
+  public List<LockRequest> onClaim(
+      long session, long expired, Set<Long> own, List<LockRequest> told, boolean last, long nowNs) {
+    List<LockRequest> contested = uses.contested(told, uses.endOf(expired), own);
+    return reclaim(session, told, last, item -> !contested.contains(item), nowNs);
+  }
+
+  /**
+   * Those of these released locks that another mount may have used since.
+   *
+   * @param position before their release; empty if that was in an earlier term. As long as {@code
+   *     holder} was open, others could not miss what it had written under them
+   */
+  public List<LockRequest> usedSince(
+      OptionalLong position, long holder, Set<Long> own, List<LockRequest> released) {
+    boolean wholeTerm = position.isEmpty() && uses.endOf(holder).isPresent();
+    return uses.contested(released, wholeTerm ? OptionalLong.of(0) : position, own);
+  }
+
+  private List<LockRequest> reclaim(
+      long session,
+      List<LockRequest> told,
+      boolean last,
+      Predicate<LockRequest> inTime,
+      long nowNs) {
     List<LockRequest> refused = new ArrayList<>();
     for (LockRequest item : told) {
       InodeLocks there = there(item.place());
       // A new mount reports to a lockd that it has used, which may be changing this lock's mode.
       boolean held = there.covers(item.holder(), item);
-      boolean free = inTime && there.conflict(item) == null && locks < limits.locksMax();
+      boolean free = inTime.test(item) && there.conflict(item) == null && locks < limits.locksMax();
       if (!held && (free || predecessors.hold(there, item))) {
         take(there, item);
         // The holder may have closed a descriptor just before, and only the earlier lockd knew.
@@ -376,6 +430,7 @@ public final class FileLockTable {
     }
     if (last) {
       untold.remove(session);
+      uses.onReported(session);
       predecessors.take(session).stream()
           .filter(former -> rules.freesUnreportedLocks())
           .forEach(former -> takeAway(former, false));
@@ -385,6 +440,7 @@ public final class FileLockTable {
 
   /** The session has ended: frees its locks and drops its waiting requests. */
   public List<FileLockEffect> onSessionEnded(long session, long nowNs) {
+    uses.onEnded(session, operations.newestPosition());
     forgetRequests(session);
     if (rules.endTakesLocks()) {
       takeAway(session, false);
@@ -483,13 +539,18 @@ public final class FileLockTable {
   }
 
   private List<FileLockEffect> finish(long nowNs) {
-    if (!granting && (untold.isEmpty() || nowNs - graceEndNs >= 0)) {
+    if (!granting && isGraceOver(nowNs)) {
       granting = true;
       untold.clear();
     }
     List<FileLockEffect> taken = effects;
     effects = new ArrayList<>();
     return taken;
+  }
+
+  private boolean isGraceOver(long nowNs) {
+    return untold.isEmpty()
+        || (nowNs - graceEndNs >= 0 && untold.stream().noneMatch(awaited::test));
   }
 
   // ---- waiting
@@ -499,9 +560,7 @@ public final class FileLockTable {
     for (Wait free = there.firstFree(); free != null; free = there.firstFree()) {
       leaveQueue(free);
       tell(free, ErrorCode.OK);
-      locks -= there.size();
-      there.lock(free.request);
-      locks += there.size();
+      grant(there, free.request);
     }
     if (rules.refusesAtOnce()) {
       refuseHopeless(place);

@@ -130,8 +130,23 @@ final class AdminService {
   private void clear(ClearLeases request, Responder responder) {
     if (request.getSession() == 0 && request.getOlderThanMs() == 0) {
       responder.fail(ErrorCode.BAD_REQUEST, "clear the leases of whom, or how old?");
-      return;
+    } else if (request.getOlderThanMs() != 0) {
+      clearNow(request, responder);
+    } else {
+      // A silent mount does not hear of its cleared locks, and would claim them later (P32).
+      outbox.endTenure(
+          request.getSession(),
+          code -> {
+            if (code.isOk()) {
+              clearNow(request, responder);
+            } else {
+              responder.fail(code, "the log has not taken the order");
+            }
+          });
     }
+  }
+
+  private void clearNow(ClearLeases request, Responder responder) {
     long ageNs = Duration.ofMillis(request.getOlderThanMs()).toNanos();
     List<LeaseView> cleared = leases.clear(request.getSession(), ageNs);
     List<NameLeases.Row> recalled = directories.clear(request.getSession(), ageNs);

@@ -10,6 +10,7 @@ import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.CancelLock;
 import io.lockstep.wire.message.FileLockRow;
 import io.lockstep.wire.message.LockAction;
+import io.lockstep.wire.message.LockMoment;
 import io.lockstep.wire.message.LockOwner;
 import io.lockstep.wire.message.LockSettled;
 import io.lockstep.wire.message.LocksLost;
@@ -28,8 +29,11 @@ import io.lockstep.wire.message.TestLockReply;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.Set;
+import java.util.function.LongPredicate;
 
 /**
  * Serves the file locks of applications, with a new lock table for each term. Every request is
@@ -62,9 +66,10 @@ final class FileLockService {
   }
 
   /** Begins a term, with an empty table. */
-  void begin(long newTerm, Collection<Long> sessions, long nowNs) {
+  void begin(long newTerm, Collection<Long> sessions, LongPredicate awaited, long nowNs) {
     term = newTerm;
     table = new FileLockTable(limits);
+    table.awaitReports(awaited);
     push(table.onStarted(sessions, nowNs));
   }
 
@@ -279,10 +284,28 @@ final class FileLockService {
       responder.ok();
       return;
     }
-    List<LockRequest> refused = table.onReclaim(session, told, asked.getLast(), nowNs);
+    List<LockRequest> refused = judge(session, asked, told, nowNs);
     ReclaimLocksReply.Builder reply = ReclaimLocksReply.newBuilder().setLockdTerm(term);
+    reply.setPosition(table.position(session, 0));
     refused.forEach(request -> reply.addRefused(told.indexOf(request)));
     responder.reply(Reply.newBuilder().setReclaimLocks(reply).build());
+  }
+
+  private List<LockRequest> judge(
+      long session, ReclaimLocks asked, List<LockRequest> told, long nowNs) {
+    Set<Long> own = new HashSet<>(asked.getFormerSessionsList());
+    own.add(session);
+    if (asked.hasReleasedSince()) {
+      LockMoment since = asked.getReleasedSince();
+      OptionalLong position =
+          since.getLockdTerm() == term
+              ? OptionalLong.of(since.getPosition())
+              : OptionalLong.empty();
+      return table.usedSince(position, since.getSession(), own, told);
+    }
+    return asked.getClaimedFrom() == 0
+        ? table.onReclaim(session, told, asked.getLast(), nowNs)
+        : table.onClaim(session, asked.getClaimedFrom(), own, told, asked.getLast(), nowNs);
   }
 
   // ---- for people

@@ -128,6 +128,23 @@ final class LeaseEffects {
     return volumes.getOrDefault(session, 0L) == volume;
   }
 
+  /**
+   * The time of the grace period is over. Returns whether it goes on for this session, which then
+   * has to report or end: its mount may report the same to any later lockd (P32).
+   */
+  boolean insistOnReport(long session) {
+    boolean insists = master.hasTenure(session);
+    if (insists) {
+      master.endSession(session, "it does not report what it holds", () -> {});
+    }
+    return insists;
+  }
+
+  /** See {@link Master#endTenure}. */
+  void endTenure(long session, Consumer<ErrorCode> then) {
+    master.endTenure(session, inTerm(then, () -> then.accept(ErrorCode.NOT_LEADER)));
+  }
+
   long reopenedEpochOf(long set) {
     return master.reopenedEpochOf(set);
   }

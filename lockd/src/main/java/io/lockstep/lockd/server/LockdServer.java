@@ -131,7 +131,8 @@ public final class LockdServer implements Lockd, RequestHandler, AutoCloseable {
     LeaseTable table = new LeaseTable(limits, rules.get());
     outbox.begin(term, table, master);
     admin.begin();
-    fileLocks.begin(term, sessions, nowNs());
+    table.awaitReports(outbox::insistOnReport);
+    fileLocks.begin(term, sessions, outbox::insistOnReport, nowNs());
     leases.begin(table, term, sessions);
     directories.onStarted(sessions);
     scheduleTick();

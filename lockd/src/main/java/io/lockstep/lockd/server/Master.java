@@ -38,6 +38,16 @@ public interface Master {
   /** Returns OK if the session is open, else SESSION_ENDED or NOT_LEADER. */
   ErrorCode checkSession(long session);
 
+  /** Whether the session is open, and keeps what it holds for as long as it is (P32). */
+  default boolean hasTenure(long session) {
+    return false;
+  }
+
+  /** Logs that the mount of this session must not go on with what it has kept through an outage. */
+  default void endTenure(long session, Consumer<ErrorCode> then) {
+    then.accept(ErrorCode.OK);
+  }
+
   /**
    * Reads the attributes that go to a session with its new lease.
    *

@@ -93,6 +93,11 @@ public final class Catalogue {
     return all(SessionRecord.parser(), Tables.SESSION);
   }
 
+  /** The expired sessions that may yet get an heir (P32). */
+  public List<SessionRecord> estates() {
+    return all(SessionRecord.parser(), Tables.ESTATE);
+  }
+
   /** How much each storage daemon may heal in a second; 0 = nobody has set it. */
   public long healBytesPerSecond() {
     return Keys.numberOr0(state.get(Keys.of(Tables.HEAL_RATE)));

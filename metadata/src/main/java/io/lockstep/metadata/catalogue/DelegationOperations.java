@@ -8,6 +8,7 @@ import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Stamp;
 import io.lockstep.metadata.namespace.Touched;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.ApplyChangesReply;
@@ -19,6 +20,7 @@ import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.message.SetRecord;
 import java.util.ArrayList;
 import java.util.List;
@@ -61,6 +63,16 @@ final class DelegationOperations {
     return rules.recallsFirst() ? found : List.of();
   }
 
+  /** A change that has passed the delegations of estates ends them. Reading is no change (P32). */
+  static void onPassed(KvTransaction state, List<Delegation> passed, Request change, Reply reply) {
+    boolean found = change.hasCreateInode() && !reply.getCreateInode().getCreated();
+    if (Replies.isOk(reply) && !found && !change.hasMarkRead()) {
+      for (Delegation each : passed) {
+        Delegations.giveBack(state, each.getSession(), each.getDirectory(), each.getId());
+      }
+    }
+  }
+
   Reply delegate(KvTransaction state, LogOperation operation) {
     long session = operation.getSession();
     Delegate asked = operation.getMutation().getDelegate();
@@ -72,7 +84,9 @@ final class DelegationOperations {
               + Limits.DELEGATE_ALSO_MAX
               + " at most");
     }
-    if (!tryGrant(state, session, asked.getDirectory(), asked.getId())) {
+    // Late changes must not pass under a new delegation where their own has ended.
+    boolean late = new Catalogue(state).session(session).getLateSinceNs() != 0;
+    if (late || !tryGrant(state, session, asked.getDirectory(), asked.getId())) {
       return Replies.failure(
           ErrorCode.RESOURCE_BUSY, "directory " + asked.getDirectory() + " is not delegated now");
     }
@@ -95,11 +109,12 @@ final class DelegationOperations {
 
   private boolean tryGrant(KvTransaction state, long session, long inode, long id) {
     Attributes directory = namespace.attributes(state, inode);
+    Delegation held = Delegations.of(state, inode);
     boolean free =
         directory != null
             && directory.getType() == FileType.DIRECTORY
             && directory.getNlink() > 0
-            && Delegations.ofOthers(state, session, List.of(inode)).isEmpty()
+            && (held == null || held.getSession() == session)
             && Delegations.account(state, session).count() < DELEGATIONS_MAX;
     if (free) {
       Delegations.grant(state, session, inode, id);
@@ -114,8 +129,12 @@ final class DelegationOperations {
       return Replies.failure(
           ErrorCode.BAD_REQUEST, changes.size() + " changes, expected " + CHANGES_MAX + " at most");
     }
+    long lateSinceNs = new Catalogue(state).session(operation.getSession()).getLateSinceNs();
     for (ApplyChanges.Change change : changes) {
-      ErrorCode code = apply(state, operation, change);
+      ErrorCode code =
+          lateSinceNs != 0 && removesNewerBytes(state, change, lateSinceNs)
+              ? ErrorCode.CONFLICT
+              : apply(state, operation, change);
       if (!code.isOk() && rules.stopsAtARefusal()) {
         return Replies.failure(
             ErrorCode.BAD_REQUEST,
@@ -136,6 +155,20 @@ final class DelegationOperations {
         .build();
   }
 
+  /** A write changes no directory, so it has left the delegation to the estate. */
+  private boolean removesNewerBytes(KvReader state, ApplyChanges.Change change, long sinceNs) {
+    Attributes file = Delegations.fileRemovedBy(state, namespace, change);
+    return file != null && Convert.nanos(file.getCtime()) > sinceNs;
+  }
+
+  /** An heir has sent all changes from before, and gives back what it has inherited. */
+  private static void onCaughtUp(KvTransaction state, SessionRecord heir) {
+    if (heir.getLateSinceNs() != 0) {
+      Delegations.forget(state, heir.getSession());
+      Catalogue.put(state, heir.toBuilder().clearLateSinceNs().build());
+    }
+  }
+
   private ErrorCode apply(KvTransaction state, LogOperation operation, ApplyChanges.Change change) {
     long session = operation.getSession();
     Request.Builder request = Request.newBuilder();
@@ -143,6 +176,10 @@ final class DelegationOperations {
       case GIVE_BACK -> {
         Delegations.giveBack(
             state, session, change.getGiveBack().getDirectory(), change.getGiveBack().getId());
+        return ErrorCode.OK;
+      }
+      case CAUGHT_UP -> {
+        onCaughtUp(state, new Catalogue(state).session(session));
         return ErrorCode.OK;
       }
       case CREATE_INODE -> request.setCreateInode(change.getCreateInode());

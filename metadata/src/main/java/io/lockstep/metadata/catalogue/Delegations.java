@@ -4,10 +4,14 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ApplyChanges;
+import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Delegate;
 import io.lockstep.wire.message.Delegation;
+import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.RemoveEntry;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SessionRecord;
 import java.nio.ByteBuffer;
@@ -58,7 +62,7 @@ public final class Delegations {
         .build();
   }
 
-  /** The delegations of these directories that sessions other than this one hold. */
+  /** The delegations of these directories that other open sessions hold. */
   public static List<Delegation> ofOthers(
       KvReader state, long session, Collection<Long> directories) {
     List<Delegation> found = new ArrayList<>();
@@ -68,7 +72,16 @@ public final class Delegations {
         found.add(held);
       }
     }
-    return found;
+    return ofOpenSessions(state, found);
+  }
+
+  /** Leaves out the delegations of estates, for which nobody waits (P32). */
+  static List<Delegation> ofOpenSessions(KvReader state, List<Delegation> all) {
+    return all.isEmpty() ? all : all.stream().filter(each -> isOfOpenSession(state, each)).toList();
+  }
+
+  private static boolean isOfOpenSession(KvReader state, Delegation delegation) {
+    return state.get(Keys.of(Tables.SESSION, delegation.getSession())) != null;
   }
 
   /**
@@ -84,6 +97,9 @@ public final class Delegations {
   }
 
   public static boolean isHeld(KvReader state, Delegation delegation) {
+    if (!isOfOpenSession(state, delegation)) {
+      return false;
+    }
     return delegation.getDirectory() == 0
         ? account(state, delegation.getSession()).count() > 0
         : delegation.equals(of(state, delegation.getDirectory()));
@@ -91,12 +107,12 @@ public final class Delegations {
 
   /** Whether a session of another volume may yet create an inode of this number. */
   public static boolean isReservedOutside(KvReader state, long inode, long volume) {
-    return new Catalogue(state)
-        .sessions().stream()
-            .anyMatch(
-                session ->
-                    session.getVolume() != volume
-                        && account(state, session.getSession()).hasReserved(inode));
+    Catalogue catalogue = new Catalogue(state);
+    return Stream.concat(catalogue.sessions().stream(), catalogue.estates().stream())
+        .anyMatch(
+            session ->
+                session.getVolume() != volume
+                    && account(state, session.getSession()).hasReserved(inode));
   }
 
   /** The answer to a request that has to wait for these. It never leaves the master. */
@@ -117,6 +133,17 @@ public final class Delegations {
         .filter(ApplyChanges.Change::hasCreateInode)
         .map(ApplyChanges.Change::getInode)
         .toList();
+  }
+
+  /** The regular file that a change would remove, or null. */
+  public static @Nullable Attributes fileRemovedBy(
+      KvReader state, Namespace namespace, ApplyChanges.Change change) {
+    RemoveEntry removal = change.getRemoveEntry();
+    Attributes found =
+        change.hasRemoveEntry()
+            ? namespace.entry(state, removal.getParent(), removal.getName())
+            : null;
+    return found != null && found.getType() == FileType.REGULAR ? found : null;
   }
 
   /** The replica set of the file that a change makes: the mount has chosen it already (P22). */
@@ -167,7 +194,18 @@ public final class Delegations {
     }
   }
 
-  private static List<Long> directoriesOf(KvReader state, long session) {
+  /** Passes all delegations and reserved numbers of an estate to its heir. */
+  static void move(KvTransaction state, long estate, long heir) {
+    put(state, heir, account(state, estate).withCount(0));
+    for (long directory : directoriesOf(state, estate)) {
+      long id = of(state, directory).getId();
+      giveBack(state, estate, directory, id);
+      grant(state, heir, directory, id);
+    }
+  }
+
+  /** The directories that are delegated to a session. */
+  public static List<Long> directoriesOf(KvReader state, long session) {
     List<Long> directories = new ArrayList<>();
     state.scan(
         Keys.of(Tables.DELEGATED_TO, session),
@@ -187,8 +225,8 @@ public final class Delegations {
   }
 
   /**
-   * Voids the reserved numbers of a volume. A snapshot takes each inode with a number below its own
-   * for one that existed before it.
+   * Voids the reserved numbers of a volume. A snapshot has to keep rows for each new inode with a
+   * number below its own. That is worth it only for the late changes of an estate.
    */
   static void forgetInVolume(KvTransaction state, long volume) {
     for (SessionRecord session : new Catalogue(state).sessions()) {

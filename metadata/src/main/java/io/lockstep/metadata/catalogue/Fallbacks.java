@@ -68,6 +68,7 @@ public final class Fallbacks {
     if (!Replies.isOk(unused)) {
       return unused;
     }
+    Estates.deleteIf(state, estate -> estate.getVolume() == set.getVolume());
     // At epoch 0, a restore is about to choose the newest replica itself.
     SetRecord next =
         order.getExpectedEpoch() == 0 ? set : narrowed(set, Convert.uuid(order.getDaemon()), nowNs);

@@ -23,13 +23,8 @@ import io.lockstep.wire.message.DeadRecord;
 import io.lockstep.wire.message.Delegation;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.LogOperation;
-import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
-import io.lockstep.wire.message.RevokeIdentity;
-import io.lockstep.wire.message.RevokeIdentityReply;
-import io.lockstep.wire.message.SessionRecord;
-import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SetConfigsReply;
 import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.SnapshotRecord;
@@ -43,7 +38,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
 import java.util.UUID;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Executes the operations of the log on the master's state. The result is the same on every master
@@ -57,7 +51,7 @@ public final class MasterState {
   private final CloneOperations clones;
   private final IdentityOperations identities;
   private final DelegationOperations delegations;
-  private final SuccessorRules successors;
+  private final SessionOperations sessions;
   private final Levels levels;
   private final ReplicaCounts counts;
 
@@ -92,9 +86,9 @@ public final class MasterState {
       PlacementRules placement) {
     this.counts = new ReplicaCounts(placement);
     this.levels = levels;
-    this.successors = successors;
     this.namespace = namespace;
     this.identities = new IdentityOperations(rules);
+    this.sessions = new SessionOperations(identities, levels, successors);
     this.delegations = new DelegationOperations(namespace, delegating);
     this.volumes = new VolumeOperations(namespace);
     this.snapshots = new SnapshotOperations(namespace);
@@ -144,11 +138,9 @@ public final class MasterState {
     long nowNs = operation.getWallTimeNs();
     return switch (operation.getBodyCase()) {
       case MUTATION -> mutate(state, operation, volume);
-      case OPEN_SESSION -> openSession(state, operation.getOpenSession(), nowNs);
-      case END_SESSION -> {
-        EventOperations.onSessionEnd(state, operation.getEndSession(), nowNs);
-        yield endSession(state, operation.getEndSession().getSession());
-      }
+      case OPEN_SESSION -> sessions.open(state, operation.getOpenSession(), nowNs);
+      case END_SESSION -> sessions.end(state, operation.getEndSession(), nowNs);
+      case SET_TENURE -> Estates.setTenure(state, operation.getSetTenure());
       case RECORD_EVENTS -> EventOperations.record(state, operation.getRecordEvents(), nowNs);
       case CHANGE_SET -> changeSet(state, operation.getChangeSet());
       case REGISTER_DAEMON -> registerDaemon(state, operation.getRegisterDaemon(), index);
@@ -187,7 +179,7 @@ public final class MasterState {
       case SET_AUTHORITY -> identities.setAuthority(state, operation.getSetAuthority());
       case ADD_TOKEN -> identities.addToken(state, operation.getAddToken(), nowNs);
       case ENROL_IDENTITY -> identities.enrol(state, operation.getEnrolIdentity(), nowNs);
-      case REVOKE_IDENTITY -> revoke(state, operation.getRevokeIdentity(), nowNs);
+      case REVOKE_IDENTITY -> sessions.revoke(state, operation.getRevokeIdentity(), nowNs);
       case NOTE_IDENTITY -> identities.note(state, operation.getNoteIdentity());
       case CUT_SNAPSHOT -> snapshots.cut(state, operation.getCutSnapshot(), nowNs);
       case SNAPSHOT_READY -> snapshots.ready(state, operation.getSnapshotReady());
@@ -224,17 +216,21 @@ public final class MasterState {
     if (request.hasApplyChanges()) {
       return delegations.apply(snapshots.keeping(state, changed), operation);
     }
-    List<Delegation> inTheWay = delegations.inTheWay(state, operation.getSession(), request);
+    List<Delegation> met = delegations.inTheWay(state, operation.getSession(), request);
+    List<Delegation> inTheWay = Delegations.ofOpenSessions(state, met);
     if (!inTheWay.isEmpty()) {
       return Delegations.inTheWay(inTheWay);
     }
     if (request.hasCreateInode() && exceedsQuota(state, changed, request.getCreateInode())) {
       return Replies.failure(ErrorCode.QUOTA_EXCEEDED, "the volume has as many files as it may");
     }
-    return namespace.apply(
-        snapshots.keeping(state, changed),
-        request,
-        new Stamp(operation.getWallTimeNs(), operation.getSet()));
+    Reply reply =
+        namespace.apply(
+            snapshots.keeping(state, changed),
+            request,
+            new Stamp(operation.getWallTimeNs(), operation.getSet()));
+    DelegationOperations.onPassed(state, met, request, reply);
+    return reply;
   }
 
   /** A name that exists is opened, or refused with EEXIST, as without a quota. */
@@ -246,139 +242,6 @@ public final class MasterState {
     return create.getTemporary()
         || Replies.code(namespace.query(state, Request.newBuilder().setWalk(name).build()))
             == ErrorCode.NOT_FOUND;
-  }
-
-  private Reply openSession(KvTransaction state, OpenSession open, long nowNs) {
-    Catalogue catalogue = new Catalogue(state);
-    VolumeRecord volume = catalogue.volume(open.getVolume());
-    if (volume == null || volume.getState() != VolumeRecord.State.LIVE) {
-      return Replies.failure(
-          ErrorCode.NOT_FOUND, "there is no volume named '" + open.getVolume() + "'");
-    }
-    Reply checked = identities.checkMount(state, open, volume.getVolume());
-    if (Replies.isOk(checked)) {
-      checked = RevertOperations.checkMount(catalogue.snapshots(volume.getVolume()), open);
-    }
-    if (Replies.isOk(checked)) {
-      checked = levels.admit(catalogue, open.getVersion());
-    }
-    if (Replies.isOk(checked)) {
-      checked = VolumeAcls.checkMount(volume, open);
-    }
-    if (Replies.isOk(checked)) {
-      checked = BackupOperations.checkMount(volume, open);
-    }
-    if (!Replies.isOk(checked)) {
-      return checked;
-    }
-    SessionRecord session = openedBefore(catalogue, open);
-    if (session == null) {
-      SessionRecord former = ofSameMount(catalogue, open, volume.getVolume());
-      if (former != null && former.getPredecessors() > open.getPredecessors()) {
-        return Replies.failure(ErrorCode.SESSION_ENDED, "a later process serves this mount");
-      }
-      checked = ExclusiveMounts.check(catalogue, open, volume.getVolume(), former);
-      if (!Replies.isOk(checked)) {
-        return checked;
-      }
-      session =
-          SessionRecord.newBuilder()
-              .setSession(Catalogue.nextId(state))
-              .setVolume(volume.getVolume())
-              .setHost(open.getHost())
-              .setPid(open.getPid())
-              .setMountPoint(open.getMountPoint())
-              .setReadOnly(open.getReadOnly())
-              .setVersion(open.getVersion())
-              .setOpenedNs(nowNs)
-              .setClient(open.getClient())
-              .setAttempt(open.getAttempt())
-              .setMount(open.getMount())
-              .setPredecessors(open.getPredecessors())
-              .setExclusive(ExclusiveMounts.isAsked(catalogue, open))
-              .build();
-      if (open.getMount() != 0) {
-        session = replace(state, former, session);
-      }
-      Catalogue.put(state, session);
-    }
-    return Reply.newBuilder()
-        .setSession(
-            SessionReply.newBuilder()
-                .setSession(session.getSession())
-                .setVolume(volume.getVolume())
-                .setRoot(volume.getRoot())
-                .setAcls(volume.getOptions().getAcl())
-                .setReplaced(session.getReplaced())
-                .setOrigin(session.getOrigin())
-                .setLastSequence(session.getLastSequence())
-                .addAllSets(catalogue.configs(volume)))
-        .build();
-  }
-
-  /**
-   * The session that an earlier try of this request has opened, or null. A second one would belong
-   * to nobody, and a new lockd would wait for its report.
-   */
-  private static @Nullable SessionRecord openedBefore(Catalogue catalogue, OpenSession open) {
-    return catalogue.sessions().stream()
-        .filter(known -> open.getAttempt() != 0 && known.getAttempt() == open.getAttempt())
-        .filter(known -> known.getClient().equals(open.getClient()))
-        .findFirst()
-        .orElse(null);
-  }
-
-  /** The open session of the mount that asks, or null. No client finds that of another one. */
-  private static @Nullable SessionRecord ofSameMount(
-      Catalogue catalogue, OpenSession open, long volume) {
-    return catalogue.sessions().stream()
-        .filter(known -> open.getMount() != 0 && known.getMount() == open.getMount())
-        .filter(known -> known.getClient().equals(open.getClient()) && known.getVolume() == volume)
-        .findFirst()
-        .orElse(null);
-  }
-
-  /** Ends the former session of a mount, if there is one. The next one gets its answers (P17). */
-  private SessionRecord replace(
-      KvTransaction state, @Nullable SessionRecord former, SessionRecord next) {
-    if (former == null) {
-      return next.toBuilder().setOrigin(next.getSession()).build();
-    }
-    long lastSequence = Answers.copy(state, former.getSession(), next.getSession());
-    if (!successors.getsAnswers()) {
-      Answers.forget(state, next.getSession());
-    }
-    if (successors.endsPredecessor()) {
-      endSession(state, former.getSession());
-    }
-    return next.toBuilder()
-        .setReplaced(former.getSession())
-        .setOrigin(former.getOrigin())
-        .setLastSequence(lastSequence)
-        .build();
-  }
-
-  private static Reply endSession(KvTransaction state, long session) {
-    state.delete(Keys.of(Tables.SESSION, session));
-    Answers.forget(state, session);
-    Delegations.forget(state, session);
-    return Replies.OK;
-  }
-
-  /** Ends the sessions of the name in the same step, so that none outlives a change of leader. */
-  private Reply revoke(KvTransaction state, RevokeIdentity revoke, long nowNs) {
-    Reply reply = identities.revoke(state, revoke, nowNs);
-    if (!Replies.isOk(reply)) {
-      return reply;
-    }
-    RevokeIdentityReply.Builder ended = RevokeIdentityReply.newBuilder();
-    for (SessionRecord session : new Catalogue(state).sessions()) {
-      if (session.getClient().equals(revoke.getName())) {
-        endSession(state, session.getSession());
-        ended.addSessions(session.getSession());
-      }
-    }
-    return Reply.newBuilder().setRevokeIdentity(ended).build();
   }
 
   private Reply changeSet(KvTransaction state, ChangeSet change) {

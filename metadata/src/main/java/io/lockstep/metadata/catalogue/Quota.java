@@ -30,6 +30,12 @@ public record Quota(VolumeOptions limits, Usage charged) {
         : QuotaRoom.newBuilder().setBytes(limits.getQuotaBytes() - charged.bytes()).build();
   }
 
+  /** Whether less than a tenth of its bytes or files is left. */
+  public boolean isNearlyUsed() {
+    return room().getBytes() < limits.getQuotaBytes() / 10
+        || filesLeft() <= limits.getFilesMax() / 10;
+  }
+
   long filesLeft() {
     return limits.getFilesMax() == 0
         ? Long.MAX_VALUE

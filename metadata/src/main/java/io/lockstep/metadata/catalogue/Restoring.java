@@ -100,6 +100,7 @@ public final class Restoring {
       Answers.forget(state, session.getSession());
       Delegations.forget(state, session.getSession());
     }
+    Estates.deleteIf(state, estate -> true);
     for (TokenRecord token : new Identities(state).tokens()) {
       // It may have been used since the backup.
       Identities.removeToken(state, token.getId());

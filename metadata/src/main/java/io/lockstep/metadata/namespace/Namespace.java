@@ -1,5 +1,6 @@
 package io.lockstep.metadata.namespace;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.SegmentRules;
@@ -200,6 +201,12 @@ public final class Namespace {
   public Attributes attributes(KvReader state, long inode) {
     Inode found = new Rows(state).inode(inode);
     return found == null ? null : found.attributes();
+  }
+
+  /** The attributes of what has this name, or null. */
+  public @Nullable Attributes entry(KvReader state, long directory, ByteString name) {
+    Dentry entry = new Rows(state).dentry(directory, name);
+    return entry == null ? null : attributes(state, entry.inode());
   }
 
   /** The segment on whose size that of the file depends, or null (P26). */

@@ -17,6 +17,7 @@ import io.lockstep.wire.message.RenewSession;
 import io.lockstep.wire.message.RenewSessionReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetTenure;
 import io.lockstep.wire.message.StatFilesystem;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -63,7 +64,7 @@ final class Control {
 
   private void route(Request request, PeerIdentity peer, Consumer<Reply> then) {
     switch (request.getBodyCase()) {
-      case RENEW_SESSION -> renew(request, peer, then);
+      case RENEW_SESSION -> afterTenure(request, () -> renew(request, peer, then));
       case CLOSE_SESSION -> close(request.getSession(), then);
       case STAT_FILESYSTEM -> {
         StatFilesystem asked = request.getStatFilesystem();
@@ -166,6 +167,22 @@ final class Control {
 
   // ---- sessions
 
+  /** A patient mount gets its tenure with its first renewal at feature level 4 (P32). */
+  private void afterTenure(Request renewal, Runnable then) {
+    Sessions sessions = lead.lasting.sessions();
+    long session = renewal.getSession();
+    if (renewal.getRenewSession().getPatient()
+        && sessions.tenure(session) == 0
+        && sessions.contains(session)
+        && context.level() >= FeatureLevel.FOURTH) {
+      context.log(
+          LogOperation.newBuilder().setSetTenure(SetTenure.newBuilder().setSession(session)),
+          reply -> then.run());
+    } else {
+      then.run();
+    }
+  }
+
   private void renew(Request request, PeerIdentity peer, Consumer<Reply> then) {
     Sessions sessions = lead.lasting.sessions();
     OpenTable openTable = lead.lasting.openTable();
@@ -191,6 +208,7 @@ final class Control {
                     .setGrowth(lead.growth.terms(sessions.volume(session)))
                     .setLeaseBudget(
                         context.level() < FeatureLevel.SECOND ? 0 : openTable.leaseBudget())
+                    .setTenure(sessions.tenure(session))
                     .setWantsOpenInodes(!openTable.isComplete(session))
                     .setLockdTerm(lead.lasting.lockdTerm().getAsLong())
                     .addAllEpochs(lead.sets.epochsOf(sessions.volume(session)))

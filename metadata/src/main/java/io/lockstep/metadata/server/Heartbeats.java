@@ -157,6 +157,7 @@ final class Heartbeats {
    */
   void heartbeat(DaemonHeartbeat said, Consumer<Reply> then) {
     UUID id = Convert.uuid(said.getDaemon());
+    lead.lasting.sessions().onHeard(context.nowNs());
     daemons.onClock(said, TimeUnit.NANOSECONDS.toMillis(context.wallTimeNs()));
     if (daemons.tryCall(id)) {
       lead.callBacks.call(

@@ -14,6 +14,7 @@ import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.names.Reaper;
+import io.lockstep.metadata.server.sessions.EstateExpiry;
 import io.lockstep.metadata.server.sessions.Sessions;
 import io.lockstep.metadata.server.sets.CallBacks;
 import io.lockstep.metadata.server.sets.Daemons;
@@ -92,6 +93,7 @@ final class Leadership {
   private final OrphanMarks orphans;
   private final SnapshotScheduler scheduler;
   private final RoomMaker roomMaker;
+  private final EstateExpiry estates;
   private final Reverts reverts;
   private final Clones clones;
 
@@ -144,6 +146,8 @@ final class Leadership {
     orphans = new OrphanMarks(context, namespace, sets, settler, lockd);
     scheduler = new SnapshotScheduler(context, snapshots);
     roomMaker = new RoomMaker(context, snapshots, sets, daemons);
+    estates =
+        new EstateExpiry(context, namespace, lasting.openTable(), roomMaker::isAnyDiskNearlyFull);
     reverts = new Reverts(context, sets, settler);
     clones = new Clones(context, volumes, sets, settler, daemons);
   }
@@ -185,6 +189,7 @@ final class Leadership {
     }
     sets.tick();
     growth.tick();
+    estates.tick();
     reaper.tick();
     placement.tick();
     sizes.tick();

@@ -1,10 +1,12 @@
 package io.lockstep.metadata.server;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Token;
 import io.lockstep.lockd.server.Lockd;
 import io.lockstep.lockd.server.Master;
 import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.metadata.server.sessions.EstateExpiry;
 import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.metadata.server.sets.ReplicaSets;
 import io.lockstep.metadata.server.snapshots.ObjectKeeper;
@@ -96,9 +98,10 @@ final class LockdHost implements Master {
    * @param clean whether its client closed it
    */
   void endSession(long session, boolean clean, String reason, Consumer<Reply> then) {
+    EndSession.Builder end = EndSession.newBuilder().setSession(session).setReason(reason);
+    end.setLeavesEstate(!clean && lasting.sessions().leavesEstate(session));
     ports.log(
-        LogOperation.newBuilder()
-            .setEndSession(EndSession.newBuilder().setSession(session).setReason(reason)),
+        LogOperation.newBuilder().setEndSession(end),
         reply -> {
           if (Replies.isOk(reply)) {
             lockd.onSessionEnded(session, clean);
@@ -168,6 +171,25 @@ final class LockdHost implements Master {
   public void endSession(long session, String reason, Runnable then) {
     dismiss(session, reason);
     then.run();
+  }
+
+  @Override
+  public boolean hasTenure(long session) {
+    return lasting.sessions().tenure(session) != 0;
+  }
+
+  @Override
+  public void endTenure(long session, Consumer<ErrorCode> then) {
+    if (ports.level() < FeatureLevel.FOURTH) {
+      then.accept(ErrorCode.OK);
+      return;
+    }
+    serve(
+        then,
+        ErrorCode.NOT_LEADER,
+        done ->
+            ports.log(
+                EstateExpiry.endOfTenure(session), reply -> done.accept(Replies.code(reply))));
   }
 
   @Override

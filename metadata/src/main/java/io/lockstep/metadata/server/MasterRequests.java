@@ -5,6 +5,7 @@ import io.lockstep.core.Limits;
 import io.lockstep.metadata.catalogue.Ownership;
 import io.lockstep.metadata.raft.MasterGroup;
 import io.lockstep.wire.master.MasterClient;
+import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.LayoutChange;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
@@ -83,6 +84,9 @@ final class MasterRequests {
   static int neededLevel(Request request) {
     if (request.getSetAttributes().hasFlags()
         || request.hasGiveUpSets()
+        || request.getOpenSession().getTenure() != 0
+        || request.getApplyChanges().getChangesList().stream()
+            .anyMatch(ApplyChanges.Change::hasCaughtUp)
         || needsLargerLayouts(request)) {
       return FeatureLevel.FOURTH;
     }

@@ -30,6 +30,7 @@ import io.lockstep.metadata.server.names.Mutations;
 import io.lockstep.metadata.server.names.Queries;
 import io.lockstep.metadata.server.names.StaleReads;
 import io.lockstep.metadata.server.sessions.DelegationRecalls;
+import io.lockstep.metadata.server.sessions.LoggedSessions;
 import io.lockstep.metadata.server.sessions.OpenTable;
 import io.lockstep.metadata.server.sessions.Sessions;
 import io.lockstep.metadata.server.sets.ForeignDaemons;
@@ -47,14 +48,11 @@ import io.lockstep.wire.message.AuthorityRecord;
 import io.lockstep.wire.message.GrantMessage;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.LogOperation;
-import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
-import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SetConfigMessage;
-import io.lockstep.wire.message.VolumeRecord;
 import java.io.IOException;
 import java.util.List;
 import java.util.Set;
@@ -526,6 +524,8 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
 
   /** Executes log entries and passes on the results. Confined to the log's updater thread. */
   private final class Events implements RaftEvents {
+    private final LoggedSessions logged = new LoggedSessions(sessions, openTable);
+
     @Override
     public List<Reply> apply(KvTransaction transaction, LogEntry entry, long index) {
       List<Reply> replies = state.apply(transaction, entry, index);
@@ -549,13 +549,9 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
     }
 
     private void onOperation(LogOperation operation, Reply reply) {
-      switch (operation.getBodyCase()) {
-        case OPEN_SESSION -> onSessionOpened(reply.getSession(), operation.getOpenSession());
-        case END_SESSION -> onSessionEnded(operation.getEndSession().getSession());
-        case REVOKE_IDENTITY ->
-            reply.getRevokeIdentity().getSessionsList().forEach(this::onSessionEnded);
-        case START_LOCKD -> lockdTerm = reply.getStartLockd().getTerm();
-        default -> {}
+      logged.onApplied(operation, reply, clock.nowNs());
+      if (operation.hasStartLockd()) {
+        lockdTerm = reply.getStartLockd().getTerm();
       }
       enter(
           () -> {
@@ -563,30 +559,6 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
               withState(now -> lead.onApplied(operation, reply, now));
             }
           });
-    }
-
-    private void onSessionOpened(SessionReply opened, OpenSession open) {
-      SessionRecord record =
-          SessionRecord.newBuilder()
-              .setSession(opened.getSession())
-              .setVolume(opened.getVolume())
-              .setClient(open.getClient())
-              .build();
-      long set = opened.getSetsCount() == 0 ? 0 : opened.getSets(0).getSet();
-      sessions.add(record, set, clock.nowNs());
-      if (open.getPredecessors() == 0 && open.getFormerSession() == 0) {
-        openTable.add(opened.getSession());
-      } else {
-        openTable.inherit(opened.getSession(), opened.getReplaced());
-      }
-      if (opened.getReplaced() != 0) {
-        onSessionEnded(opened.getReplaced());
-      }
-    }
-
-    private void onSessionEnded(long session) {
-      sessions.remove(session);
-      openTable.remove(session);
     }
 
     @Override
@@ -597,14 +569,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
         }
         Catalogue catalogue = new Catalogue(snapshot);
         lockdTerm = catalogue.lockdTerm();
-        List<SessionRecord> open = catalogue.sessions();
-        sessions.begin(clock.nowNs());
-        openTable.begin(open.stream().map(SessionRecord::getSession).toList());
-        for (SessionRecord record : open) {
-          VolumeRecord volume = catalogue.volume(record.getVolume());
-          long set = volume == null || volume.getSetsCount() == 0 ? 0 : volume.getSets(0);
-          sessions.add(record, set, clock.nowNs());
-        }
+        logged.load(catalogue, clock.nowNs());
       }
       long begun = leadershipChanges.incrementAndGet();
       enter(() -> withState(now -> beginLead(begun, now)));

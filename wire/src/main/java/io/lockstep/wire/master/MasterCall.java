@@ -9,6 +9,8 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One request to the master. It is repeated, with the same (session, sequence), until it is
@@ -23,6 +25,9 @@ import io.lockstep.wire.message.Request.BodyCase;
  */
 final class MasterCall {
 
+  private static final Reply NO_HEIR =
+      Replies.failure(ErrorCode.SESSION_ENDED, "the session has ended before the answer");
+
   private final MasterRoute way;
   private final Sequences sequences;
   private final Request request;
@@ -30,6 +35,11 @@ final class MasterCall {
   private final long deadlineNs;
   private final Peer.ReplyHandler onReply;
   private final boolean mutation;
+
+  /** Null unless the request is a change that may move to an heir. Set before the first try. */
+  private Succession.@Nullable Line line;
+
+  private BooleanSupplier expectsHeir = () -> false;
   private final Object lock = new Object();
 
   @GuardedBy("lock")
@@ -73,10 +83,25 @@ final class MasterCall {
     this.backoff = way.newBackoff();
   }
 
+  /** Lets a change outlast its session (P32). */
+  void follow(Succession succession) {
+    line = succession.line();
+    expectsHeir = succession::expectsHeir;
+  }
+
   void attempt() {
     long remainingNs = deadlineNs - way.nowNs();
     if (remainingNs <= 0) {
       finish(expired(), Payload.EMPTY);
+      return;
+    }
+    long session = line == null ? request.getSession() : line.session;
+    if (line != null && line.ended) {
+      finish(NO_HEIR, Payload.EMPTY);
+      return;
+    }
+    if (line != null && session == 0) {
+      awaitHeir();
       return;
     }
     if (!tryNumber()) {
@@ -91,7 +116,7 @@ final class MasterCall {
       }
       tries++;
       number = tries;
-      sent = sequence == 0 ? request : numbered();
+      sent = sequence == 0 && line == null ? request : numbered(session);
       // From here on, the answer to an earlier try may finish the call, and release the payload.
       payload.retain();
     }
@@ -112,8 +137,21 @@ final class MasterCall {
     }
   }
 
+  private void awaitHeir() {
+    synchronized (lock) {
+      if (finished) {
+        return;
+      }
+    }
+    way.agent().schedule(MasterRoute.LOOK_NS / 5, this::attempt);
+  }
+
+  private boolean movesToHeir(ErrorCode code) {
+    return code == ErrorCode.SESSION_ENDED && expectsHeir.getAsBoolean();
+  }
+
   private void onLate(Reply reply, Payload body) {
-    if (MasterRoute.isWorthRepeating(Replies.code(reply))) {
+    if (MasterRoute.isWorthRepeating(Replies.code(reply)) || movesToHeir(Replies.code(reply))) {
       body.release();
     } else {
       finish(reply, body);
@@ -129,8 +167,12 @@ final class MasterCall {
   }
 
   @GuardedBy("lock")
-  private Request numbered() {
-    return request.toBuilder().setSequence(sequence).setLowWater(sequences.lowWater()).build();
+  private Request numbered(long session) {
+    Request.Builder sent = request.toBuilder().setSession(session);
+    if (sequence != 0) {
+      sent.setSequence(sequence).setLowWater(sequences.lowWater());
+    }
+    return sent.build();
   }
 
   /** Takes a number for the first try of a mutation. Returns false if none is free now. */
@@ -167,7 +209,7 @@ final class MasterCall {
 
   private void onTry(int number, String address, Reply reply, Payload body) {
     ErrorCode code = Replies.code(reply);
-    if (!MasterRoute.isWorthRepeating(code)) {
+    if (!MasterRoute.isWorthRepeating(code) && !movesToHeir(code)) {
       finish(reply, body);
       return;
     }
@@ -177,7 +219,7 @@ final class MasterCall {
         return;
       }
     }
-    again(reply, way.onFailure(address, code, reply));
+    again(reply, code != ErrorCode.SESSION_ENDED && way.onFailure(address, code, reply));
   }
 
   /**

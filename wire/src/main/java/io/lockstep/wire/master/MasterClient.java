@@ -86,6 +86,7 @@ public final class MasterClient implements Peer, AutoCloseable {
   private volatile Supplier<Optional<MountWait>> waiting = Optional::empty;
   private volatile IntSupplier keptInodes = () -> 0;
   private volatile BiPredicate<CompletableFuture<?>, Long> waits = MasterClient::await;
+  private volatile @Nullable Succession succession;
   private volatile SessionRenewal renewal;
   private volatile long session;
   private volatile long origin;
@@ -109,9 +110,25 @@ public final class MasterClient implements Peer, AutoCloseable {
       Times times,
       Random random,
       Sequences sequences) {
-    this.sequences = sequences;
-    this.way = new MasterRoute(peers, new Leader(addresses), agent, random);
+    this(new MasterRoute(peers, new Leader(addresses), agent, random), times, sequences);
+  }
+
+  private MasterClient(MasterRoute way, Times times, Sequences sequences) {
+    this.way = way;
     this.times = times;
+    this.sequences = sequences;
+  }
+
+  /** Internal. A client for the next session, which goes on with the sequence numbers (P32). */
+  public MasterClient next() {
+    return new MasterClient(way, times, sequences);
+  }
+
+  /**
+   * Internal. Asks for a tenure, and lets changes outlast the session. Call this before it opens.
+   */
+  public void bePatient(Succession ofMount) {
+    succession = ofMount;
   }
 
   /**
@@ -154,7 +171,7 @@ public final class MasterClient implements Peer, AutoCloseable {
   }
 
   private void describe(RenewSession.Builder renewal) {
-    renewal.setKeptInodes(keptInodes.getAsInt());
+    renewal.setKeptInodes(keptInodes.getAsInt()).setPatient(succession != null);
     activity.get().ifPresent(totals -> renewal.setActivity(Convert.message(totals, way.nowNs())));
     waiting.get().ifPresent(calls -> renewal.getActivityBuilder().setWaiting(calls));
   }
@@ -283,25 +300,30 @@ public final class MasterClient implements Peer, AutoCloseable {
   private @Nullable MasterCall begin(
       Request request, Payload payload, long timeoutNs, ReplyHandler onReply) {
     long mine = session;
-    if (mine != 0 && ended) {
+    boolean ofSession = mine != 0 && request.getSession() == 0;
+    boolean change = ofSession && MUTATIONS.contains(request.getBodyCase());
+    boolean outlasts = change && succession != null;
+    if (mine != 0 && ended && !(outlasts && succession.expectsHeir())) {
       payload.release();
       onReply.onReply(
           Replies.failure(ErrorCode.SESSION_ENDED, "session " + mine + " has ended"),
           Payload.EMPTY);
       return null;
     }
-    boolean ofSession = mine != 0 && request.getSession() == 0;
     Request sent = ofSession ? request.toBuilder().setSession(mine).build() : named(request);
-    boolean mutation =
-        ofSession && request.getSequence() == 0 && MUTATIONS.contains(request.getBodyCase());
+    boolean mutation = change && request.getSequence() == 0;
     ReplyHandler observed =
         (reply, body) -> {
-          if (mine != 0 && Replies.code(reply) == ErrorCode.SESSION_ENDED) {
+          // A change may be given up though its session lives. The next renewal tells.
+          if (mine != 0 && !outlasts && Replies.code(reply) == ErrorCode.SESSION_ENDED) {
             enter(() -> onSessionEnded(reply.getMessage()));
           }
           onReply.onReply(reply, body);
         };
     MasterCall call = new MasterCall(way, sequences, mutation, sent, payload, timeoutNs, observed);
+    if (outlasts) {
+      call.follow(succession);
+    }
     call.attempt();
     return call;
   }
@@ -389,6 +411,7 @@ public final class MasterClient implements Peer, AutoCloseable {
     public void onRenewed(long sentNs, RenewSessionReply reply) {
       level = Math.max(level, reply.getLevel());
       way.leader().onMasters(reply.getMastersList());
+      listeners.forEach(listener -> listener.onTenure(reply.getTenure()));
       listeners.forEach(listener -> listener.onLeaseBudget(reply.getLeaseBudget()));
       listeners.forEach(listener -> listener.onGrowthTerms(reply.getGrowth()));
       listeners.forEach(

@@ -114,6 +114,14 @@ public final class Mutations {
     if (isRepeat(id, inOrder(request, responder))) {
       return;
     }
+    if (request.hasApplyChanges() && sessions.isHeir(id.session)) {
+      new LateChanges(ports, namespace, lockd, NAMES_NS)
+          .prepare(
+              id.session,
+              request.getApplyChanges(),
+              code -> onRecalled(id, request, code.isOk() ? code : ErrorCode.BUSY));
+      return;
+    }
     if (!request.hasDelegate()) {
       submit(id, request, set);
       return;
@@ -356,7 +364,11 @@ public final class Mutations {
       }
     }
     if (changes.getChangesList().stream()
-        .anyMatch(change -> change.hasGiveBack() || change.getRemoveEntry().getDirectory())) {
+        .anyMatch(
+            change ->
+                change.hasGiveBack()
+                    || change.hasCaughtUp()
+                    || change.getRemoveEntry().getDirectory())) {
       delegations.onGivenBack();
     }
     ChangeLeases.ask(

@@ -148,7 +148,12 @@ public final class Reaper {
       return;
     }
     orphanCursor = orphans.get(orphans.size() - 1);
-    List<Long> taken = orphans.stream().filter(openTable::tryCondemn).toList();
+    Set<Long> unknown = openTable.unknownVolumes();
+    List<Long> taken =
+        orphans.stream()
+            .filter(inode -> !isIn(unknown, inode))
+            .filter(openTable::tryCondemn)
+            .toList();
     if (taken.size() < orphans.size() && ports.level() >= FeatureLevel.SECOND) {
       // A mount keeps a file open for as long as it keeps the lease (P20). The next pass takes it.
       List<Long> open = orphans.stream().filter(inode -> !taken.contains(inode)).toList();
@@ -177,6 +182,12 @@ public final class Reaper {
             }
           });
     }
+  }
+
+  private boolean isIn(Set<Long> volumes, long inode) {
+    Attributes orphan =
+        volumes.isEmpty() ? null : ports.read(state -> namespace.attributes(state, inode));
+    return orphan != null && volumes.contains(orphan.getVolume());
   }
 
   private void continueSoon() {

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.stream.Collectors;
 
 /**
  * Records which inodes are open in which session. An inode without a name lives on while it is
@@ -45,10 +46,16 @@ public final class OpenTable {
     }
   }
 
+  /** An expired session, whose files are kept for its heir (P32). */
+  private record Estate(long volume, Session session) {}
+
   private final ReentrantLock lock = new ReentrantLock();
 
   @GuardedBy("lock")
   private final Map<Long, Session> sessions = new HashMap<>();
+
+  @GuardedBy("lock")
+  private final Map<Long, Estate> estates = new HashMap<>();
 
   @GuardedBy("lock")
   private final Map<Long, Integer> openings = new HashMap<>();
@@ -65,6 +72,7 @@ public final class OpenTable {
     lock.lock();
     try {
       sessions.clear();
+      estates.clear();
       openings.clear();
       condemned.clear();
       ids.forEach(id -> sessions.put(id, new Session()));
@@ -96,7 +104,8 @@ public final class OpenTable {
       if (sessions.putIfAbsent(id, next) != null) {
         return;
       }
-      Session former = sessions.get(replaced);
+      Estate estate = estates.get(replaced);
+      Session former = estate == null ? sessions.get(replaced) : estate.session;
       next.covered = former == null || former.isKnown();
       if (former != null) {
         next.inherited.addAll(former.inodes);
@@ -207,11 +216,46 @@ public final class OpenTable {
     }
   }
 
+  /** Keeps the files of an expired session, which may be unknown here, until {@link #remove}. */
+  public void keepForHeir(long id, long volume) {
+    lock.lock();
+    try {
+      Session session = sessions.remove(id);
+      estates.putIfAbsent(id, new Estate(volume, session == null ? new Session() : session));
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The expired sessions whose files are kept. */
+  List<Long> estates() {
+    lock.lock();
+    try {
+      return List.copyOf(estates.keySet());
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The volumes in which an expired session may have any inode open: it has never reported. */
+  public Set<Long> unknownVolumes() {
+    lock.lock();
+    try {
+      return estates.values().stream()
+          .filter(estate -> !estate.session.isKnown())
+          .map(Estate::volume)
+          .collect(Collectors.toSet());
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** Removes a session that has ended. */
   public void remove(long id) {
     lock.lock();
     try {
-      Session session = sessions.remove(id);
+      Estate estate = estates.remove(id);
+      Session session = estate == null ? sessions.remove(id) : estate.session;
       if (session != null) {
         leaveAll(session.inodes);
         leaveAll(session.inherited);

@@ -24,6 +24,9 @@ import org.jspecify.annotations.Nullable;
  * renewed any more, so it ends after its mount has stopped relying on it (P5). A new leader knows
  * of no dismissal, and the session goes on with all that it holds.
  *
+ * <p>A session with a tenure is not blamed for an outage (P32). It does not age while this leader
+ * hears nobody, and is dismissed only when it has been heard again for a whole life.
+ *
  * <p>Guarded by its own lock.
  */
 public final class Sessions {
@@ -31,7 +34,13 @@ public final class Sessions {
     final long volume;
     final String client;
     final long set;
+    final boolean heir;
     long renewedNs;
+    long tenure;
+
+    /** Its first renewal since the last outage; null = none yet. */
+    @Nullable Long heardSinceNs;
+
     boolean dismissed;
     boolean ending;
     PeerIdentity.Pusher pusher = push -> false;
@@ -43,6 +52,8 @@ public final class Sessions {
       this.volume = record.getVolume();
       this.client = record.getClient();
       this.set = set;
+      this.heir = record.getInherited() != 0;
+      this.tenure = record.getTenure();
       this.renewedNs = nowNs;
     }
   }
@@ -56,6 +67,10 @@ public final class Sessions {
 
   @GuardedBy("lock")
   private long lastCheckNs;
+
+  /** When this leader last heard a mount or a storage daemon. */
+  @GuardedBy("lock")
+  private long heardNs;
 
   @GuardedBy("lock")
   private CurrentSets currentSets = new CurrentSets();
@@ -71,6 +86,7 @@ public final class Sessions {
       sessions.clear();
       currentSets = new CurrentSets();
       lastCheckNs = nowNs;
+      heardNs = nowNs;
     }
   }
 
@@ -94,15 +110,60 @@ public final class Sessions {
     }
   }
 
-  /** Refuses all further renewals. Returns false if the session is gone, or dismissed already. */
+  /** Refuses all further renewals. False if the session is gone, dismissed already, or excused. */
   public boolean tryDismiss(long id) {
     synchronized (lock) {
       Session session = sessions.get(id);
-      if (session == null || session.dismissed) {
+      if (session == null || session.dismissed || isExcused(session)) {
         return false;
       }
       session.dismissed = true;
       return true;
+    }
+  }
+
+  private boolean isExcused(Session session) {
+    return session.tenure != 0
+        && (session.heardSinceNs == null || session.renewedNs - session.heardSinceNs < lifeNs);
+  }
+
+  /** The tenure of a session; 0 if it has none, or is not open. */
+  public long tenure(long id) {
+    synchronized (lock) {
+      Session session = sessions.get(id);
+      return session == null ? 0 : session.tenure;
+    }
+  }
+
+  /** Whether the session has inherited an estate. */
+  public boolean isHeir(long id) {
+    synchronized (lock) {
+      Session session = sessions.get(id);
+      return session != null && session.heir;
+    }
+  }
+
+  public void onTenure(long id, long tenure) {
+    synchronized (lock) {
+      Session session = sessions.get(id);
+      if (session != null) {
+        session.tenure = tenure;
+      }
+    }
+  }
+
+  /** Whether the mount may go on with what this session holds, after it has expired. */
+  public boolean leavesEstate(long id) {
+    synchronized (lock) {
+      Session session = sessions.get(id);
+      return session != null && session.tenure != 0 && !session.dismissed;
+    }
+  }
+
+  /** A storage daemon has reached this leader. */
+  public void onHeard(long nowNs) {
+    synchronized (lock) {
+      heardNs = nowNs;
     }
   }
 
@@ -113,7 +174,11 @@ public final class Sessions {
       if (session == null || session.dismissed || session.ending) {
         return false;
       }
+      heardNs = nowNs;
       session.renewedNs = nowNs;
+      if (session.heardSinceNs == null) {
+        session.heardSinceNs = nowNs;
+      }
       session.pusher = peer.pusher();
       session.machine = peer.address().replaceFirst(":[0-9]+$", "");
       return true;
@@ -206,8 +271,13 @@ public final class Sessions {
   /** Returns sessions whose life is over, each only once unless {@link #retry} is called. */
   public List<Long> expired(long nowNs) {
     synchronized (lock) {
-      if (nowNs - lastCheckNs > stallNs) {
-        sessions.values().forEach(session -> session.renewedNs = nowNs);
+      boolean stalled = nowNs - lastCheckNs > stallNs;
+      boolean alone = nowNs - heardNs > lifeNs / 3;
+      for (Session session : sessions.values()) {
+        if (stalled || (alone && session.tenure != 0)) {
+          session.renewedNs = nowNs;
+          session.heardSinceNs = null;
+        }
       }
       lastCheckNs = nowNs;
       List<Long> expired = new ArrayList<>();

@@ -58,6 +58,10 @@ public final class RoomMaker {
     }
   }
 
+  public boolean isAnyDiskNearlyFull() {
+    return fills().values().stream().anyMatch(DiskPressure.Fill::isNearlyFull);
+  }
+
   private Map<UUID, DiskPressure.Fill> fills() {
     Map<UUID, DiskPressure.Fill> fills = new HashMap<>();
     for (UUID id : daemons.addresses().keySet()) {

@@ -1,0 +1,332 @@
+package io.lockstep.fs.locks;
+
+import io.lockstep.core.Agent;
+import io.lockstep.core.Times;
+import io.lockstep.fs.locks.LockSpec.Whose;
+import io.lockstep.replication.session.SessionClock;
+import io.lockstep.wire.Peer;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.ReclaimLocks;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetLock;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides whether the file locks of a mount still hold, from the events of its session.
+ *
+ * <p>Without a tenure, they are lost when the session was not renewed in time (P13). With one, they
+ * only pause. They go on when the session is renewed, or when lockd grants the claim of its heir
+ * (P32). In both cases, a new lockd first gets a report (P5).
+ *
+ * <p>Internal. Confined to the agent of its {@link FileLocks}, but for {@link #hasLostSince}.
+ */
+public final class LockSession {
+  private static final long RETRY_NS = TimeUnit.MILLISECONDS.toNanos(200);
+
+  /**
+   * The parts of a {@link FileLocks}.
+   *
+   * @param failAll fails all unanswered operations
+   */
+  record Parts(
+      HeldLocks held,
+      AbandonedLocks abandoned,
+      LockRequests requests,
+      DelegatedLocks delegated,
+      Runnable failAll) {}
+
+  /** Who waits for the outcome of a claim, and since when changes of names are unsent. */
+  private record Heir(OptionalLong queuedNs, Consumer<Boolean> verdict) {}
+
+  private final Peer lockd;
+  private final Agent agent;
+  private final Times times;
+  private final BooleanSupplier tenured;
+  private final Parts parts;
+  private final SessionClock life;
+  private final LockReclaim reclaim;
+  private final ReleasedLocks released = new ReleasedLocks();
+  private final CompletableFuture<Void> reported = new CompletableFuture<>();
+  private volatile @Nullable Long lostNs;
+
+  /** The newest position that lockd has reported. An operation that begins now comes behind it. */
+  private LockdPosition newest = LockdPosition.FIRST;
+
+  /** What lockd has granted up to here was for an expired session. */
+  private LockdPosition claimedAt = LockdPosition.FIRST;
+
+  /** When the last answered renewal was sent. It counts once lockd has the report. */
+  private long renewedNs;
+
+  /** The locks are those of an earlier process, and no program runs until lockd has judged them. */
+  private boolean inheriting;
+
+  /** An operator has cleared locks, and only the present lockd knows which. */
+  private boolean cleared;
+
+  /** The expired session that has last held the locks, until lockd has judged them; 0 = none. */
+  private long claim;
+
+  /** Whether a claimed lock was lost since the last verdict. */
+  private boolean mustForfeit;
+
+  private @Nullable Heir heir;
+
+  LockSession(Peer lockd, Agent agent, Times times, BooleanSupplier tenured, Parts parts) {
+    this.lockd = lockd;
+    this.agent = agent;
+    this.times = times;
+    this.tenured = tenured;
+    this.parts = parts;
+    this.reclaim = new LockReclaim(lockd, agent, times, this::onRefused, this::onReclaimed);
+    this.life = new SessionClock(times, nowNs());
+    life.onOpened(nowNs());
+  }
+
+  // ---- for operations
+
+  boolean isValid() {
+    return life.isValid(nowNs());
+  }
+
+  boolean hasTenure() {
+    return tenured.getAsBoolean();
+  }
+
+  /** The newest term of lockd that this mount has heard of. */
+  long term() {
+    return reclaim.term();
+  }
+
+  boolean isReporting() {
+    return reclaim.isUnderWay();
+  }
+
+  LockdPosition newest() {
+    return newest;
+  }
+
+  LockdPosition seen(long term, long position) {
+    LockdPosition at = LockdPosition.of(term, position);
+    newest = newest.max(at);
+    return at;
+  }
+
+  /** Whether an outcome of that position may belong to a session that has expired. */
+  boolean mayBeOutdated(LockdPosition at) {
+    return hasTenure() && (!isValid() || at.compareTo(claimedAt) <= 0);
+  }
+
+  /** An owner is about to release or weaken its locks within this range. */
+  void onReleasing(LockSpec range) {
+    released.add(range, parts.held.pieces(range.key()), newest, nowNs());
+  }
+
+  /** By any thread. */
+  boolean hasLostSince(long sinceNs) {
+    Long lost = lostNs;
+    return lost != null && lost - sinceNs > 0;
+  }
+
+  /** By any thread. Completes when lockd has first answered a report. */
+  CompletableFuture<Void> reported() {
+    return reported;
+  }
+
+  // ---- one session
+
+  /** The locks are those of an earlier process (P17). lockd judges them before their use. */
+  void onTakenOver() {
+    inheriting = true;
+    life.onOpened(nowNs());
+  }
+
+  void onTick() {
+    if (!life.hasEnded() && !isValid() && !hasTenure()) {
+      loseAll();
+    }
+  }
+
+  void onRenewed(long sentNs, long term) {
+    boolean late = !isValid();
+    onTick();
+    renewedNs = sentNs;
+    // A new lockd waits for the report only as long as earlier renewals last (P5).
+    boolean known = term <= reclaim.term() && !reclaim.isUnderWay();
+    if (known || inheriting || parts.held.keys().isEmpty()) {
+      life.extend(sentNs);
+    }
+    if (late && isValid()) {
+      parts.abandoned.release();
+    }
+    boolean reports = life.hasEnded() ? heir != null : isValid() || hasTenure();
+    if (reports && term > reclaim.term()) {
+      if (cleared) {
+        loseAll();
+      }
+      parts.delegated.clear();
+      report(term, parts.held.messages());
+    }
+  }
+
+  private void report(long term, List<SetLock> locks) {
+    ReclaimLocks.Builder heading = ReclaimLocks.newBuilder().setLockdTerm(term);
+    if (claim != 0) {
+      heading.setClaimedFrom(claim).addAllFormerSessions(released.formerSessions());
+    }
+    parts.requests.pause();
+    reclaim.begin(heading.build(), locks);
+  }
+
+  private void onRefused(List<Whose> owners) {
+    if (claim != 0 && !owners.isEmpty()) {
+      mustForfeit = true;
+    }
+    parts.abandoned.lose(owners);
+  }
+
+  /** The new lockd knows what this mount holds, so operations go on. */
+  private void onReclaimed(LockdPosition at) {
+    if (claim != 0) {
+      claimedAt = seen(at.term(), at.position());
+      life.onOpened(renewedNs);
+
+      claim = 0;
+      judge(heir);
+    }
+    if (isValid() || hasTenure()) {
+      life.extend(renewedNs);
+    }
+    inheriting = false;
+    cleared = false;
+    reported.complete(null);
+    parts.requests.resume();
+    parts.abandoned.release();
+  }
+
+  /** The message about the cleared locks may be lost, so lockd is asked which are left. */
+  public void onTenureEnded() {
+    if (!isValid() || reclaim.isUnderWay() || reclaim.term() == 0) {
+      loseAll();
+      return;
+    }
+    cleared = true;
+    report(
+        reclaim.term(),
+        parts.held.messages().stream()
+            .filter(lock -> lock.getFlock() || !parts.delegated.covers(lock.getInode()))
+            .toList());
+  }
+
+  void onEnded() {
+    claim = 0;
+    mustForfeit = false;
+    pause();
+    loseAll();
+  }
+
+  /** The next session has no locks. */
+  void onReopened(long openedNs) {
+    onEnded();
+    parts.abandoned.clear();
+    parts.requests.resume();
+    life.onOpened(openedNs);
+  }
+
+  private void pause() {
+    heir = null;
+    life.onEnded();
+    reclaim.reset();
+    parts.delegated.clear();
+    parts.requests.pause();
+    parts.requests.outdate();
+  }
+
+  private void loseAll() {
+    if (parts.held.size() > 0) {
+      lostNs = nowNs();
+    }
+    parts.failAll.run();
+    onRefused(List.copyOf(parts.held.keys()));
+  }
+
+  // ---- an heir (P32)
+
+  public void onExpired(long session) {
+    // An heir whose claim was not granted has held nothing.
+    claim = claim == 0 ? session : claim;
+    released.onExpired(session, nowNs());
+    pause();
+  }
+
+  /**
+   * The claim follows the first renewal of the heir.
+   *
+   * @param queuedNs when the oldest unsent change of names was accepted
+   * @param verdict gets whether the unsent work may go on: any lock may have guarded any of it
+   */
+  public void onInherited(OptionalLong queuedNs, Consumer<Boolean> verdict) {
+    heir = new Heir(queuedNs, verdict);
+  }
+
+  private void judge(Heir waiting) {
+    Consumer<Boolean> tell =
+        kept -> {
+          if (waiting.equals(heir)) {
+            heir = null;
+            mustForfeit = false;
+            if (!kept) {
+              lostNs = nowNs();
+            }
+            waiting.verdict.accept(kept);
+          }
+        };
+    if (mustForfeit || waiting.queuedNs.isEmpty()) {
+      // Later, so that a successor finds the lost locks noted before the verdict (P17).
+      agent.deliver(() -> tell.accept(!mustForfeit));
+    } else {
+      mayArriveLate(waiting.queuedNs.getAsLong(), tell);
+    }
+  }
+
+  /** See {@link io.lockstep.replication.session.Tenure#mayArriveLate}. */
+  public void mayArriveLate(long acceptedNs, Consumer<Boolean> then) {
+    ReclaimLocks.Builder question = released.question(acceptedNs);
+    if (question == null || question.getLocksCount() == 0 || !hasTenure()) {
+      then.accept(question != null && question.getLocksCount() == 0);
+      return;
+    }
+    lockd.call(
+        Request.newBuilder().setReclaimLocks(question.setLockdTerm(reclaim.term())).build(),
+        times.memberCallNs(),
+        (reply, payload) -> {
+          payload.release();
+          if (LockReclaim.isWorthRepeating(Replies.code(reply))) {
+            agent.schedule(RETRY_NS, () -> mayArriveLate(acceptedNs, then));
+          } else {
+            boolean unused = Replies.isOk(reply) && reply.getReclaimLocks().getRefusedCount() == 0;
+            agent.deliver(() -> then.accept(unused));
+          }
+        });
+  }
+
+  /** Bytes of the file were dropped, so the holders of its locks must not go on. */
+  public void onWorkLost(long inode) {
+    for (Whose owner : parts.held.keys()) {
+      if (owner.inode() == inode) {
+        onReleasing(LockSpec.all(owner));
+        parts.abandoned.release(owner);
+      }
+    }
+  }
+
+  private long nowNs() {
+    return agent.clock().nowNs();
+  }
+}

@@ -1,0 +1,72 @@
+package io.lockstep.metadata.server.sessions;
+
+import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.Quota;
+import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.SessionRecord;
+import io.lockstep.wire.message.SetTenure;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+
+/**
+ * Ends the wait for an heir (P32), because the mount may be dead. Its deleted files take space, so
+ * they go first. Confined to the master agent.
+ */
+public final class EstateExpiry {
+  private static final long FILES_NS = TimeUnit.MINUTES.toNanos(10);
+  private static final long LIFE_NS = TimeUnit.DAYS.toNanos(1);
+
+  private final MasterContext context;
+  private final Namespace namespace;
+  private final OpenTable openTable;
+  private final BooleanSupplier disksNearlyFull;
+
+  /** The estates whose files the last tick has found to be needed no more. */
+  private Set<Long> due = Set.of();
+
+  private boolean logging;
+
+  public EstateExpiry(
+      MasterContext context,
+      Namespace namespace,
+      OpenTable openTable,
+      BooleanSupplier disksNearlyFull) {
+    this.context = context;
+    this.namespace = namespace;
+    this.openTable = openTable;
+    this.disksNearlyFull = disksNearlyFull;
+  }
+
+  /** The entry that deletes an estate, or keeps a session from leaving one. */
+  public static LogOperation.Builder endOfTenure(long session) {
+    return LogOperation.newBuilder()
+        .setSetTenure(SetTenure.newBuilder().setSession(session).setEnds(true));
+  }
+
+  public void tick() {
+    // A tick later, because the table hears of an heir only after the log has deleted the estate.
+    due.forEach(openTable::remove);
+    due = new HashSet<>(openTable.estates());
+    List<SessionRecord> estates = context.catalogue(Catalogue::estates);
+    for (SessionRecord estate : estates == null ? List.<SessionRecord>of() : estates) {
+      long ageNs = Math.abs(context.wallTimeNs() - estate.getExpiredNs());
+      if (ageNs < FILES_NS && !needsRoom(estate.getVolume())) {
+        due.remove(estate.getSession());
+      } else if (ageNs >= LIFE_NS && !logging) {
+        logging = true;
+        context.log(endOfTenure(estate.getSession()), reply -> logging = false);
+      }
+    }
+  }
+
+  private boolean needsRoom(long volume) {
+    return disksNearlyFull.getAsBoolean()
+        || Boolean.TRUE.equals(
+            context.read(state -> Quota.of(state, namespace, volume).isNearlyUsed()));
+  }
+}

@@ -1,0 +1,87 @@
+package io.lockstep.metadata.server.sessions;
+
+import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.wire.message.EndSession;
+import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.OpenSession;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.SessionRecord;
+import io.lockstep.wire.message.SessionReply;
+import io.lockstep.wire.message.VolumeRecord;
+import java.util.List;
+
+/**
+ * Keeps the leader's tables of sessions and of open inodes in step with the log. Called on the
+ * log's updater thread. Immutable.
+ */
+public record LoggedSessions(Sessions sessions, OpenTable openTable) {
+  /** This master begins to lead. */
+  public void load(Catalogue catalogue, long nowNs) {
+    List<SessionRecord> open = catalogue.sessions();
+    sessions.begin(nowNs);
+    openTable.begin(open.stream().map(SessionRecord::getSession).toList());
+    for (SessionRecord record : open) {
+      VolumeRecord volume = catalogue.volume(record.getVolume());
+      long set = volume == null || volume.getSetsCount() == 0 ? 0 : volume.getSets(0);
+      sessions.add(record, set, nowNs);
+    }
+    for (SessionRecord estate : catalogue.estates()) {
+      openTable.keepForHeir(estate.getSession(), estate.getVolume());
+    }
+  }
+
+  /** The log has executed an operation with success. */
+  public void onApplied(LogOperation operation, Reply reply, long nowNs) {
+    switch (operation.getBodyCase()) {
+      case OPEN_SESSION -> onOpened(reply.getSession(), operation.getOpenSession(), nowNs);
+      case END_SESSION -> onEnded(operation.getEndSession());
+      case SET_TENURE ->
+          onTenure(operation.getSetTenure().getSession(), reply.getRenewSession().getTenure());
+      case REVOKE_IDENTITY -> reply.getRevokeIdentity().getSessionsList().forEach(this::remove);
+      default -> {}
+    }
+  }
+
+  private void onOpened(SessionReply opened, OpenSession open, long nowNs) {
+    boolean heir = opened.getInherited() != 0;
+    SessionRecord record =
+        SessionRecord.newBuilder()
+            .setSession(opened.getSession())
+            .setVolume(opened.getVolume())
+            .setClient(open.getClient())
+            .setInherited(opened.getInherited())
+            .setTenure(heir ? open.getTenure() : 0)
+            .build();
+    sessions.add(record, opened.getSetsCount() == 0 ? 0 : opened.getSets(0).getSet(), nowNs);
+    if (open.getPredecessors() == 0 && open.getFormerSession() == 0) {
+      openTable.add(opened.getSession());
+    } else {
+      openTable.inherit(opened.getSession(), heir ? opened.getInherited() : opened.getReplaced());
+    }
+    remove(opened.getReplaced());
+    remove(opened.getInherited());
+  }
+
+  private void onTenure(long session, long tenure) {
+    if (sessions.contains(session)) {
+      sessions.onTenure(session, tenure);
+    } else {
+      remove(session);
+    }
+  }
+
+  private void onEnded(EndSession end) {
+    long session = end.getSession();
+    if (!end.getLeavesEstate()) {
+      remove(session);
+    } else if (sessions.contains(session)) {
+      openTable.keepForHeir(session, sessions.volume(session));
+      sessions.remove(session);
+    }
+  }
+
+  private void remove(long session) {
+    sessions.remove(session);
+    openTable.remove(session);
+  }
+}

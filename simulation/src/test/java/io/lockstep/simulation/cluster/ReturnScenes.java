@@ -1,0 +1,301 @@
+package io.lockstep.simulation.cluster;
+
+import static io.lockstep.wire.message.LockAction.LOCK_READ;
+import static io.lockstep.wire.message.LockAction.LOCK_WRITE;
+import static io.lockstep.wire.message.LockAction.UNLOCK;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.wire.message.ClearLeases;
+import io.lockstep.wire.message.CreateSnapshot;
+import io.lockstep.wire.message.Delegate;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.RevertSnapshot;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+
+/** What a mount finds of its locks, names and open files after an outage (P32). */
+final class ReturnScenes extends ReturnStage {
+  // ---- the session stays open
+
+  void networkIsAway() {
+    long held = lock(away, "a");
+    CompletableFuture<ErrorCode> standby = ask(other, open(other, "a"), LOCK_WRITE, true);
+    queueDirectory();
+    CompletableFuture<?> recalling = mkdir(other, "other");
+    pass(1);
+    cluster.network().cut("mount2", "master");
+    cluster.network().cut("storage1", "master");
+    pass(65);
+    mend();
+    pass(8);
+    end(recalling);
+    assertThat(standby).isNotDone();
+    assertThat(exists(other, "late")).isTrue();
+    assertKept(held, "a");
+  }
+
+  void returnsAfterTheTimeOfGrace() {
+    long held = lock(away, "a");
+    CompletableFuture<ErrorCode> standby = ask(other, open(other, "a"), LOCK_WRITE, true);
+    List.of("mount1", "mount2", "storage1").forEach(host -> cluster.network().cut(host, "master"));
+    restartMaster(1);
+    pass(14);
+    mend();
+    assertThat(standby).isNotDone();
+    assertKept(held, "a");
+  }
+
+  void neverReports() {
+    long held = lock(away, "a");
+    long session = away.session();
+    ignored = request -> request.hasReclaimLocks() && request.getSession() == session;
+    restartMaster(1);
+    pass(20);
+    lock(other, "a");
+    pass(2);
+    assertLost(held);
+  }
+
+  void missesAClear() {
+    long held = lock(away, "a");
+    cluster.network().swallowPushes(true);
+    clear();
+    pass(2);
+    assertLost(held);
+  }
+
+  private void clear() {
+    order(Request.newBuilder().setClearLeases(ClearLeases.newBuilder().setSession(away.session())));
+  }
+
+  // ---- locks of an heir
+
+  void othersOnlyRead() {
+    long held = lock(away, "a");
+    long shared = open(away, "b");
+    long wanted = open(away, "c");
+    set(away, shared, LOCK_READ);
+    queueDirectory();
+    CompletableFuture<ErrorCode> underWay = ask(away, wanted, LOCK_WRITE, false);
+    expire();
+    set(other, open(other, "b"), LOCK_READ);
+    assertThat(exists(other, "late")).isFalse();
+    mend();
+    assertThat(underWay).isCompletedWithValue(ErrorCode.OK);
+    assertThat(exists(other, "late")).isTrue();
+    assertKept(held, "a");
+    assertKept(shared, "b");
+    assertKept(wanted, "c");
+    pass(1);
+    getDelegation();
+  }
+
+  void oneLockWasTaken() {
+    long taken = lock(away, "a");
+    long left = lock(away, "b");
+    cut();
+    CompletableFuture<?> guarded = mkdir(away, "guarded");
+    expire();
+    set(other, lock(other, "a"), UNLOCK);
+    mend();
+    assertLost(taken);
+    assertKept(left, "b");
+    assertThat(succeeds(guarded)).isFalse();
+    assertThat(exists(other, "guarded")).isFalse();
+  }
+
+  void lockWasFoundFree() {
+    long held = lock(away, "a");
+    expire();
+    other.vfs().locks().test(firstByte(other, open(other, "a")), LOCK_WRITE, (code, found) -> {});
+    pass(1);
+    mend();
+    assertLost(held);
+  }
+
+  void lockWasTakenUnderADelegation() {
+    long held = open(away, "a");
+    set(away, held, LOCK_READ);
+    expire();
+    long theirs = open(other, "a");
+    for (int i = 0; i < 20; i++) {
+      set(other, theirs, LOCK_READ);
+    }
+    set(other, theirs, LOCK_WRITE);
+    set(other, theirs, UNLOCK);
+    mend();
+    assertLost(held);
+  }
+
+  void releasedLockWasTaken() {
+    long theirs = open(other, "a");
+    long held = lock(away, "a");
+    getDelegation();
+    exists(away, "late");
+    ignored = Request::hasApplyChanges;
+    end(mkdir(away, "late"));
+    set(away, held, UNLOCK);
+    set(other, theirs, LOCK_WRITE);
+    expire();
+    ignored = request -> false;
+    mend();
+    assertThat(exists(other, "late")).as("a change under the lock of another mount").isFalse();
+  }
+
+  void leaderIsNewBeforeTheEnd() {
+    long held = lock(away, "a");
+    long deleted = openDeleted();
+    cut();
+    restartMaster(1);
+    pass(16);
+    mend();
+    assertKept(held, "a");
+    assertReadable(deleted);
+  }
+
+  void leaderIsNewAfterTheEnd() {
+    long held = lock(away, "a");
+    expire();
+    set(other, lock(other, "a"), UNLOCK);
+    restartMaster(1);
+    mend();
+    assertLost(held);
+  }
+
+  void heirExpiresBeforeItsClaim() {
+    long taken = lock(away, "a");
+    long left = lock(away, "b");
+    expire();
+    set(other, lock(other, "a"), UNLOCK);
+    unanswered = Request::hasReclaimLocks;
+    mend();
+    expire();
+    unanswered = request -> false;
+    mend();
+    assertLost(taken);
+    assertKept(left, "b");
+  }
+
+  void lockWasCleared() {
+    long held = lock(away, "a");
+    long theirs = open(other, "a");
+    cluster.network().swallowPushes(true);
+    cut();
+    clear();
+    set(other, theirs, LOCK_WRITE);
+    set(other, theirs, UNLOCK);
+    expire();
+    mend();
+    assertLost(held);
+  }
+
+  void masterWasRestored() {
+    queueDirectory();
+    expire();
+    Runnable restore = cluster.masters().backUp();
+    end(mkdir(other, "late"));
+    restore.run();
+    pass(5);
+    mend();
+    assertThat(exists(other, "late")).isFalse();
+  }
+
+  // ---- names and open files of an heir
+
+  void answersWereLost() {
+    long deleted = openDeleted();
+    unanswered = request -> request.hasCreateInode() || request.hasOpenSession();
+    CompletableFuture<?> change = mkdir(away, "once");
+    pass(1);
+    expire();
+    mend();
+    pass(3);
+    unanswered = request -> false;
+    end(change);
+    assertReadable(deleted);
+  }
+
+  private long openDeleted() {
+    long handle = open(away, "deleted");
+    run(away, () -> Applications.write(away, handle, "bytes"));
+    run(away, () -> away.vfs().unlink(ROOT, root, name("deleted")));
+    return handle;
+  }
+
+  private void assertReadable(long deleted) {
+    assertThat(end(begin(away, () -> Applications.read(away, deleted)))).isEqualTo("bytes");
+  }
+
+  private void queueRemoval() {
+    run(away, () -> away.vfs().symlink(ROOT, root, name("link"), name("old")));
+    long handle = open(away, "a");
+    run(away, () -> away.vfs().files().release(handle));
+    getDelegation();
+    exists(away, "link");
+    exists(away, "a");
+    cut();
+    run(away, () -> away.vfs().unlink(ROOT, root, name("link")));
+    run(away, () -> away.vfs().unlink(ROOT, root, name("a")));
+    expire();
+  }
+
+  void removedNameWasReplaced() {
+    queueRemoval();
+    run(other, () -> other.vfs().unlink(ROOT, root, name("link")));
+    run(other, () -> other.vfs().symlink(ROOT, root, name("link"), name("new")));
+    ignored = Request::hasApplyChanges;
+    mend();
+    Delegate.Builder again = Delegate.newBuilder().setDirectory(root).setId(1);
+    succeeds(
+        begin(
+            away,
+            () ->
+                away.mutate(Request.newBuilder().setDelegate(again), TimeUnit.SECONDS.toNanos(1))));
+    ignored = request -> false;
+    pass(1);
+    assertThat(exists(other, "link")).isTrue();
+    assertThat(succeeds(mkdir(away, "next"))).as("the call that hears of the loss").isFalse();
+    getDelegation();
+  }
+
+  void removedFileWasWritten() {
+    queueRemoval();
+    long theirs = open(other, "a");
+    ignored = Request::hasApplyChanges;
+    mend();
+    run(other, () -> Applications.write(other, theirs, "newer"));
+    ignored = request -> false;
+    pass(2);
+    assertThat(exists(other, "a")).isTrue();
+  }
+
+  void snapshotCameBetween() {
+    queueDirectory();
+    expire();
+    order(
+        Request.newBuilder()
+            .setCreateSnapshot(
+                CreateSnapshot.newBuilder()
+                    .setVolume(Cluster.VOLUME)
+                    .setName("between")
+                    .setRequestId(1)));
+    mend();
+    assertThat(exists(other, "late")).isTrue();
+    for (MountNode mount : cluster.mounts()) {
+      mount.fibers().start(mount.host(), "umount", mount::unmount);
+    }
+    pass(2);
+    order(
+        Request.newBuilder()
+            .setRevertSnapshot(
+                RevertSnapshot.newBuilder()
+                    .setVolume(Cluster.VOLUME)
+                    .setName("between")
+                    .setRequestId(2)));
+    other.start();
+    cluster.await("a mount", 10, other::isMounted);
+    assertThat(exists(other, "late")).isFalse();
+  }
+}

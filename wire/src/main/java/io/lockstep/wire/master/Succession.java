@@ -1,0 +1,51 @@
+package io.lockstep.wire.master;
+
+/**
+ * Says under which session the changes of a mount go on (P32). A change that meets the end of its
+ * session waits for the heir, and keeps its sequence number: the heir has the answers (P11).
+ *
+ * <p>Internal. Changed on the mount's agent; any thread may read it.
+ */
+public final class Succession {
+  /** The sessions that share one history of changes. */
+  static final class Line {
+    /** The one that takes changes now; 0 = they wait. */
+    volatile long session;
+
+    volatile boolean ended;
+  }
+
+  private volatile Line line = new Line();
+  private volatile boolean expectsHeir;
+
+  /** The line of a change that begins now. */
+  Line line() {
+    return line;
+  }
+
+  /** Whether the end of the session is no answer yet. */
+  boolean expectsHeir() {
+    return expectsHeir;
+  }
+
+  public void expectHeir(boolean expects) {
+    expectsHeir = expects;
+  }
+
+  /** Holds all changes back until {@link #resume}. */
+  public void pause() {
+    line.session = 0;
+  }
+
+  public void resume(long session) {
+    line.session = session;
+  }
+
+  /** Fails the changes that have begun. Later ones go to this session; 0 = they wait. */
+  public void restart(long session) {
+    Line next = new Line();
+    next.session = session;
+    line.ended = true;
+    line = next;
+  }
+}
