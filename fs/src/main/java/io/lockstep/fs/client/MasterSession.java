@@ -273,9 +273,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   }
 
   private boolean mayEndSoon() {
-    return between
-        || nowNs() - renewedNs >= Times.DEFAULT.leaseLifeNs()
-        || (threads.waits().isPatient() && isSilent());
+    return between || nowNs() - renewedNs >= Times.DEFAULT.leaseLifeNs();
   }
 
   @Override

@@ -602,7 +602,7 @@ public final class LeaseTable {
 
   private boolean isGraceOver(long nowNs) {
     return untold.isEmpty()
-        || (nowNs - graceEndNs >= 0 && untold.stream().noneMatch(awaited::test));
+        || (nowNs - graceEndNs >= 0 && untold.stream().filter(awaited::test).count() == 0);
   }
 
   /** Starts a sweep if one is due, but lets settles that have just begun finish first. */

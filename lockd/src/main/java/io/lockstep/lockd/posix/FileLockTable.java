@@ -550,7 +550,7 @@ public final class FileLockTable {
 
   private boolean isGraceOver(long nowNs) {
     return untold.isEmpty()
-        || (nowNs - graceEndNs >= 0 && untold.stream().noneMatch(awaited::test));
+        || (nowNs - graceEndNs >= 0 && untold.stream().filter(awaited::test).count() == 0);
   }
 
   // ---- waiting

@@ -36,8 +36,7 @@ class OutagesTest {
 
   enum Mutant {
     KEEPS_THE_DEADLINE(Scene.NO_MASTER, "fs.calls.OperationWaits", "return ENDLESS_NS;", ""),
-    SENDS_A_CHANGE_INTO_SILENCE(
-        Scene.NO_MASTER, "fs.client.MasterSession", "&& isSilent()", "&& false"),
+
     DF_WAITS(Scene.NO_MASTER, "fs.calls.LastKnown", "call.giveUpIf(master::isSilent);", ""),
     LOCK_TIMES_OUT(
         Scene.NO_MASTER, "fs.locks.FileLocks", "blocking || patient.getAsBoolean()", "blocking"),
