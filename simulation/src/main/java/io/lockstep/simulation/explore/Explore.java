@@ -109,6 +109,7 @@ public final class Explore implements Callable<Integer> {
     CommandSpec explore =
         CommandSpec.create()
             .addSubcommand("eager-lock", new CommandLine(new Explore()))
+            .addSubcommand("outage", new CommandLine(new ExploreOutage()))
             .addSubcommand("sizes", new CommandLine(new ExploreSizes()));
     CommandSpec lockstep =
         CommandSpec.create().name("lockstep").addSubcommand("explore", new CommandLine(explore));

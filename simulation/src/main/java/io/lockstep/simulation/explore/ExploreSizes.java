@@ -109,15 +109,7 @@ final class ExploreSizes implements Callable<Integer> {
           "The file begins as '%s', synced. A dot is a zero byte, and * is a dirty mark.%n%n",
           SizeWorld.FIRST_CONTENT);
     }
-    for (Explorer.Found found : exploration.found()) {
-      out.printf("%s, after %d steps:%n", found.kind(), found.trace().size());
-      int number = 0;
-      for (World.Step step : found.trace()) {
-        String words = step.event() + (step.effects().isEmpty() ? "" : "; " + step.effects());
-        out.printf("%3d  %-80s %s%n", ++number, words, step.state());
-      }
-      out.printf("%s%n%n", found.message());
-    }
+    exploration.found().forEach(found -> Output.print(found, out));
     out.printf(
         "%s, %s: %d states, %d transitions, %d steps deep%n%s%n",
         exploration.variant(),

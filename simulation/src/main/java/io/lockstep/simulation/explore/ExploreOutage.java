@@ -1,0 +1,72 @@
+package io.lockstep.simulation.explore;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.PrintWriter;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/** The command {@code lockstep explore outage}. Confined to the main thread. */
+@Command(
+    description = {
+      "Tries every order of events for a mount that returns from an outage with a lock, unsent "
+          + "bytes and a queued removal, and shows a shortest way to a violation.",
+      "Exit code 0: nothing violated in any state; 1: violated, or too many states; 2: misuse. "
+          + "The last line is the verdict."
+    },
+    mixinStandardHelpOptions = true,
+    footer = {"", "Example: lockstep explore outage --variant notes-grants"})
+final class ExploreOutage implements Callable<Integer> {
+  private static final int FAULTS_MAX = 4;
+
+  /** What fits into the launcher's heap. */
+  private static final int STATES_MAX = 2_000_000;
+
+  @Spec private CommandSpec spec;
+
+  @Option(
+      names = "--variant",
+      paramLabel = "NAME",
+      defaultValue = "lockstep",
+      description =
+          "${COMPLETION-CANDIDATES}. The first is the default; each other one lacks one rule")
+  private OutageVariant variant;
+
+  @Option(
+      names = "--faults",
+      paramLabel = "N",
+      defaultValue = "3",
+      description = "0 to " + FAULTS_MAX + " (default: ${DEFAULT-VALUE})")
+  private int faults;
+
+  @Option(
+      names = "--output",
+      paramLabel = "FORMAT",
+      defaultValue = "table",
+      description = "table or json (default: ${DEFAULT-VALUE})")
+  private Output.Format format;
+
+  @Override
+  public Integer call() throws JsonProcessingException {
+    if (faults < 0 || faults > FAULTS_MAX) {
+      throw new ParameterException(
+          spec.commandLine(), "--faults is " + faults + ", expected 0 to " + FAULTS_MAX);
+    }
+    Explorer.Result result =
+        new Explorer<>(new OutageWorld(variant, faults), STATES_MAX, 0, Output::tellProgress)
+            .explore();
+    PrintWriter out = spec.commandLine().getOut();
+    if (format == Output.Format.json) {
+      out.println(new ObjectMapper().writerWithDefaultPrettyPrinter().writeValueAsString(result));
+    } else {
+      result.found().forEach(found -> Output.print(found, out));
+      out.println(Exploration.verdict(result));
+    }
+    out.flush();
+    return result.whole() && result.found().isEmpty() ? 0 : 1;
+  }
+}
