@@ -386,6 +386,10 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
     kernelCache.fetchStores(caches.node(inode), fetched);
   }
 
+  void awaitWriteBacks(long inode, Consumer<Boolean> served) {
+    kernelCache.awaitWriteBacks(caches.node(inode), served);
+  }
+
   boolean awaitInitialized(long timeoutNs) throws InterruptedException {
     return initialized.await(timeoutNs, TimeUnit.NANOSECONDS);
   }

@@ -195,6 +195,11 @@ public final class Mount implements CacheDropper, AutoCloseable {
   }
 
   @Override
+  public void awaitWriteBacks(long inode, Consumer<Boolean> served) {
+    session.awaitWriteBacks(inode, served);
+  }
+
+  @Override
   public void close() {
     unmount(UNMOUNT_NS);
   }

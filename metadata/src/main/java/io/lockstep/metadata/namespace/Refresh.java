@@ -14,6 +14,7 @@ import io.lockstep.wire.message.RefreshInodes.Update;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.posix.Inodes;
 import io.lockstep.wire.posix.Timestamps;
+import io.lockstep.wire.posix.WriterTokens;
 
 /** Stores the sizes and times that holders of exclusive leases report. Immutable. */
 final class Refresh {
@@ -33,7 +34,7 @@ final class Refresh {
       Token token = Convert.token(update.getToken());
       if (inode != null && inode.isRegular() && !token.isOlderThan(inode.sizeToken())) {
         long formerBytes = inode.objectBytes();
-        take(inode, outlivesCopy(inode, update) ? keepingTimes(inode, update) : update);
+        take(change, inode, outlivesCopy(inode, update) ? keepingTimes(inode, update) : update);
         if (inode.isSegment()) {
           new Segments(change).onReported(inode, formerBytes, rules);
         }
@@ -86,9 +87,11 @@ final class Refresh {
         && Timestamps.isValid(update.getCtime());
   }
 
-  private static void take(Inode inode, Update update) {
-    Attributes.Builder attributes =
-        inode.change().setSizeToken(update.getToken()).setSize(update.getSize());
+  private static void take(Change change, Inode inode, Update update) {
+    Attributes.Builder attributes = inode.change().setSize(update.getSize());
+    boolean settled = update.hasWriter() && change.level() >= FeatureLevel.FOURTH;
+    WriterTokens.set(
+        attributes, update.getToken(), settled ? update.getWriter() : update.getToken());
     inode.setAllocated(update.hasAllocated(), update.getAllocated());
     if (update.hasMtime()) {
       Token chosenUnder = update.getMtimeChosen() ? Convert.token(update.getToken()) : Token.NONE;

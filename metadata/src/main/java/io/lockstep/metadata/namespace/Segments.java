@@ -1,6 +1,7 @@
 package io.lockstep.metadata.namespace;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.SegmentRules;
 import io.lockstep.core.Token;
 import io.lockstep.core.coverage.RareBranch;
@@ -15,8 +16,10 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SegmentsReply;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
+import io.lockstep.wire.message.TokenMessage;
 import io.lockstep.wire.posix.Layouts;
 import io.lockstep.wire.posix.SegmentCuts;
+import io.lockstep.wire.posix.WriterTokens;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -104,9 +107,9 @@ final class Segments {
       return code;
     }
     file.setAllocated(head.hasAllocated(), head.getAllocated());
+    WriterTokens.set(file.change(), asked.getToken(), asked.getToken());
     file.change()
         .setSize(head.getSize())
-        .setSizeToken(asked.getToken())
         .setLayout(
             file.layout().toBuilder()
                 .mergeFrom(Layouts.geometry(next))
@@ -172,6 +175,10 @@ final class Segments {
     addBytes(file, SegmentRows.offset(link.name()), segment.objectBytes() - formerBytes);
     if (file.layout().getTail() == SegmentRows.offset(link.name())) {
       file.change().getLayoutBuilder().setTailSize(segment.size());
+    }
+    if (change.level() >= FeatureLevel.FOURTH) {
+      TokenMessage writer = Convert.message(WriterTokens.of(segment.attributes()));
+      WriterTokens.set(file.change(), file.change().getSizeToken(), writer);
     }
     if (rules.countsChanges()) {
       file.change().getLayoutBuilder().setChanges(file.layout().getChanges() + 1);

@@ -6,6 +6,7 @@ import io.lockstep.wire.message.ObjectContext;
 import io.lockstep.wire.message.Reply;
 import java.util.List;
 import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Asks the members, along with a change, how many of its blocks were occupied before. Confined to
@@ -15,7 +16,7 @@ public final class BlockCount {
   private final List<Range> changed;
   private final List<Range> asked;
   private OptionalLong occupiedBytes = OptionalLong.empty();
-  private long firstEpoch;
+  private @Nullable ObjectContext first;
   private boolean repeated;
 
   /**
@@ -37,8 +38,9 @@ public final class BlockCount {
     if (asked.isEmpty()) {
       return context;
     }
-    firstEpoch = firstEpoch == 0 ? context.getEpoch() : firstEpoch;
-    repeated |= context.getEpoch() != firstEpoch;
+    first = first == null ? context : first;
+    repeated |=
+        context.getEpoch() != first.getEpoch() || !context.getToken().equals(first.getToken());
     ObjectContext.Builder asking = context.toBuilder();
     asked.forEach(
         range ->

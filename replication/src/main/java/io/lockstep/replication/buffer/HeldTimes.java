@@ -77,6 +77,13 @@ final class HeldTimes {
     }
   }
 
+  /** Settling keeps a chosen mtime only if the master has it under the token of the last write. */
+  void onRetaken(long version) {
+    if (mtimeChosen && mtime != null) {
+      untoldAt = version;
+    }
+  }
+
   boolean hasUntoldChoice() {
     return mtimeChosen && needMaster();
   }

@@ -301,6 +301,23 @@ public final class WriteBuffer {
   }
 
   /**
+   * Internal. The lease goes on under a new token (P33). Settling has kept or undone each change
+   * that was under way, and has replaced the values at the master.
+   */
+  public void retaken(Attributes settled, Token newToken) {
+    lock.lock();
+    try {
+      receivedSize = settled.getSize();
+      token = sizeLeftToMembers ? token : newToken;
+      blocks.onReported(Convert.allocated(settled));
+      nextVersion();
+      times.onRetaken(version);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
    * Bytes were lost. The lease ends unclean, and the size on which the members settle is right.
    * This mount sends no more sizes and times to the master.
    */

@@ -133,7 +133,19 @@ final class InodeContent implements FileContent {
   @Override
   public int read(long offset, ByteBuffer target) throws Outcome {
     file.awaitFirstLease();
+    if (file.pages().lateStores().areKept()) {
+      awaitKeptStores(new Range(offset, offset + target.remaining()));
+    }
     return reads.read(offset, target, pieces::read);
+  }
+
+  private void awaitKeptStores(Range read) throws Outcome {
+    file.pages().waiters().addRead(read, read);
+    try {
+      file.pages().lateStores().awaitPlaced();
+    } finally {
+      file.pages().waiters().remove(read);
+    }
   }
 
   @Override
@@ -154,6 +166,9 @@ final class InodeContent implements FileContent {
     try {
       return accept(offset, source, sync, descriptor, /* mapped= */ true);
     } finally {
+      if (file.pages().lateStores().areRefused()) {
+        session.run(() -> session.tenure().onWorkLost(inode()));
+      }
       file.pages().stores().onWriteBackEnded();
     }
   }
@@ -293,7 +308,9 @@ final class InodeContent implements FileContent {
 
   @Override
   public long sizeMax() {
-    return file.owner().isMount() ? knownSize() : Long.MAX_VALUE;
+    return file.owner().isMount() && !file.lease().suspension().isSuspended()
+        ? knownSize()
+        : Long.MAX_VALUE;
   }
 
   @Override
@@ -428,6 +445,7 @@ final class InodeContent implements FileContent {
 
   private void sync(Descriptor descriptor, boolean times, boolean ofOthers) throws Outcome {
     file.awaitFirstLease();
+    file.pages().lateStores().awaitPlaced();
 
     long upTo = file.buffer().lastWrite();
 
@@ -463,7 +481,9 @@ final class InodeContent implements FileContent {
 
   @Override
   public boolean hasUnsentWrites() {
-    return !file.buffer().isEmpty() || pieces.hasUnsentWrites();
+    return file.pages().lateStores().areKept()
+        || !file.buffer().isEmpty()
+        || pieces.hasUnsentWrites();
   }
 
   @Override

@@ -33,7 +33,7 @@ record LeasePushes(
     LongPredicate open) {
   void onRecall(RecallLease recall) {
     FileWrites file = files.apply(recall.getInode());
-    if (file != null && file.lease().onRecall(recall.getLease(), recall.getNow())) {
+    if (file != null && file.lease().onRecall(own(file, recall.getLease()), recall.getNow())) {
       return;
     }
     if (rides.onRecall(recall.getInode(), recall.getLease())) {
@@ -76,8 +76,12 @@ record LeasePushes(
     if (file == null) {
       know.run();
     } else {
-      file.onCleared(cleared.getLease(), know);
+      file.onCleared(own(file, cleared.getLease()), know);
     }
+  }
+
+  private static long own(FileWrites file, long lease) {
+    return file.lease().suspension().fromLockd(lease);
   }
 
   private void tellNotMine(long inode, long lease) {
@@ -96,15 +100,18 @@ record LeasePushes(
     FileWrites file = files.apply(query.getInode());
     if (file == null) {
       reply.run();
-    } else {
-      file.lease().demand().onQuery(query.getLease(), session.nowNs());
+    } else if (!file.lease().suspension().isSuspended()) {
+      file.lease().demand().onQuery(own(file, query.getLease()), session.nowNs());
+      if (file.lease().isRestless()) {
+        file.onArrived();
+      }
       // If the master is not told, the lease ends unclean, and lockd answers after settling.
       file.tellMaster(
           told -> {
             file.lease().demand().onAnswered();
             if (told) {
               reply.run();
-            } else if (!file.lease().knows(query.getLease())) {
+            } else if (!file.lease().knows(own(file, query.getLease()))) {
               // This mount has dropped the grant, so nothing else would end that lease.
               onRecall(
                   RecallLease.newBuilder()

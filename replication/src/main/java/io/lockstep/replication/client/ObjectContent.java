@@ -258,6 +258,7 @@ final class ObjectContent implements Piece, Allocation.Content {
   }
 
   void flushBuffer() throws Outcome {
+    file.pages().lateStores().awaitPlaced();
     long upTo = file.buffer().lastWrite();
     if (!file.buffer().isReceived(upTo)) {
       file.awaitFirstLease();

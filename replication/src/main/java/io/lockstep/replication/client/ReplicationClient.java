@@ -59,7 +59,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The clock of leases (P13): all leases live until {@code sent + holderLife} of the last renewal
  * that was answered. If half of that time passes without another renewal, everything buffered is
- * sent. At the end the leases are lost, the rest is dropped, and descriptors get EIO.
+ * sent. At the end the leases are lost, the rest is dropped, and descriptors get EIO. A patient
+ * mount only suspends them (P33).
  *
  * <p>Guarded by its agent, and by the concurrent map of its files.
  */
@@ -81,6 +82,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   private final ObjectReads objects;
   private final WholeFiles wholeFiles;
   private final LeasePushes pushes;
+  private final SessionChanges changes;
   private final ConcurrentHashMap<Long, Entry> entries = new ConcurrentHashMap<>();
   private final CacheDropper openFiles = new PagesOfOpenFiles();
   private volatile CacheDropper dropper = CacheDropper.NONE;
@@ -89,9 +91,6 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
 
   private final PiggybackedLeases rides = new PiggybackedLeases();
   private final Segments segments = new Segments();
-
-  /** The newest known term of lockd. */
-  private long term;
 
   /** When all files were last checked. */
   private long sweptNs;
@@ -152,8 +151,9 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     this.objects = new ObjectReads(this.session, engine.members);
     this.pushes = new LeasePushes(this.session, rides, this::find, this::isOpen);
     this.wholeFiles = new WholeFiles(this.session, engine.members, lockSeam.coherence());
+    this.changes = new SessionChanges(engine, rides, this::files);
     this.session.onOpened();
-    learnSets(session);
+    changes.learnSets(session);
     this.session.run(this::tick);
   }
 
@@ -324,6 +324,11 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     @Override
     public void fetchStores(long inode, Consumer<Boolean> fetched) {
       dropper.fetchStores(inode, fetched);
+    }
+
+    @Override
+    public void awaitWriteBacks(long inode, Consumer<Boolean> served) {
+      dropper.awaitWriteBacks(inode, served);
     }
   }
 
@@ -512,11 +517,6 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     return session.isLeaseValid();
   }
 
-  private void learnSets(SessionReply opened) {
-    session.onGrowthTerms(opened.getGrowth());
-    session.run(() -> opened.getSetsList().forEach(engine.members.configs()::learn));
-  }
-
   /**
    * Dates changes by this clock instead of the agent's (P27). Call this before the first change.
    *
@@ -534,41 +534,17 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
 
   /** The same for a session that was opened at an earlier time. */
   public void onSessionReopened(SessionReply opened, long openedNs) {
-    session.run(
-        () -> {
-          rides.end();
-          loseLeases();
-          session.onOpened(openedNs);
-          learnSets(opened);
-        });
+    session.run(() -> changes.onReopened(opened, openedNs));
   }
 
   @Override
   public void onRenewed(long sentNs, long lockdTerm, List<SetEpoch> epochs) {
-    boolean extended = session.onRenewed(sentNs, lockdTerm);
-    session.run(
-        () -> {
-          if (!extended) {
-            rides.end();
-            // Leases that passed their deadline stay lost, whatever comes later (P5).
-            loseLeases();
-            session.beginAnew(sentNs);
-          }
-          epochs.forEach(
-              epoch -> engine.members.configs().heardOf(epoch.getSet(), epoch.getEpoch()));
-          if (lockdTerm != term) {
-            term = lockdTerm;
-            rides.end();
-          }
-          engine.leases.onTerm(lockdTerm, this::leases);
-        });
+    changes.onRenewed(sentNs, lockdTerm, epochs);
   }
 
   @Override
   public void onSessionEnded(String reason) {
-    session.onEnded();
-    rides.end();
-    session.run(() -> forEach(FileWrites::onSessionEnded));
+    changes.onEnded();
   }
 
   /** Internal. Call this before the first change. */
@@ -581,14 +557,14 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
    * (P32). Next comes {@link #onSessionInherited}, or else {@link #onSessionEnded}.
    */
   public void onSessionExpired() {
-    onSessionEnded("expired");
+    changes.onExpired();
   }
 
   /**
    * Internal. On the agent. An heir is open. It gets no lease before its file locks are decided.
    */
   public void onSessionInherited(SessionReply opened, long openedNs) {
-    onSessionReopened(opened, openedNs);
+    changes.onInherited(opened, openedNs);
   }
 
   /**
@@ -596,7 +572,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
    * lost. This comes before the renewal or grant that would let that work go on.
    */
   public void onForfeited() {
-    forEach(FileWrites::onSessionEnded);
+    changes.onForfeited();
   }
 
   @Override
@@ -707,10 +683,6 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
 
   private List<FileLease> leases() {
     return entries.values().stream().map(entry -> entry.content.file().lease()).toList();
-  }
-
-  private void loseLeases() {
-    leases().forEach(FileLease::onLost);
   }
 
   private void forEach(Consumer<FileWrites> action) {

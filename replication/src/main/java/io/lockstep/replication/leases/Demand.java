@@ -12,7 +12,10 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the replication agent, but for {@link #isOverdue}.
  */
 public final class Demand {
-  private static final long WAIT_MAX_NS = TimeUnit.SECONDS.toNanos(40);
+  static final long WAIT_MAX_NS = TimeUnit.SECONDS.toNanos(40);
+
+  /** The wait if nothing is at stake, or this mount alone cannot reach the members (P33). */
+  static final long WAIT_SHORT_NS = TimeUnit.SECONDS.toNanos(10);
 
   /** The newest lease that lockd has asked about. */
   private long lease;
@@ -45,9 +48,19 @@ public final class Demand {
     }
   }
 
+  /** Counts anew from the next recall or question, which lockd repeats. */
+  void onResumed() {
+    recalled = false;
+    sinceNs = null;
+  }
+
+  boolean hasWaited(long held, long nowNs, long waitNs) {
+    return held == lease && sinceNs != null && nowNs - sinceNs >= waitNs;
+  }
+
   /** Returns true if this lease has to end now. */
-  boolean tryExpire(long held, long nowNs) {
-    boolean due = held == lease && sinceNs != null && nowNs - sinceNs >= WAIT_MAX_NS;
+  boolean tryExpire(long held, long nowNs, long waitNs) {
+    boolean due = hasWaited(held, nowNs, waitNs);
     if (due) {
       overdueLease = held;
     }

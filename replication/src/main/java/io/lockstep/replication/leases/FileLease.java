@@ -13,6 +13,7 @@ import io.lockstep.replication.eagerlock.Result;
 import io.lockstep.replication.eagerlock.State;
 import io.lockstep.replication.eagerlock.TimerKind;
 import io.lockstep.replication.members.FileId;
+import io.lockstep.replication.members.ReadRunner;
 import io.lockstep.replication.pages.CoherenceRules;
 import io.lockstep.replication.pages.KernelPages;
 import io.lockstep.replication.session.Counters;
@@ -22,9 +23,11 @@ import io.lockstep.wire.message.EagerLockRow;
 import io.lockstep.wire.message.LeaseGrant;
 import io.lockstep.wire.message.LeaseMode;
 import io.lockstep.wire.message.ReclaimLeases;
+import io.lockstep.wire.message.TokenMessage;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -58,6 +61,12 @@ public final class FileLease implements LeaseChannel.Holder {
   private final Demand demand = new Demand();
   private final Map<Long, LockOp<?>> ops = new HashMap<>();
   private final ArrayDeque<Supplier<List<LockEffect>>> events = new ArrayDeque<>();
+  private final Suspension suspension;
+  private final Map<ReadRunner.Listener, ReadRunner> reads = new LinkedHashMap<>();
+
+  /** By operation: those that own the lease, but have not begun, because it is paused. */
+  private final Map<Long, LockEffect.Start> unstarted = new LinkedHashMap<>();
+
   private LeaseUser user;
   private boolean segment;
   private long lastOp;
@@ -99,6 +108,7 @@ public final class FileLease implements LeaseChannel.Holder {
     this.pages = pages;
     this.lock = new EagerLock(leaseBase, hooks.rules());
     this.idle = new IdleLease(session);
+    this.suspension = new Suspension(session, lockd, file, pages, new Suspended());
     this.expectsWriteUntilNs = session.nowNs();
   }
 
@@ -143,6 +153,16 @@ public final class FileLease implements LeaseChannel.Holder {
 
   public CoherenceRules coherence() {
     return hooks.coherence();
+  }
+
+  /** Internal. By any thread. */
+  public Suspension suspension() {
+    return suspension;
+  }
+
+  /** Internal. The reads that wait for a member. An outage interrupts them. */
+  public Map<ReadRunner.Listener, ReadRunner> reads() {
+    return reads;
   }
 
   public Demand demand() {
@@ -209,7 +229,7 @@ public final class FileLease implements LeaseChannel.Holder {
 
   public void arrive(LockOp<?> op) {
     if (!session.isLeaseValid()) {
-      onLost();
+      onExpired();
     }
     maybeAskToWrite(op);
     add(op);
@@ -257,6 +277,7 @@ public final class FileLease implements LeaseChannel.Holder {
 
   /** As {@link #arrive}, for a part of another operation, which owns the lease. */
   public void arriveUnder(LockOp<?> owner, LockOp<?> op) {
+    op.part = true;
     add(op);
     event(() -> lock.onArriveUnder(owner.tx, op.tx));
   }
@@ -264,8 +285,11 @@ public final class FileLease implements LeaseChannel.Holder {
   /** The same for any kind. A read does not become an owner itself. */
   public void arriveUnder(LockOp<?> owner, LockEffect.Start started, LockOp<?> op) {
     if (op.kind == Kind.READ) {
-      pages.begins(op);
-      op.start(started);
+      suspension.afterPause(
+          () -> {
+            pages.begins(op);
+            op.start(started);
+          });
     } else {
       arriveUnder(owner, op);
     }
@@ -280,22 +304,40 @@ public final class FileLease implements LeaseChannel.Holder {
 
   /** The operation was started and is done. */
   public void finish(LockOp<?> op, Result result) {
-    if (op.tx != 0) {
-      ops.remove(op.tx);
-      event(() -> lock.onDone(op.tx, result));
+    if (op.tx == 0) {
+      return;
+    }
+    if (result == Result.LEASE_LOST && op.kind == Kind.READ && session.keepsWork()) {
+      // A read has only seen that the time is over.
+      onExpired();
+      finish(op, Result.OK);
+      return;
+    }
+    if (suspension.isSuspended()) {
+      pages.begins(op);
+    }
+    ops.remove(op.tx);
+    event(() -> lock.onDone(op.tx, result));
+    if (result == Result.LEASE_LOST) {
+      maybeEndSuspension();
     }
   }
 
   /** Fails the operation unless it runs already. */
   public void giveUp(LockOp<?> op) {
-    event(() -> lock.onDeadline(op.tx));
+    if (unstarted.remove(op.tx) == null) {
+      event(() -> lock.onDeadline(op.tx));
+    } else {
+      execute(new LockEffect.Fail(op.tx, ErrorCode.LEASE_TIMEOUT));
+      event(() -> lock.onDone(op.tx, Result.OK));
+    }
   }
 
   /** Gives up the operations whose deadline is over, or whose caller has left. */
   public void onTick(long nowNs) {
-    if (session.isPatient() && demand.tryExpire(lock.heldLease(), nowNs)) {
-      onLost();
-    }
+    maybeMakeWay(nowNs);
+    suspension.noteProgress();
+    suspension.advance();
 
     for (LockOp<?> op : List.copyOf(ops.values())) {
       if (op.result.isCancelled()
@@ -303,6 +345,30 @@ public final class FileLease implements LeaseChannel.Holder {
         giveUp(op);
       }
     }
+  }
+
+  private void maybeMakeWay(long nowNs) {
+    long held = lock.heldLease();
+    long waitNs = session.keepsWork() ? Demand.WAIT_SHORT_NS : Demand.WAIT_MAX_NS;
+    if (!session.keepsWork() || !suspension.isHolding()) {
+      if (session.isPatient() && lock.held() != null && demand.tryExpire(held, nowNs, waitNs)) {
+        onExpired();
+      }
+    } else if (demand.hasWaited(held, nowNs, waitNs)
+        && !suspension.isPaused()
+        && (!suspension.hasWork()
+            || suspension.isStuck()
+            || demand.hasWaited(held, nowNs, Demand.WAIT_MAX_NS))) {
+      suspension.giveWay();
+    }
+  }
+
+  /** Internal. Whether it needs {@link #onTick} even without an operation. */
+  public boolean isRestless() {
+    return suspension.isSuspended()
+        || (suspension.isHolding()
+            && session.keepsWork()
+            && demand.hasWaited(lock.heldLease(), session.nowNs(), 0));
   }
 
   // ---- lockd
@@ -314,7 +380,8 @@ public final class FileLease implements LeaseChannel.Holder {
 
   /** Whether lockd was asked for this lease and has not answered. */
   public boolean isAsked(long lease) {
-    return lock.state() == State.ACQUIRING && lock.lastLease() == lease;
+    return (lock.state() == State.ACQUIRING && lock.lastLease() == lease)
+        || suspension.isAsked(lease);
   }
 
   @Override
@@ -329,7 +396,9 @@ public final class FileLease implements LeaseChannel.Holder {
 
   /** Whether a write that began under this lease may still be sent, and count as done. */
   public boolean mayFinishWrite(long lease) {
-    return hooks.coherence().finishesWrite(modeOf(lease) != null && session.isLeaseValid());
+    return hooks
+        .coherence()
+        .finishesWrite(modeOf(lease) != null && (session.isLeaseValid() || suspension.isPaused()));
   }
 
   /**
@@ -355,6 +424,7 @@ public final class FileLease implements LeaseChannel.Holder {
             catchUp.onGranted(lock.held(), grant.getAttributes().getSize(), session.nowNs());
             grantedEpoch = grant.getEpoch();
             user.onGranted(grant.getAttributes(), lock.token(), lock.held() == Mode.EXCLUSIVE);
+            suspension.onGranted(lease, lock.held(), grant);
           }
           return effects;
         });
@@ -371,6 +441,7 @@ public final class FileLease implements LeaseChannel.Holder {
           Token token = Convert.token(grant.getToken());
           grantedEpoch = grant.getEpoch();
           user.onGranted(grant.getAttributes(), token, mode == Mode.EXCLUSIVE);
+          suspension.onGranted(lease, mode, grant);
           return lock.onRidden(lease, mode, token, grant.getEpoch());
         });
     return true;
@@ -382,7 +453,8 @@ public final class FileLease implements LeaseChannel.Holder {
   }
 
   @Override
-  public void onReleased(long lease) {
+  public void onReleased(long atLockd) {
+    long lease = suspension.fromLockd(atLockd);
     askedToRead = false;
     if (endsOwnership(lease)) {
       user.onReleased();
@@ -403,6 +475,9 @@ public final class FileLease implements LeaseChannel.Holder {
       return false;
     }
     demand.onRecall(lease, session.nowNs());
+    if (isRestless()) {
+      user.onArrived();
+    }
     long delayNs = catchUp.delayNs(lease, session.nowNs());
     if (delayNs > 0 && hooks.coherence().letsReaderCatchUp()) {
       session.schedule(delayNs, () -> onRecall(lease, now));
@@ -422,36 +497,109 @@ public final class FileLease implements LeaseChannel.Holder {
 
   @Override
   public void onReclaimRefused(long lease) {
-    event(() -> lock.onReclaimRefused(lease));
+    long own = suspension.fromLockd(lease);
+    if (!session.keepsWork()) {
+      event(() -> lock.onReclaimRefused(own));
+      if (own == lock.heldLease()) {
+        maybeEndSuspension();
+      }
+    } else if (own == lock.heldLease() && suspension.isHolding()) {
+      suspension.end();
+    } else if (own == lock.heldLease()) {
+      onExpired();
+    }
+  }
+
+  @Override
+  public void onReported() {
+    suspension.onConfirmed();
   }
 
   @Override
   public ReclaimLeases.@Nullable Item reclaimItem() {
+    if (suspension.isHolding() && session.keepsWork()) {
+      LeaseGrant grant = suspension.reported();
+      return grant == null ? null : reclaimItem(grant.getToken(), grant.getEpoch());
+    }
     // Not after its release has been sent. Until then, a new lockd must not settle the file: the
     // master would then ignore the times that this mount has yet to send.
     if (!isHeld() && (unreleased == 0 || unreleased != lock.heldLease())) {
       return null;
     }
+    return reclaimItem(Convert.message(lock.token()), grantedEpoch);
+  }
+
+  private ReclaimLeases.Item reclaimItem(TokenMessage token, long epoch) {
     return ReclaimLeases.Item.newBuilder()
         .setInode(file.inode())
-        .setLease(lock.heldLease())
+        .setLease(suspension.toLockd(lock.heldLease()))
         .setMode(LeaseChannel.message(lock.held()))
-        .setToken(Convert.message(lock.token()))
+        .setToken(token)
         .setSet(file.set())
-        .setEpoch(grantedEpoch)
+        .setEpoch(epoch)
         .build();
   }
 
   private boolean isHeld() {
-    return lock.held() != null && !lock.isLost() && lock.state() != State.RELEASING;
+    return lock.held() != null
+        && !lock.isLost()
+        && lock.state() != State.RELEASING
+        && !suspension.isSuspended();
   }
 
   /** The lease is no longer valid. Does nothing if there is none. */
   public void onLost() {
     unreleased = 0;
+    suspension.beforeLoss();
     if (lock.held() != null && !lock.isLost()) {
       event(lock::onLost);
     }
+    maybeEndSuspension();
+  }
+
+  /** Internal. Other mounts may get the file. A lease that carries work is only suspended (P33). */
+  public void onExpired() {
+    if (!session.keepsWork()) {
+      onLost();
+      return;
+    }
+    suspension.onExpired();
+    if (!suspension.isHolding()) {
+      onLost();
+      interruptReads();
+    }
+  }
+
+  private void interruptReads() {
+    List.copyOf(reads.values()).forEach(ReadRunner::interrupt);
+  }
+
+  /** Follows the loss in the eager lock. Operations that have not begun wait for the next lease. */
+  private void maybeEndSuspension() {
+    if (!suspension.isHolding()) {
+      return;
+    }
+    event(
+        () -> {
+          unspareRunning();
+          suspension.onLost();
+          for (LockEffect.Start start : takeUnstarted()) {
+            LockOp<?> op = ops.get(start.tx());
+            event(() -> lock.onDone(op.tx, Result.OK));
+            event(() -> lock.onArrive(op.tx, op.kind, op.range));
+          }
+          return List.of();
+        });
+  }
+
+  private List<LockEffect.Start> takeUnstarted() {
+    List<LockEffect.Start> starts = List.copyOf(unstarted.values());
+    unstarted.clear();
+    return starts;
+  }
+
+  private void unspareRunning() {
+    ops.values().stream().filter(op -> op.running).forEach(pages::begins);
   }
 
   /** Releases the lease as soon as its owners are done. */
@@ -518,8 +666,10 @@ public final class FileLease implements LeaseChannel.Holder {
         .setState(view.state().name())
         .setHeld(
             view.held() == null ? LeaseMode.LEASE_MODE_UNKNOWN : LeaseChannel.message(view.held()))
-        .setLease(view.lease())
-        .setToken(Convert.message(view.token()))
+        .setLease(suspension.toLockd(view.lease()))
+        .setToken(
+            Convert.message(
+                view.held() == Mode.EXCLUSIVE ? suspension.token(view.token()) : view.token()))
         .setEpoch(view.epoch())
         .setCycle(view.cycle())
         .addAllOwners(view.owners())
@@ -584,7 +734,7 @@ public final class FileLease implements LeaseChannel.Holder {
     } else if (effect instanceof LockEffect.CancelTimer) {
       timer.cancel();
     } else if (effect instanceof LockEffect.PostOp postOp) {
-      user.onCycleEnded(postOp.token(), postOp.cycle());
+      user.onCycleEnded(suspension.token(postOp.token()), postOp.cycle());
     } else if (effect instanceof LockEffect.WriteBack) {
       user.endBuffering();
     } else if (effect instanceof LockEffect.Drop) {
@@ -595,6 +745,14 @@ public final class FileLease implements LeaseChannel.Holder {
 
   private void onStart(LockEffect.Start start) {
     LockOp<?> op = ops.get(start.tx());
+    if (!op.part && suspension.isPaused()) {
+      unstarted.put(op.tx, start);
+      return;
+    }
+    if (ops.size() == 1 && op.kind != Kind.READ) {
+      suspension.noteProgress();
+    }
+    op.running = true;
     pages.begins(op);
     if (op.kind == Kind.WRITE) {
       user.onWriteBegins();
@@ -653,7 +811,52 @@ public final class FileLease implements LeaseChannel.Holder {
             user.onOwnershipEnds();
           }
           unreleased = 0;
-          lockd.release(this, release.lease(), release.clean() && told);
+          suspension.onReleaseSent(release.lease());
+          lockd.release(this, suspension.toLockd(release.lease()), release.clean() && told);
         });
+  }
+
+  /** What a suspension does to the operations. */
+  private final class Suspended implements Suspension.Operations {
+    @Override
+    public boolean areChanging() {
+      return ops.values().stream().anyMatch(op -> op.running && op.isChange());
+    }
+
+    @Override
+    public long nextLease() {
+      return lock.nextLease();
+    }
+
+    @Override
+    public void onSuspended() {
+      ops.values().stream().filter(op -> op.running).forEach(op -> op.onSuspended(pages.waiters()));
+      event(
+          () -> {
+            interruptReads();
+            return List.of();
+          });
+    }
+
+    @Override
+    public void onResumed(long epoch) {
+      grantedEpoch = epoch;
+      demand.onResumed();
+      unspareRunning();
+      maybeLetBrokenGo();
+      event(
+          () -> {
+            List<LockEffect> effects = new ArrayList<>(takeUnstarted());
+            if (lock.state() == State.DRAINING) {
+              effects.add(new LockEffect.WriteBack(lock.heldLease()));
+            }
+            return effects;
+          });
+    }
+
+    @Override
+    public void lose() {
+      onLost();
+    }
   }
 }

@@ -60,6 +60,9 @@ public final class LeaseChannel {
     ReclaimLeases.@Nullable Item reclaimItem();
 
     void onReclaimRefused(long lease);
+
+    /** lockd has answered the whole report. */
+    default void onReported() {}
   }
 
   private record Release(Holder holder, long lease, boolean clean) {}
@@ -91,6 +94,12 @@ public final class LeaseChannel {
   /** By any thread. Whether all members of the replica set have restarted since this epoch. */
   boolean hasReopenedSince(long set, long epoch) {
     return configs.view(set).config().reopenedEpoch() > epoch;
+  }
+
+  /** Whether the configuration of this epoch, or a later one, is known. Fetches it otherwise. */
+  boolean knows(long set, long epoch) {
+    configs.heardOf(set, epoch);
+    return configs.view(set).config().epoch() >= epoch;
   }
 
   // ---- acquire
@@ -208,10 +217,14 @@ public final class LeaseChannel {
 
   /** A term that was not seen before belongs to a new lockd, which does not know our leases yet. */
   public void onTerm(long term, Supplier<List<? extends Holder>> holders) {
-    if (term <= lockdTerm) {
-      return;
+    if (term > lockdTerm) {
+      report(term, holders);
     }
-    lockdTerm = term;
+  }
+
+  /** Internal. The same for any term, to learn which paused leases lockd still has (P33). */
+  public void report(long term, Supplier<List<? extends Holder>> holders) {
+    lockdTerm = Math.max(lockdTerm, term);
     if (reclaiming) {
       reclaimAgain = true;
     } else {
@@ -221,7 +234,7 @@ public final class LeaseChannel {
 
   private void reclaim(Supplier<List<? extends Holder>> holders) {
     List<ReclaimLeases.Item> items = new ArrayList<>();
-    if (session.isLeaseValid()) {
+    if (session.isLeaseValid() || (session.keepsWork() && !session.hasEnded())) {
       for (Holder holder : holders.get()) {
         ReclaimLeases.Item item = holder.reclaimItem();
         if (item != null) {
@@ -287,6 +300,7 @@ public final class LeaseChannel {
     } else {
       reclaiming = false;
       session.onReported(lockdTerm);
+      holders.get().forEach(Holder::onReported);
       pump();
     }
   }

@@ -5,6 +5,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.replication.eagerlock.Kind;
 import io.lockstep.replication.eagerlock.LockEffect;
+import io.lockstep.replication.pages.Waiters;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -19,6 +20,11 @@ public abstract class LockOp<T> {
    * one.
    */
   long tx;
+
+  /** Whether it is a part of another operation. The next field: whether it has started. */
+  boolean part;
+
+  boolean running;
 
   final Kind kind;
   final Range range;
@@ -40,6 +46,14 @@ public abstract class LockOp<T> {
   protected boolean bypassesBuffer() {
     return kind != Kind.READ;
   }
+
+  /** Whether a call, or accepted bytes, would fail if the lease were lost while it runs. */
+  protected boolean isChange() {
+    return kind != Kind.READ;
+  }
+
+  /** The lease is suspended while it runs. Adds itself if its caller keeps pages locked. */
+  protected void onSuspended(Waiters waiters) {}
 
   /** Whether a program may write because of what this read returns. */
   boolean mayPrecedeWrite() {

@@ -88,6 +88,13 @@ public final class ReadRunner {
     }
   }
 
+  /** Internal. Ends with STALE_LEASE, without waiting for the members. */
+  public void interrupt() {
+    if (!done) {
+      end(ErrorCode.STALE_LEASE, Reply.getDefaultInstance(), Payload.EMPTY);
+    }
+  }
+
   /** False if no member is left. */
   private boolean tryAsk(SetView view) {
     ObjectContext context =

@@ -16,10 +16,14 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.ReportMember;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Executes one {@link Transaction}: sends its messages, reports members, fetches configurations,
@@ -37,6 +41,11 @@ public final class TransactionRunner {
     /** Whether the request needs a lease that has ended. It is then neither sent nor confirmed. */
     default boolean hasLostItsLease() {
       return false;
+    }
+
+    /** Internal. Null for a request that needs no lease, and may be executed twice. */
+    default @Nullable Pausable lease() {
+      return null;
     }
 
     /** See {@link Transaction#askHealingLast}. */
@@ -85,6 +94,17 @@ public final class TransactionRunner {
   private Agent.Timer overdue = () -> {};
 
   private int timedRound;
+
+  private final @Nullable Pausable lease;
+
+  /** What has happened while the lease was paused. The timers stop there, so this stays short. */
+  private final List<Runnable> postponed = new ArrayList<>();
+
+  /** Since when each member has not answered, though the master has heard enough of them. */
+  private final Map<Integer, Long> unansweredNs = new HashMap<>();
+
+  private int retakes;
+
   private final RetryPause pauses = new RetryPause(PAUSE_MIN_NS, PAUSE_MAX_NS);
 
   TransactionRunner(
@@ -104,21 +124,91 @@ public final class TransactionRunner {
     this.roomDeadlineNs = session.operationDeadlineNs();
     this.deadlineNs = transaction.isPatient() ? session.nowNs() + Waits.ENDLESS_NS : roomDeadlineNs;
     this.transaction = transaction;
+    this.lease = message.lease();
+    this.retakes = lease == null ? 0 : lease.retakes();
   }
 
   void start() {
-    run(transaction.begin());
+    unlessPaused(() -> run(transaction.begin()));
+  }
+
+  /** For how long a member of this set has not answered. */
+  long unansweredForNs(long ofSet) {
+    long nowNs = session.nowNs();
+    return ofSet != set || isPaused()
+        ? 0
+        : unansweredNs.values().stream().mapToLong(thenNs -> nowNs - thenNs).max().orElse(0);
+  }
+
+  /** The master misses the members of these sets, too. */
+  void onSilent(Set<Long> sets) {
+    if (sets.contains(set)) {
+      excuseMembers();
+    }
+  }
+
+  private void excuseMembers() {
+    unansweredNs.replaceAll((member, thenNs) -> session.nowNs());
+  }
+
+  private boolean isPaused() {
+    return !postponed.isEmpty() || (lease != null && lease.isPaused());
+  }
+
+  private void unlessPaused(Runnable event) {
+    if (!isPaused()) {
+      event.run();
+      return;
+    }
+    postponed.add(event);
+    if (postponed.size() == 1) {
+      lease.afterPause(this::onPauseEnded);
+    }
+  }
+
+  /** This lease is paused from now on. */
+  void onPaused(Pausable changed) {
+    if (changed == lease && postponed.isEmpty()) {
+      unlessPaused(() -> {});
+    }
+  }
+
+  private void onPauseEnded() {
+    List<Runnable> events = List.copyOf(postponed);
+    postponed.clear();
+    excuseMembers();
+    if (message.hasLostItsLease()) {
+      run(transaction.onLeaseLost());
+    } else if (retakes != lease.retakes()) {
+      retakes = lease.retakes();
+      repeat();
+    } else {
+      events.forEach(Runnable::run);
+      onConfig();
+    }
+  }
+
+  private void repeat() {
+    unansweredNs.clear();
+    run(transaction.repeat(configs.view(set).config()));
+  }
+
+  private boolean isHung() {
+    return !transaction.isDone() && unansweredForNs(set) >= session.times().operationNs();
   }
 
   /** A replica set has a newer configuration. */
   void onConfig(long changedSet) {
     if (changedSet == set) {
+      unansweredNs.clear();
       onConfig();
     }
   }
 
   private void onConfig() {
-    run(transaction.onConfig(configs.view(set).config()));
+    if (!isPaused()) {
+      run(transaction.onConfig(configs.view(set).config()));
+    }
   }
 
   private void run(List<TransactionEffect> next) {
@@ -160,13 +250,14 @@ public final class TransactionRunner {
       timedRound = send.round();
       armOverdue();
     }
+    unansweredNs.putIfAbsent(send.member(), session.nowNs());
     bundler.call(
         configs.view(set),
         send.member(),
         message.request(send.epoch(), send.absent()),
         payload,
         message::hasLostItsLease,
-        reply -> onReply(send, reply));
+        reply -> unlessPaused(() -> onReply(send, reply)));
   }
 
   private void armOverdue() {
@@ -181,13 +272,22 @@ public final class TransactionRunner {
     if (round != timedRound || transaction.isDone()) {
       return;
     }
-    if (message.hasLostItsLease()) {
+    if (isPaused()) {
+      unlessPaused(this::armOverdue);
+    } else if (message.hasLostItsLease()) {
       run(transaction.onLeaseLost());
     } else if (deadlineNs - session.nowNs() <= 0) {
       run(transaction.onDeadline());
     } else {
       armOverdue();
       run(transaction.onOverdue());
+      if (session.keepsWork() && isHung()) {
+        if (lease == null) {
+          repeat();
+        } else {
+          lease.onUnanswered(this::isHung);
+        }
+      }
     }
   }
 
@@ -204,6 +304,9 @@ public final class TransactionRunner {
       RareBranch.LEASE_LOST_BEFORE_ANSWER.reach();
       run(transaction.onLeaseLost());
       return;
+    }
+    if (Replies.code(reply) != ErrorCode.DISCONNECTED) {
+      unansweredNs.remove(send.member());
     }
     message.onReply(reply);
     run(
@@ -261,13 +364,15 @@ public final class TransactionRunner {
     session.ask(
         Request.newBuilder().setReportMember(body).build(),
         Math.max(1, Math.min(session.times().memberCallNs(), deadlineNs - session.nowNs())),
-        reply -> onReportAnswered(report.member(), reply));
+        reply -> unlessPaused(() -> onReportAnswered(report.member(), reply)));
   }
 
   private void onReportAnswered(int member, Reply reply) {
     reply.getSetConfigs().getSetsList().forEach(configs::learn);
     SetConfig newest = configs.view(set).config();
-    run(transaction.onReportAnswered(member, Replies.code(reply), newest));
+    ErrorCode code = Replies.code(reply);
+    boolean awaitsHeir = code == ErrorCode.SESSION_ENDED && session.keepsWork();
+    run(transaction.onReportAnswered(member, awaitsHeir ? ErrorCode.BUSY : code, newest));
   }
 
   private void pause(int pause) {
@@ -281,6 +386,8 @@ public final class TransactionRunner {
       run(transaction.onDeadline());
       return;
     }
-    session.schedule(Math.min(pauses.nextNs(), leftNs), () -> run(transaction.onPause(pause)));
+    session.schedule(
+        Math.min(pauses.nextNs(), leftNs),
+        () -> unlessPaused(() -> run(transaction.onPause(pause))));
   }
 }

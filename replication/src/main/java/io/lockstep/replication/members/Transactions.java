@@ -6,9 +6,14 @@ import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.transaction.Transaction;
 import io.lockstep.replication.transaction.TransactionEffect;
 import io.lockstep.wire.Payload;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SyncObjects;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
@@ -16,12 +21,18 @@ import java.util.function.Consumer;
  * set. Confined to the replication agent, but for {@link #areMembersTooFew}.
  */
 public final class Transactions {
+  /** Longer than it takes to put two failed members out of step. */
+  private static final long STUCK_NS = TimeUnit.SECONDS.toNanos(9);
+
   private final MountSession session;
   private final Members members;
   private final WriteBundler bundler;
 
   /** Transactions under way. They have to hear of new configurations. */
   private final Set<TransactionRunner> running = new LinkedHashSet<>();
+
+  /** When a transaction of each set has last succeeded. */
+  private final Map<Long, Long> succeededNs = new HashMap<>();
 
   public Transactions(MountSession session, Members members) {
     this.session = session;
@@ -41,6 +52,33 @@ public final class Transactions {
   public boolean areMembersTooFew(long set) {
     SetConfig config = members.configs().view(set).config();
     return config.open() && !config.isWritable();
+  }
+
+  /** Internal. The master hears too few members of these sets for a write. */
+  public void onSilent(Set<Long> sets) {
+    running.forEach(transaction -> transaction.onSilent(sets));
+  }
+
+  /** Internal. The transactions under this lease wait until it goes on, or is lost. */
+  public void onPaused(Pausable lease) {
+    running.forEach(transaction -> transaction.onPaused(lease));
+  }
+
+  /** Internal. Whether this mount gets nothing done in a set whose members the master hears. */
+  public boolean isStuck(long set) {
+    Long lastNs = succeededNs.get(set);
+    return (lastNs == null || session.nowNs() - lastNs >= STUCK_NS)
+        && running.stream().anyMatch(transaction -> transaction.unansweredForNs(set) >= STUCK_NS);
+  }
+
+  /** Internal. {@code then} runs when all members have answered a request about this object. */
+  public void probe(FileId file, Runnable then) {
+    SyncObjects.Builder sync = SyncObjects.newBuilder().setSet(file.set()).addInodes(file.inode());
+    run(
+        file.set(),
+        (epoch, absent) -> Request.newBuilder().setSyncObjects(sync.setEpoch(epoch)).build(),
+        Payload.EMPTY,
+        done -> then.run());
   }
 
   /** By any thread. The newest known configuration of a set. */
@@ -103,6 +141,9 @@ public final class Transactions {
             new TransactionRunner.Work(set, message, payload),
             done -> {
               running.remove(runner[0]);
+              if (done.code().isOk()) {
+                succeededNs.put(set, session.nowNs());
+              }
               onDone.accept(done);
             });
     running.add(runner[0]);

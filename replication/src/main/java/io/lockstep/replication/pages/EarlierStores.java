@@ -39,6 +39,10 @@ public final class EarlierStores {
     writeBacks.decrementAndGet();
   }
 
+  boolean isWritingBack() {
+    return writeBacks.get() > 0;
+  }
+
   void onLeaseEnded() {
     undropped = true;
   }

@@ -234,6 +234,13 @@ public final class KernelCache {
     }
   }
 
+  /** See {@link CacheDropper#awaitWriteBacks}. */
+  public void awaitWriteBacks(long node, Consumer<Boolean> served) {
+    Runnable await =
+        () -> served.accept(stopped || awaitWriteBack(node, WRITE_BACK_NS) == WriteBack.DONE);
+    offer(new Drop(node, PagePlan.NOTHING, false, List.of(await)));
+  }
+
   private static boolean isOpenedInTime(CountDownLatch latch, long timeoutNs) {
     try {
       return latch.await(timeoutNs, TimeUnit.NANOSECONDS);

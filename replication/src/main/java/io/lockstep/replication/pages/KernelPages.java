@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -25,6 +26,7 @@ public final class KernelPages {
   private final CacheDropper caches;
   private final KeptPages kept;
   private final EarlierStores stores;
+  private final LateStores lateStores;
   private final Waiters waiters = new Waiters();
   private final WritesUnderWay writes = new WritesUnderWay();
 
@@ -50,6 +52,12 @@ public final class KernelPages {
     this.caches = caches;
     this.kept = new KeptPages(rules);
     this.stores = new EarlierStores(session, inode, caches);
+    this.lateStores = new LateStores(session, new Mappings());
+  }
+
+  /** Internal. By any thread. */
+  public LateStores lateStores() {
+    return lateStores;
   }
 
   /** By any thread. */
@@ -171,6 +179,28 @@ public final class KernelPages {
   private void noteDropped(long usesBefore, boolean done) {
     if (rules.counts(done)) {
       usesDropped = Math.max(usesDropped, usesBefore);
+    }
+  }
+
+  private final class Mappings implements LateStores.Kernel {
+    @Override
+    public boolean mayHaveStores() {
+      return isWritingBack() || (kept.isWritable() && mayBeThere());
+    }
+
+    @Override
+    public boolean isWritingBack() {
+      return stores.isWritingBack();
+    }
+
+    @Override
+    public void drop(Consumer<Boolean> then) {
+      KernelPages.this.drop(FIRST_NS, () -> then.accept(true), () -> then.accept(false));
+    }
+
+    @Override
+    public void awaitWriteBacks(Consumer<Boolean> then) {
+      caches.awaitWriteBacks(inode, all -> session.run(() -> then.accept(all)));
     }
   }
 }

@@ -6,7 +6,6 @@ import io.lockstep.replication.eagerlock.Kind;
 import io.lockstep.replication.eagerlock.LockEffect;
 import io.lockstep.replication.eagerlock.Result;
 import io.lockstep.replication.leases.LockOp;
-import io.lockstep.replication.members.ReadRunner;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SeekObject;
 
@@ -33,33 +32,29 @@ final class CountVacant extends LockOp<Long> {
   public void start(LockEffect.Start start) {
     long at = offset < 0 ? source.buffer().size() : offset;
     BlockCount count = BlockCount.of(new Range(at, at + length).blocks());
-    new ReadRunner(
-            source.session(),
-            source.members(),
-            source.lease().file(),
-            context ->
-                Request.newBuilder()
-                    .setSeekObject(
-                        SeekObject.newBuilder()
-                            .setContext(count.ask(context))
-                            .setOffset(at)
-                            .setHole(true))
-                    .build(),
-            start.epoch(),
-            (code, reply, payload) -> {
-              payload.release();
-              if (code.isOk()) {
-                count.onReply(reply);
-                // An older daemon tells the next hole instead.
-                result.complete(
-                    reply.getSeekObject().getOffset() >= at + length ? 0 : count.vacantBytes());
-              } else {
-                fail(code);
-              }
-              source
-                  .lease()
-                  .finish(this, source.session().isLeaseValid() ? Result.OK : Result.LEASE_LOST);
-            })
-        .start();
+    source.ask(
+        context ->
+            Request.newBuilder()
+                .setSeekObject(
+                    SeekObject.newBuilder()
+                        .setContext(count.ask(context))
+                        .setOffset(at)
+                        .setHole(true))
+                .build(),
+        start.epoch(),
+        (code, reply, payload) -> {
+          payload.release();
+          if (code.isOk()) {
+            count.onReply(reply);
+            // An older daemon tells the next hole instead.
+            result.complete(
+                reply.getSeekObject().getOffset() >= at + length ? 0 : count.vacantBytes());
+          } else {
+            fail(code);
+          }
+          source
+              .lease()
+              .finish(this, source.session().isLeaseValid() ? Result.OK : Result.LEASE_LOST);
+        });
   }
 }

@@ -7,7 +7,6 @@ import io.lockstep.replication.eagerlock.Kind;
 import io.lockstep.replication.eagerlock.LockEffect;
 import io.lockstep.replication.eagerlock.Result;
 import io.lockstep.replication.leases.LockOp;
-import io.lockstep.replication.members.ReadRunner;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.message.ReadObject;
@@ -109,32 +108,28 @@ final class Read extends LockOp<Read.Bytes> {
     long to = missing.get(missing.size() - 1).end();
     byte[] overlay = buffered;
     long stamp = source.buffer().resizes().stamp();
-    new ReadRunner(
-            source.session(),
-            source.members(),
-            source.lease().file(),
-            context ->
-                Request.newBuilder()
-                    .setReadObject(
-                        ReadObject.newBuilder()
-                            .setContext(context)
-                            .setOffset(from)
-                            .setLength((int) (to - from)))
-                    .build(),
-            start.epoch(),
-            (code, reply, payload) -> {
-              if (code.isOk()
-                  && payload.sizeBytes() < to - from
-                  && source.buffer().resizes().overlap(stamp)) {
-                payload.release();
-                source.session().schedule(AFTER_CUT_NS, () -> giveUp(ErrorCode.STALE_LEASE));
-              } else if (code.isOk()) {
-                end(new Bytes(offset, count, overlay, missing, payload));
-              } else {
-                giveUp(code);
-              }
-            })
-        .start();
+    source.ask(
+        context ->
+            Request.newBuilder()
+                .setReadObject(
+                    ReadObject.newBuilder()
+                        .setContext(context)
+                        .setOffset(from)
+                        .setLength((int) (to - from)))
+                .build(),
+        start.epoch(),
+        (code, reply, payload) -> {
+          if (code.isOk()
+              && payload.sizeBytes() < to - from
+              && source.buffer().resizes().overlap(stamp)) {
+            payload.release();
+            source.session().schedule(AFTER_CUT_NS, () -> giveUp(ErrorCode.STALE_LEASE));
+          } else if (code.isOk()) {
+            end(new Bytes(offset, count, overlay, missing, payload));
+          } else {
+            giveUp(code);
+          }
+        });
   }
 
   /** After STALE_LEASE, the caller tries again. */

@@ -3,6 +3,7 @@ package io.lockstep.replication.reads;
 import io.lockstep.replication.buffer.WriteBuffer;
 import io.lockstep.replication.leases.FileLease;
 import io.lockstep.replication.members.Members;
+import io.lockstep.replication.members.ReadRunner;
 import io.lockstep.replication.session.MountSession;
 
 /**
@@ -18,4 +19,21 @@ public record ReadSource(
     FileLease lease,
     WriteBuffer buffer,
     ChunkCache chunks,
-    ChunkCache writtenFiles) {}
+    ChunkCache writtenFiles) {
+  /** On the agent. Asks a member, for an operation that has started under the lease. */
+  void ask(ReadRunner.Question question, long epochMin, ReadRunner.Listener listener) {
+    ReadRunner runner =
+        new ReadRunner(
+            session,
+            members,
+            lease.file(),
+            question,
+            epochMin,
+            (code, reply, payload) -> {
+              lease.reads().remove(listener);
+              listener.onDone(code, reply, payload);
+            });
+    lease.reads().put(listener, runner);
+    runner.start();
+  }
+}

@@ -6,7 +6,6 @@ import io.lockstep.replication.eagerlock.Kind;
 import io.lockstep.replication.eagerlock.LockEffect;
 import io.lockstep.replication.eagerlock.Result;
 import io.lockstep.replication.leases.LockOp;
-import io.lockstep.replication.members.ReadRunner;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SeekObject;
 import io.lockstep.wire.message.SeekObjectReply;
@@ -35,25 +34,21 @@ final class Seek extends LockOp<Long> {
       end(ErrorCode.NO_SUCH_DEVICE_OR_ADDRESS, 0);
       return;
     }
-    new ReadRunner(
-            source.session(),
-            source.members(),
-            source.lease().file(),
-            context ->
-                Request.newBuilder()
-                    .setSeekObject(
-                        SeekObject.newBuilder().setContext(context).setOffset(offset).setHole(hole))
-                    .build(),
-            start.epoch(),
-            (code, reply, payload) -> {
-              payload.release();
-              if (code.isOk()) {
-                onFound(reply.getSeekObject(), size);
-              } else {
-                end(code, 0);
-              }
-            })
-        .start();
+    source.ask(
+        context ->
+            Request.newBuilder()
+                .setSeekObject(
+                    SeekObject.newBuilder().setContext(context).setOffset(offset).setHole(hole))
+                .build(),
+        start.epoch(),
+        (code, reply, payload) -> {
+          payload.release();
+          if (code.isOk()) {
+            onFound(reply.getSeekObject(), size);
+          } else {
+            end(code, 0);
+          }
+        });
   }
 
   /** The end of the file counts as a hole. The object may be shorter than the file. */

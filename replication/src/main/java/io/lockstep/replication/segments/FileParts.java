@@ -47,7 +47,7 @@ record FileParts(
         head,
         table,
         layout,
-        new HeldFlags(layout, file.pages().stores()),
+        new HeldFlags(layout, file.pages().stores(), file.pages().lateStores()),
         map,
         new Holds(file),
         new WrittenSegments(file),

@@ -1,7 +1,9 @@
 package io.lockstep.replication.segments;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.replication.pages.EarlierStores;
+import io.lockstep.replication.pages.LateStores;
 import io.lockstep.replication.writes.Scope;
 import io.lockstep.wire.message.AllocateObject;
 import io.lockstep.wire.message.Attributes;
@@ -16,9 +18,11 @@ import java.util.function.BooleanSupplier;
 final class HeldFlags {
   private final HeldLayout layout;
   private final EarlierStores stores;
+  private final LateStores late;
   private volatile InodeFlags flags = InodeFlags.NONE;
 
-  HeldFlags(HeldLayout layout, EarlierStores stores) {
+  HeldFlags(HeldLayout layout, EarlierStores stores, LateStores late) {
+    this.late = late;
     this.layout = layout;
     this.stores = stores;
   }
@@ -38,26 +42,40 @@ final class HeldFlags {
   /** An offset of -1 appends. */
   Guard forWrite(long offset, boolean mapped) {
     return new Guard(
+        mapped,
         () ->
             (mapped && stores.mayArrive())
                 || flags.allowWrite(offset < 0 || offset >= layout.size()));
   }
 
   Guard forTruncation() {
-    return new Guard(() -> false);
+    return new Guard(false, () -> false);
   }
 
   Guard forAllocation(AllocateObject what) {
-    return new Guard(() -> flags.allowWrite(!what.getPunchHole() && !what.getZeroRange()));
+    return new Guard(false, () -> flags.allowWrite(!what.getPunchHole() && !what.getZeroRange()));
   }
 
   /** Judges one call. As a scope, it admits what both the flags and {@link HeldLayout} do. */
   final class Guard implements Scope {
+    private final boolean mapped;
     private final BooleanSupplier despiteFlags;
     private volatile boolean refused;
 
-    private Guard(BooleanSupplier despiteFlags) {
+    private Guard(boolean mapped, BooleanSupplier despiteFlags) {
+      this.mapped = mapped;
       this.despiteFlags = despiteFlags;
+    }
+
+    @Override
+    public boolean isMapped() {
+      return mapped;
+    }
+
+    /** A page from before an outage must not replace what another mount has written (P33). */
+    @Override
+    public boolean isValid() {
+      return !mapped || !late.areRefused();
     }
 
     private boolean admits() {
@@ -69,6 +87,9 @@ final class HeldFlags {
 
     /** Under a hold that is alone. */
     void check() throws Outcome {
+      if (!isValid()) {
+        throw new Outcome(ErrorCode.IO_ERROR, "the mapped page is outdated");
+      }
       InodeFlags.require(admits());
     }
 

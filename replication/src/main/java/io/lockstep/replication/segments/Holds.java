@@ -7,6 +7,7 @@ import io.lockstep.replication.eagerlock.LockEffect;
 import io.lockstep.replication.eagerlock.Result;
 import io.lockstep.replication.leases.FileLease;
 import io.lockstep.replication.leases.LockOp;
+import io.lockstep.replication.pages.Waiters;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.writes.FileWrites;
 import java.util.ArrayDeque;
@@ -61,14 +62,8 @@ final class Holds {
       return shared;
     }
     head.awaitFirstLease();
-    Hold hold = new Hold(access);
-    if (!pages.isEmpty() && head.lease().coherence().sizes().segments().announcesWaits()) {
-      if (access == Access.READ) {
-        head.pages().waiters().addRead(hold, pages);
-      } else {
-        head.pages().waiters().addWrite(hold, pages);
-      }
-    }
+    Hold hold = new Hold(access, pages);
+    hold.announceWait(head.pages().waiters());
     session.run(() -> head.lease().arrive(hold));
     session.await(hold.result);
     return hold;
@@ -127,16 +122,33 @@ final class Holds {
   /** Any thread may use a hold that it has entered, and closes it once. */
   final class Hold extends LockOp<Void> implements AutoCloseable {
     private final Access access;
+    private final Range pages;
     private final AtomicInteger users = new AtomicInteger(1);
     private volatile LockEffect.Start started;
     private long wantsAtStart;
 
-    private Hold(Access access) {
+    private Hold(Access access, Range pages) {
       super(
           access == Access.READ ? Kind.READ : Kind.HOLD,
           access == Access.ALONE ? Range.ALL : Range.NONE,
           session.operationDeadlineNs());
       this.access = access;
+      this.pages = pages;
+    }
+
+    @Override
+    protected void onSuspended(Waiters waiters) {
+      announceWait(waiters);
+    }
+
+    private void announceWait(Waiters waiters) {
+      if (!pages.isEmpty() && head.lease().coherence().sizes().segments().announcesWaits()) {
+        if (access == Access.READ) {
+          waiters.addRead(this, pages);
+        } else {
+          waiters.addWrite(this, pages);
+        }
+      }
     }
 
     @Override
@@ -171,6 +183,12 @@ final class Holds {
      * as buffered writes do: they have lost nothing, and lockd waits for this hold (P3).
      */
     boolean mayFinish() {
+      if (session.keepsWork()) {
+        // Its steps wait while the lease is suspended (P33).
+        return users.get() > 0
+            && head.lease().suspension().carries(started.lease())
+            && !head.buffer().isSizeLeftToMembers();
+      }
       FileLease.ReadGrant held = held();
       return held != null && knowsSize() && !head.lease().isBrokenWithLoss(held.epoch());
     }

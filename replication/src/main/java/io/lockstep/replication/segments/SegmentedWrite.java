@@ -29,7 +29,12 @@ record SegmentedWrite(
   /** Returns the offset written at. */
   long run(HeldFlags.Guard guard) throws Outcome {
     Range pages = offset < 0 ? Range.NONE : new Range(offset, offset + bytes.remaining());
-    long at = HeldCall.run(file, Holds.Access.WRITE, pages, this::tryOneSegment);
+    long at =
+        HeldCall.run(
+            file,
+            Holds.Access.WRITE,
+            pages,
+            call -> guard.isValid() ? tryOneSegment(call) : NOT_WRITTEN);
     if (at == NOT_WRITTEN) {
       at = HeldCall.run(file, Holds.Access.ALONE, pages, call -> writeAlone(call, guard));
     }

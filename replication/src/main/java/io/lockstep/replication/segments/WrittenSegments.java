@@ -44,6 +44,7 @@ final class WrittenSegments {
 
   /** By a caller's thread, which has the segment open, and is about to change it. */
   void add(FileWrites segment, Supplier<PieceLabel> label) {
+    head.lease().suspension().add(segment.lease().suspension());
     segment.buffer().listen(head.buffer()::onLayoutChanged);
     segment.listen(
         byInode.computeIfAbsent(segment.buffer().inode(), inode -> new Link(segment, label.get())));
@@ -222,18 +223,38 @@ final class WrittenSegments {
                     then.run();
                   })
               .part(0);
-      // Other mounts wait for the file meanwhile, also those that need no byte of this set.
+      Agent.Timer[] late = new Agent.Timer[1];
+      armSyncDeadline(late, first);
+      segment.sync(0, false, first.andThen(code -> late[0].cancel()));
+    }
+
+    /**
+     * Other mounts wait for the file meanwhile, also those that need no byte of this set. A file
+     * with work to lose gives way to them instead (P33).
+     */
+    private void armSyncDeadline(Agent.Timer[] timer, Consumer<ErrorCode> ended) {
       MountSession session = segment.shared().session();
-      Agent.Timer late =
+      timer[0] =
           session.schedule(
-              session.times().operationNs() / 3, () -> first.accept(ErrorCode.TIMED_OUT));
-      segment.sync(0, false, first.andThen(code -> late.cancel()));
+              session.times().operationNs() / 3,
+              () -> {
+                if (session.keepsWork() && head.lease().suspension().hasWork()) {
+                  armSyncDeadline(timer, ended);
+                } else {
+                  ended.accept(ErrorCode.TIMED_OUT);
+                }
+              });
     }
 
     @Override
     public boolean tryForget() {
-      return (forgotten || segment.unsyncedEpoch() == 0)
-          && byInode.remove(segment.buffer().inode(), this);
+      boolean forgets =
+          (forgotten || segment.unsyncedEpoch() == 0)
+              && byInode.remove(segment.buffer().inode(), this);
+      if (forgets) {
+        head.lease().suspension().remove(segment.lease().suspension());
+      }
+      return forgets;
     }
   }
 }

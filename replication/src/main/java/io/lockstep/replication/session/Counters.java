@@ -34,7 +34,8 @@ public final class Counters {
     REFRESHES,
     POST_OPS,
     REPORTS,
-    LOSSES
+    LOSSES,
+    LEASES_RETAKEN
   }
 
   private final Map<Phase, LongAdder> counts = new EnumMap<>(Phase.class);

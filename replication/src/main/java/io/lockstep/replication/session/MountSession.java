@@ -215,6 +215,11 @@ public final class MountSession {
     return tenure;
   }
 
+  /** Internal. See {@link Tenure#keepsWork}. */
+  public boolean keepsWork() {
+    return tenure.keepsWork();
+  }
+
   /** Internal. Call this before the first change. */
   public void useTenure(Tenure ofMount) {
     tenure = ofMount;

@@ -243,6 +243,15 @@ public final class Transaction {
     return take();
   }
 
+  /** Sends to all members again. Late copies of the earlier requests must be harmless. */
+  public List<TransactionEffect> repeat(SetConfig newest) {
+    if (phase != Phase.DONE) {
+      config = newest;
+      sendToAll();
+    }
+    return take();
+  }
+
   /** The time of the operation is over. */
   public List<TransactionEffect> onDeadline() {
     if (phase != Phase.DONE) {

@@ -8,6 +8,7 @@ import io.lockstep.replication.eagerlock.Kind;
 import io.lockstep.replication.eagerlock.LockEffect;
 import io.lockstep.replication.eagerlock.Result;
 import io.lockstep.replication.leases.LockOp;
+import io.lockstep.replication.pages.Waiters;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.wire.Payload;
@@ -93,6 +94,13 @@ public final class DirectWrite extends LockOp<Long> {
                 end(at, true);
               }
             });
+  }
+
+  @Override
+  protected void onSuspended(Waiters waiters) {
+    if (offset >= 0) {
+      waiters.addWrite(this, new Range(offset, offset + bytes.length));
+    }
   }
 
   private void end(long at, boolean done) {

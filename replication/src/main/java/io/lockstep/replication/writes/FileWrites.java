@@ -8,6 +8,7 @@ import io.lockstep.replication.buffer.WriteBuffer;
 import io.lockstep.replication.eagerlock.Mode;
 import io.lockstep.replication.eagerlock.Result;
 import io.lockstep.replication.leases.FileLease;
+import io.lockstep.replication.leases.KeptWork;
 import io.lockstep.replication.leases.LeaseUser;
 import io.lockstep.replication.leases.LockOp;
 import io.lockstep.replication.members.FileId;
@@ -27,6 +28,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -62,6 +64,9 @@ public final class FileWrites implements LeaseUser {
   /** Set while this is a new file that has had no lease yet. */
   private volatile @Nullable NewFile unleased;
 
+  /** Whether a session has ended, and with it the delegation that hid a new file from others. */
+  private boolean exposed;
+
   /**
    * @param busy the files that have operations: this one adds itself
    */
@@ -72,7 +77,7 @@ public final class FileWrites implements LeaseUser {
     this.busy = busy;
     this.buffer = new WriteBuffer(lease.file().inode(), shared.session()::isCtimeReplaced);
 
-    this.owner = new SizeOwner(shared, buffer);
+    this.owner = new SizeOwner(shared, buffer, lease.suspension());
     this.cycles = new WriteCycles(shared.session(), shared.transactions(), lease, buffer);
     this.losses =
         new Losses(
@@ -83,6 +88,7 @@ public final class FileWrites implements LeaseUser {
     this.writeBack = new WriteBack(shared, lease, pages, cycles, losses);
     this.throughUntilNs = shared.session().nowNs();
     lease.protect(this);
+    lease.suspension().keep(new Kept());
   }
 
   public SharedWrites shared() {
@@ -150,7 +156,7 @@ public final class FileWrites implements LeaseUser {
   }
 
   public boolean isBusy() {
-    return lease.hasOperations() || !writeBack.isIdle();
+    return lease.hasOperations() || lease.isRestless() || !writeBack.isIdle();
   }
 
   public void onTick(long nowNs) {
@@ -231,13 +237,18 @@ public final class FileWrites implements LeaseUser {
   public void onSessionEnded() {
     lease.onLost();
     writeBack.giveUpFirst();
+    writeBack.refuseStores();
   }
 
   /**
    * The mount cannot rely on its session (P13). A new file keeps its bytes until that has ended.
    */
   public void onExpired() {
-    lease.onLost();
+    exposed |= shared.session().hasEnded() && shared.session().keepsWork();
+    lease.onExpired();
+    if (pages.lateStores().doubted() != null) {
+      beforeChanges.accept(this);
+    }
     if (unleased != null && pages.mayBeThere()) {
       pages.drop(() -> {});
     }
@@ -270,8 +281,10 @@ public final class FileWrites implements LeaseUser {
 
   /**
    * Has the master make a change under the present lease, and ends the operation with its answer.
+   *
+   * @param again see {@link Refresher#set}
    */
-  void finishAtMaster(LockOp<Attributes> op, Token token, SetAttributes change) {
+  void finishAtMaster(LockOp<Attributes> op, Token token, SetAttributes change, Runnable again) {
     if (Inodes.maySetPrivileges(change)) {
       setuid = true;
     }
@@ -293,7 +306,8 @@ public final class FileWrites implements LeaseUser {
                 op.fail(code, reply.getMessage());
               }
               lease.finish(op, code == ErrorCode.STALE_TOKEN ? Result.LEASE_LOST : Result.OK);
-            });
+            },
+            again);
   }
 
   /** By any thread. False if the file had no capabilities under its latest lease. */
@@ -368,7 +382,7 @@ public final class FileWrites implements LeaseUser {
 
   /** As {@link #tellMaster}, without the segments. */
   public void tellOwn(Consumer<Boolean> then) {
-    Runnable report = () -> shared.refresher().refresh(List.of(cycles), then);
+    Runnable report = () -> report(then);
     NewFile created = unleased;
     if (created != null) {
       CompletableFuture<?> unused = created.leased().thenRun(() -> tellOwn(then));
@@ -378,6 +392,21 @@ public final class FileWrites implements LeaseUser {
     } else {
       report.run();
     }
+  }
+
+  private void report(Consumer<Boolean> then) {
+    BooleanSupplier paused = lease.suspension().watch();
+    shared
+        .refresher()
+        .refresh(
+            List.of(cycles),
+            told -> {
+              if (paused.getAsBoolean()) {
+                lease.suspension().afterPause(() -> tellOwn(then));
+              } else {
+                then.accept(told);
+              }
+            });
   }
 
   @Override
@@ -510,5 +539,53 @@ public final class FileWrites implements LeaseUser {
               }
               then.accept(done.code());
             });
+  }
+
+  /** The buffer and the transactions in an outage. */
+  private final class Kept implements KeptWork {
+    @Override
+    public boolean exists() {
+      return unleased != null || hasUnsent();
+    }
+
+    private boolean hasUnsent() {
+      return !buffer.isEmpty() || buffer.timesNeedMaster();
+    }
+
+    @Override
+    public boolean isLate() {
+      return unleased != null && exposed && hasUnsent();
+    }
+
+    @Override
+    public boolean isStuck() {
+      return shared.transactions().isStuck(lease.file().set());
+    }
+
+    @Override
+    public void probe(Runnable then) {
+      shared.transactions().probe(lease.file(), then);
+    }
+
+    @Override
+    public void onSuspended() {
+      onArrived();
+      shared.transactions().onPaused(lease.suspension());
+      endBuffering();
+    }
+
+    @Override
+    public void onRetaken(Attributes settled, Token token) {
+      cycles.durable().onUncleanEnd();
+      buffer.retaken(Layouts.ofObject(settled), token);
+      owner.begin(token);
+    }
+
+    @Override
+    public void onForfeited() {
+      writeBack.giveUpFirst();
+      writeBack.refuseStores();
+      onUncleanEnd();
+    }
   }
 }

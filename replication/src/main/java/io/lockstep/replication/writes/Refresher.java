@@ -1,10 +1,13 @@
 package io.lockstep.replication.writes;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Token;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.replication.buffer.WriteBuffer;
+import io.lockstep.replication.leases.Suspension;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.Reply;
@@ -16,7 +19,9 @@ import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 /**
  * Sends the sizes and times of files to the master. Nothing else in a mount does (I15).
@@ -32,8 +37,10 @@ final class Refresher {
 
   /**
    * @param version of the buffer, as far as the report covers it
+   * @param paused whether the lease has paused since; the master skips a report whose token is old
    */
-  private record Sent(WriteCycles file, long version, List<Consumer<Boolean>> then) {}
+  private record Sent(
+      WriteCycles file, long version, BooleanSupplier paused, List<Consumer<Boolean>> then) {}
 
   private final MountSession session;
   private final OwnershipEnds ownershipEnds = new OwnershipEnds();
@@ -61,7 +68,8 @@ final class Refresher {
 
   /**
    * Reports at least one file, in one message if possible. {@code then} gets true when the master
-   * has their times, and the sizes that the members had received before this call.
+   * has their times, and the sizes that the members had received before this call. It gets false if
+   * a lease pauses.
    */
   void refresh(List<WriteCycles> files, Consumer<Boolean> then) {
     int[] left = {files.size()};
@@ -78,15 +86,40 @@ final class Refresher {
     pump();
   }
 
-  /** Has the master make a change under the exclusive lease, whose buffer must be empty. */
-  void set(WriteCycles file, SetAttributes change, Consumer<Reply> then) {
+  /**
+   * Has the master make a change under the exclusive lease, whose buffer must be empty.
+   *
+   * @param again runs instead of {@code then} if the change was not made, and the lease has got a
+   *     new token (P33)
+   */
+  void set(WriteCycles file, SetAttributes change, Consumer<Reply> then, Runnable again) {
+    Suspension lease = file.suspension();
+    Token token = Convert.token(change.getToken());
+    Runnable later = () -> set(file, change, then, again);
     if (!maySend(file)) {
       RareBranch.SIZE_WAITS_FOR_REPORT.reach();
-      underWay.get(file).add(() -> set(file, change, then));
+      underWay.get(file).add(later);
+    } else if (lease.isPaused()) {
+      lease.afterPause(later);
     } else if (file.buffer().isSizeLeftToMembers()) {
       then.accept(Replies.failure(ErrorCode.IO_ERROR, "the lease has ended"));
+    } else if (!lease.token(token).equals(token)) {
+      again.run();
     } else {
-      send(List.of(file), Request.newBuilder().setSetAttributes(change), then);
+      BooleanSupplier paused = lease.watch();
+      Predicate<Reply> fenced =
+          reply -> Replies.code(reply) == ErrorCode.STALE_TOKEN && paused.getAsBoolean();
+      send(
+          List.of(file),
+          Request.newBuilder().setSetAttributes(change),
+          fenced,
+          reply -> {
+            if (fenced.test(reply)) {
+              later.run();
+            } else {
+              then.accept(reply);
+            }
+          });
     }
   }
 
@@ -112,8 +145,9 @@ final class Refresher {
       files.remove();
       long version = buffer.version();
       RefreshInodes.Update update = buffer.untold();
-      if (update == null) {
-        boolean told = !buffer.isSizeLeftToMembers();
+      boolean paused = file.suspension().isPaused();
+      if (update == null || paused) {
+        boolean told = !paused && !buffer.isSizeLeftToMembers();
         then.forEach(each -> answers.add(() -> each.accept(told)));
       } else {
         long size = file.rules().reportedSize(buffer.receivedSize(), update.getSize());
@@ -122,7 +156,9 @@ final class Refresher {
         if (closed.isWanted() && closed.contains(buffer.inode())) {
           body.addClosed(buffer.inode());
         }
-        batch.add(new Sent(file, size == update.getSize() ? version : 0, then));
+        batch.add(
+            new Sent(
+                file, size == update.getSize() ? version : 0, file.suspension().watch(), then));
       }
     }
     if (!batch.isEmpty()) {
@@ -131,14 +167,16 @@ final class Refresher {
       send(
           batch.stream().map(Sent::file).toList(),
           Request.newBuilder().setRefreshInodes(body),
+          reply -> false,
           reply -> onRefreshed(batch, Replies.isOk(reply)));
     }
     // Last, because they may ask for further reports.
     answers.forEach(Runnable::run);
   }
 
-  private void onRefreshed(List<Sent> batch, boolean told) {
+  private void onRefreshed(List<Sent> batch, boolean answered) {
     for (Sent sent : batch) {
+      boolean told = answered && !sent.paused.getAsBoolean();
       if (told) {
         sent.file.buffer().told(sent.version);
       }
@@ -147,7 +185,11 @@ final class Refresher {
     inFlight = false;
   }
 
-  private void send(List<WriteCycles> files, Request.Builder request, Consumer<Reply> then) {
+  private void send(
+      List<WriteCycles> files,
+      Request.Builder request,
+      Predicate<Reply> expected,
+      Consumer<Reply> then) {
     List<Runnable> waiting = new ArrayList<>();
     files.forEach(file -> underWay.put(file, waiting));
     session.ask(
@@ -155,7 +197,7 @@ final class Refresher {
         session.patienceNs(),
         reply -> {
           ErrorCode code = Replies.code(reply);
-          if (!code.isOk() && code.advice() != ErrorCode.Advice.FIX) {
+          if (!code.isOk() && code.advice() != ErrorCode.Advice.FIX && !expected.test(reply)) {
             RareBranch.SIZE_REPORT_UNANSWERED.reach();
             files.forEach(WriteCycles::onReportUnanswered);
           }

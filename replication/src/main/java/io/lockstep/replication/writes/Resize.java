@@ -95,7 +95,11 @@ public final class Resize extends LockOp<Attributes> {
       result.complete(Attributes.getDefaultInstance());
       file.lease().finish(this, Result.OK);
     } else {
-      file.finishAtMaster(this, start.token(), withHeldValues());
+      file.finishAtMaster(
+          this,
+          file.lease().suspension().token(start.token()),
+          withHeldValues(),
+          () -> onResized(start));
     }
   }
 

@@ -17,6 +17,11 @@ public interface Scope {
     return true;
   }
 
+  /** Whether the call writes back pages of a mapping. */
+  default boolean isMapped() {
+    return false;
+  }
+
   /** The offset of the piece in its file. */
   default long base() {
     return 0;

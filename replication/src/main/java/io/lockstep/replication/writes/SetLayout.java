@@ -2,6 +2,7 @@ package io.lockstep.replication.writes;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Range;
+import io.lockstep.core.Token;
 import io.lockstep.replication.buffer.BlockCount;
 import io.lockstep.replication.eagerlock.Kind;
 import io.lockstep.replication.eagerlock.LockEffect;
@@ -68,10 +69,12 @@ public final class SetLayout extends LockOp<Attributes> {
 
   /** The answer replaces the head's size and times here, so the master gets those first. */
   private void send(LockEffect.Start start) {
+    Token marked = head.lease().suspension().token(start.token());
     head.tellOwn(
         told -> {
           if (told) {
-            head.finishAtMaster(this, start.token(), request);
+            // Settling has cleared the mark of an earlier token.
+            head.finishAtMaster(this, marked, request, () -> start(start));
           } else {
             fail(ErrorCode.IO_ERROR);
             head.lease().finish(this, Result.OK);

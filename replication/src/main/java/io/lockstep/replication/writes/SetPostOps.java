@@ -48,7 +48,9 @@ final class SetPostOps {
 
     boolean mayGo(SetConfig config) {
       boolean healing = config.members().stream().anyMatch(m -> m.mode() == MemberMode.WO);
-      return config.isWritable() && (!healing || firstEpoch == config.epoch());
+      return config.isWritable()
+          && !cycles.suspension().isPaused()
+          && (!healing || firstEpoch == config.epoch());
     }
 
     /**

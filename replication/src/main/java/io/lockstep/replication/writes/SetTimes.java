@@ -31,7 +31,8 @@ public final class SetTimes extends LockOp<Attributes> {
     file.tellMaster(
         told -> {
           if (told) {
-            file.finishAtMaster(this, start.token(), request);
+            file.finishAtMaster(
+                this, file.lease().suspension().token(start.token()), request, () -> start(start));
           } else {
             fail(file.shared().session().doubt());
             file.lease().finish(this, Result.OK);

@@ -3,6 +3,7 @@ package io.lockstep.replication.writes;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Token;
 import io.lockstep.replication.buffer.WriteBuffer;
+import io.lockstep.replication.leases.Suspension;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.SetAttributes;
@@ -33,19 +34,25 @@ public final class SizeOwner {
 
   private final SharedWrites shared;
   private final WriteBuffer buffer;
+  private final Suspension lease;
   private volatile Owner owner = Owner.MASTER;
   private volatile Token token = Token.NONE;
 
   /** Incomplete while the owner is {@link Owner#NOBODY}. */
   private volatile CompletableFuture<Void> released = CompletableFuture.completedFuture(null);
 
-  SizeOwner(SharedWrites shared, WriteBuffer buffer) {
+  SizeOwner(SharedWrites shared, WriteBuffer buffer, Suspension lease) {
+    this.lease = lease;
     this.shared = shared;
     this.buffer = buffer;
   }
 
   /** Whether the values of this mount are newer than those in an answer of the master. */
   public boolean outranks(Attributes answer) {
+    if (lease.isSuspended()) {
+      // Settling raises the size token, though the kept work may still go on (P33).
+      return owner == Owner.MOUNT && !lease.isChanged(answer);
+    }
     // A newer token shows that the lease is lost, even if calls under it have yet to end.
     return owner == Owner.MOUNT && !token.isOlderThan(Convert.token(answer.getSizeToken()));
   }

@@ -68,10 +68,14 @@ public final class WriteBack {
   private BufferOwnership next;
 
   private @Nullable FirstHold first;
+  private boolean pumpPaused;
   private WholeFileListener listener = (version, bytes) -> {};
 
   /** The hold ends as soon as the buffer is empty; the buffer is closed. */
   private boolean ending;
+
+  /** Whether a write was refused after {@link #maybeKeep} had answered it. */
+  private boolean storesLost;
 
   /** Everything up to this write is ripe: it may be sent. */
   private long ripe;
@@ -119,17 +123,55 @@ public final class WriteBack {
 
   public void write(BufferedWrite write) {
     if (!session.isLeaseValid()) {
-      lease.onLost();
+      lease.onExpired();
     }
     if (hold != null && !ending) {
       accept(write);
       return;
     }
     pending.add(write);
+    maybeKeep(write);
     if (next == null) {
       next = new BufferOwnership();
       lease.arrive(next);
     }
+  }
+
+  /** The kernel drops no further page until this write-back is answered (P33). */
+  private void maybeKeep(BufferedWrite write) {
+    if (pages.lateStores().doubted() != null
+        && write.begun().scope().isMapped()
+        && !write.writtenAt().isDone()
+        && !cycles.piece().isPiece()
+        && write.begun().mayGoOn()) {
+      pages.lateStores().onKept();
+      pages.waiters().remove(write);
+      write.writtenAt().complete(write.offset());
+    }
+  }
+
+  /** The stores through mappings that are in doubt must never be sent. */
+  void refuseStores() {
+    if (pages.lateStores().doubted() == null) {
+      return;
+    }
+    pages.lateStores().refuse();
+    List<BufferedWrite> mapped =
+        pending.stream().filter(write -> write.begun().scope().isMapped()).toList();
+    pending.removeIf(write -> write.begun().scope().isMapped());
+    mapped.forEach(write -> refuse(write, ErrorCode.IO_ERROR));
+    afterPending();
+  }
+
+  /** No write that was answered waits for the lease any more. */
+  private void afterPending() {
+    if (storesLost) {
+      storesLost = false;
+      losses.add(ErrorCode.IO_ERROR);
+      session.tenure().onWorkLost(buffer.inode());
+      lease.abandon();
+    }
+    pages.lateStores().onPlaced();
   }
 
   /**
@@ -166,6 +208,7 @@ public final class WriteBack {
     while (!pending.isEmpty()) {
       accept(pending.poll());
     }
+    afterPending();
     armFlush(started);
     pump();
     maybeTellFirst(true);
@@ -179,15 +222,19 @@ public final class WriteBack {
     while (!pending.isEmpty()) {
       refuse(pending.poll(), code);
     }
+    afterPending();
     maybeTellFirst(false);
   }
 
   void onTick(long nowNs) {
     for (Iterator<BufferedWrite> i = pending.iterator(); i.hasNext(); ) {
       BufferedWrite write = i.next();
-      if (write.deadlineNs() - nowNs <= 0 || write.writtenAt().isCancelled()) {
+      if ((write.deadlineNs() - nowNs <= 0 && !write.writtenAt().isDone())
+          || write.writtenAt().isCancelled()) {
         i.remove();
         refuse(write, ErrorCode.LEASE_TIMEOUT);
+      } else {
+        maybeKeep(write);
       }
     }
     if (pending.isEmpty() && next != null && (first == null || first.deadlineNs - nowNs <= 0)) {
@@ -218,6 +265,7 @@ public final class WriteBack {
   private void refuse(BufferedWrite write, ErrorCode code) {
     budget.give(lease.budgetShare(), write.length());
     pages.waiters().remove(write);
+    storesLost |= write.writtenAt().isDone() && !write.writtenAt().isCompletedExceptionally();
     write.fail(code);
   }
 
@@ -282,6 +330,20 @@ public final class WriteBack {
   }
 
   void pump() {
+    if (lease.suspension().isPaused()) {
+      // A paused flush would take a slot from the other files.
+      if (!pumpPaused) {
+        pumpPaused = true;
+        lease
+            .suspension()
+            .afterPause(
+                () -> {
+                  pumpPaused = false;
+                  pump();
+                });
+      }
+      return;
+    }
     while (hold != null && buffer.hasRipe(ripe) && slots.hasRoom(pump)) {
       ExtentBatch batch = buffer.takeNext(ripe);
       if (batch == null) {
@@ -344,6 +406,11 @@ public final class WriteBack {
 
     @Override
     protected boolean bypassesBuffer() {
+      return false;
+    }
+
+    @Override
+    protected boolean isChange() {
       return false;
     }
 

@@ -7,7 +7,9 @@ import io.lockstep.replication.buffer.WriteBuffer;
 import io.lockstep.replication.eagerlock.LockEffect;
 import io.lockstep.replication.eagerlock.Result;
 import io.lockstep.replication.leases.FileLease;
+import io.lockstep.replication.leases.Suspension;
 import io.lockstep.replication.members.FileId;
+import io.lockstep.replication.members.Pausable;
 import io.lockstep.replication.members.TransactionRunner;
 import io.lockstep.replication.members.Transactions;
 import io.lockstep.replication.session.MountSession;
@@ -71,6 +73,10 @@ final class WriteCycles {
     return buffer;
   }
 
+  Suspension suspension() {
+    return lease.suspension();
+  }
+
   DurableWrites durable() {
     return durable;
   }
@@ -127,7 +133,9 @@ final class WriteCycles {
           @Override
           public Request request(long epoch, List<Integer> absent) {
             return request.apply(
-                count.ask(guarded(context(start.token(), start.cycle(), epoch, absent))));
+                count.ask(
+                    guarded(
+                        context(suspension().token(start.token()), start.cycle(), epoch, absent))));
           }
 
           @Override
@@ -138,6 +146,11 @@ final class WriteCycles {
           @Override
           public boolean hasLostItsLease() {
             return !lease.mayFinishWrite(start.lease());
+          }
+
+          @Override
+          public Pausable lease() {
+            return suspension();
           }
 
           @Override

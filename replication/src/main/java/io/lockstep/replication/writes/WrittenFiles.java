@@ -89,12 +89,15 @@ public final class WrittenFiles {
   }
 
   private static boolean hasUnsent(FileWrites file) {
-    return !file.buffer().isEmpty() || file.buffer().timesNeedMaster();
+    return file.pages().lateStores().areKept()
+        || !file.buffer().isEmpty()
+        || file.buffer().timesNeedMaster();
   }
 
   private void syncTogether(List<FileWrites> some) throws Outcome {
     for (FileWrites file : some) {
       file.awaitFirstLease();
+      file.pages().lateStores().awaitPlaced();
     }
     List<ErrorCode> codes =
         syncs.await(

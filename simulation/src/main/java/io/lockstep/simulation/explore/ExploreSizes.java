@@ -48,6 +48,11 @@ final class ExploreSizes implements Callable<Integer> {
         split = ",",
         description = "of faults: ${COMPLETION-CANDIDATES} (default: all)")
     private List<Fault> kinds;
+
+    @Option(
+        names = "--patient",
+        description = "mounts keep their work when a lease ends, and take it anew")
+    private boolean patient;
   }
 
   @Spec private CommandSpec spec;
@@ -91,7 +96,8 @@ final class ExploreSizes implements Callable<Integer> {
             new SizeBounds(
                 within("--changes", bounds.changes, 1),
                 within("--faults", bounds.faults, 0),
-                bounds.kinds == null ? List.of(Fault.values()) : bounds.kinds));
+                bounds.kinds == null ? List.of(Fault.values()) : bounds.kinds,
+                bounds.patient));
   }
 
   private int within(String option, int value, int min) {

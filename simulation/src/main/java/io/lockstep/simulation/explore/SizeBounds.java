@@ -10,8 +10,9 @@ import java.util.Locale;
  *
  * @param changes appends and truncations of both mounts together
  * @param faults in any mix of the {@code kinds}
+ * @param patient whether a mount keeps its change when its lease ends, and takes another (P33)
  */
-record SizeBounds(int changes, int faults, List<Fault> kinds) {
+record SizeBounds(int changes, int faults, List<Fault> kinds, boolean patient) {
   enum Fault {
     /** A mount gives up a report, or its lease. What it has sent may still arrive. */
     TIMEOUT,
@@ -34,16 +35,24 @@ record SizeBounds(int changes, int faults, List<Fault> kinds) {
 
   /** The default searches, the small ones first. */
   static final List<SizeBounds> DEFAULT =
-      List.of(new SizeBounds(2, 1), new SizeBounds(1, 4), new SizeBounds(3, 1));
+      List.of(
+          new SizeBounds(2, 1),
+          new SizeBounds(1, 4),
+          new SizeBounds(3, 1),
+          new SizeBounds(2, 1, List.of(Fault.values()), true));
 
   SizeBounds(int changes, int faults) {
-    this(changes, faults, List.of(Fault.values()));
+    this(changes, faults, List.of(Fault.values()), false);
   }
 
   @Override
   public String toString() {
     String only = kinds.containsAll(List.of(Fault.values())) ? "" : " of " + kinds;
-    return count(changes, "change") + ", " + count(faults, "fault") + only;
+    return count(changes, "change")
+        + ", "
+        + count(faults, "fault")
+        + only
+        + (patient ? ", patient mounts" : "");
   }
 
   private static String count(int count, String name) {

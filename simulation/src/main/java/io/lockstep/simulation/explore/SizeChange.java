@@ -6,7 +6,7 @@ import io.lockstep.storage.marks.DirtyMark;
  * An append of one letter, or a truncation, as a mount sends it to the members. Immutable.
  *
  * @param mark its token and cycle
- * @param size of the file before it, as the mount knows it
+ * @param size of the objects, as the mount knows it
  * @param appended empty for a truncation
  * @param term of the newest lockd that knows the lease
  */
@@ -23,16 +23,21 @@ record SizeChange(DirtyMark mark, int size, int sizeAfter, String appended, int 
     return appended.isEmpty();
   }
 
-  /** What the program expects: an append goes behind the last byte. */
+  /** What the program expects: an append goes behind the last byte, once. */
   String meantFor(String content) {
-    return isTruncation() ? resized(content, sizeAfter) : content + appended;
+    if (isTruncation()) {
+      return resized(content, sizeAfter);
+    }
+    return content.contains(appended) ? content : content + appended;
   }
 
   /** What a member does: an append goes to the offset that the mount has chosen. */
   String appliedTo(String bytes) {
     return isTruncation()
         ? resized(bytes, sizeAfter)
-        : resized(bytes, size) + appended + bytes.substring(Math.min(sizeAfter, bytes.length()));
+        : resized(bytes, sizeAfter - 1)
+            + appended
+            + bytes.substring(Math.min(sizeAfter, bytes.length()));
   }
 
   SizeChange sentIn(int newTerm) {
@@ -47,6 +52,6 @@ record SizeChange(DirtyMark mark, int size, int sizeAfter, String appended, int 
   public String toString() {
     return isTruncation()
         ? "the truncation to " + sizeAfter
-        : "the append of '" + appended + "' at " + size;
+        : "the append of '" + appended + "' at " + (sizeAfter - 1);
   }
 }

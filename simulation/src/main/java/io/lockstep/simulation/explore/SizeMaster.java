@@ -1,6 +1,7 @@
 package io.lockstep.simulation.explore;
 
 import io.lockstep.core.Token;
+import io.lockstep.wire.posix.WriterTokens;
 import java.util.Comparator;
 import java.util.function.Consumer;
 
@@ -27,6 +28,7 @@ final class SizeMaster {
   // The log.
   private int size;
   private Token sizeToken = Token.NONE;
+  private Token writerToken = Token.NONE;
   private int term = 1;
   private int reopenedEpoch;
   private boolean setOpen = true;
@@ -49,6 +51,7 @@ final class SizeMaster {
   SizeMaster(SizeScene scene, Runnable onFenced, SizeMaster from) {
     this(scene, onFenced, from.size);
     sizeToken = from.sizeToken;
+    writerToken = from.writerToken;
     term = from.term;
     reopenedEpoch = from.reopenedEpoch;
     setOpen = from.setOpen;
@@ -61,6 +64,10 @@ final class SizeMaster {
 
   int size() {
     return size;
+  }
+
+  Token writerToken() {
+    return writerToken;
   }
 
   int term() {
@@ -125,13 +132,16 @@ final class SizeMaster {
     }
   }
 
-  void onSize(Token token, int reported) {
+  /** Returns whether the size counts. */
+  boolean onSize(Token token, Token writer, int reported) {
     if (token.isOlderThan(sizeToken)) {
       scene.note("its token is too old");
-    } else {
-      sizeToken = token;
-      size = reported;
+      return false;
     }
+    sizeToken = token;
+    writerToken = WriterTokens.newer(writerToken, writer);
+    size = reported;
+    return true;
   }
 
   // ---- faults
@@ -207,7 +217,7 @@ final class SizeMaster {
               .orElseThrow();
       Token token = scene.rules.settlingToken(source.marks().newest(), writer);
       scene.tell("settling logs size %s under token %s", length, token);
-      onSize(token, length);
+      onSize(token, writer, length);
     } else {
       scene.tell("settling finds the size right, and logs nothing");
     }

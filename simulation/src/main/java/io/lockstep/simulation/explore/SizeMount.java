@@ -18,6 +18,10 @@ final class SizeMount implements SizeReports.Writer {
     IDLE,
     /** Holds the exclusive lease. */
     HOLDING,
+    /** Has lost the lease, and keeps its change. The unclean release is due. */
+    SUSPENDED,
+    /** The same after the release. */
+    RETAKING,
     /** Has lost the lease, or a change has failed. The unclean release is due. */
     FAILED,
     /** Dead. Its session is still open, so its messages count. */
@@ -86,6 +90,11 @@ final class SizeMount implements SizeReports.Writer {
     return change == null || change.isTruncation() ? receivedSize : change.sizeAfter();
   }
 
+  @Override
+  public boolean isSuspended() {
+    return state == State.SUSPENDED || state == State.RETAKING;
+  }
+
   boolean hasUnreportedLease() {
     return state == State.HOLDING && reportedTerm < master.term();
   }
@@ -96,7 +105,7 @@ final class SizeMount implements SizeReports.Writer {
   }
 
   boolean awaits(SizeChange sent) {
-    return change != null && change.mark().equals(sent.mark());
+    return state == State.HOLDING && change != null && change.mark().equals(sent.mark());
   }
 
   /** Names each step that this mount can take next. */
@@ -109,6 +118,12 @@ final class SizeMount implements SizeReports.Writer {
         }
       }
       case HOLDING -> offerUnderLease(steps);
+      case SUSPENDED -> steps.accept(SizeMount::giveWay);
+      case RETAKING -> {
+        if (master.mayGrant()) {
+          steps.accept(SizeMount::retake);
+        }
+      }
       case FAILED -> {
         if (reports.allowsRelease()) {
           steps.accept(SizeMount::release);
@@ -139,7 +154,11 @@ final class SizeMount implements SizeReports.Writer {
 
   /** Whether its death, or news of a restart, would make a difference. */
   private boolean isConcerned() {
-    return state == State.HOLDING || state == State.FAILED || isAtRisk() || reports.hasPostOp();
+    return state == State.HOLDING
+        || state == State.FAILED
+        || isSuspended()
+        || isAtRisk()
+        || reports.hasPostOp();
   }
 
   private void offerUnderLease(Consumer<Consumer<SizeMount>> steps) {
@@ -203,6 +222,47 @@ final class SizeMount implements SizeReports.Writer {
     master.onReclaim(token, grantedEpoch);
   }
 
+  private void suspendOrFail() {
+    if (!scene.isPatient() || (change == null && !reports.isTruncating())) {
+      fail();
+      return;
+    }
+    scene.note("it keeps its change");
+    state = State.SUSPENDED;
+    reports.onSuspended();
+    if (change != null) {
+      scene.promise = scene.promise.onFailed(change);
+    }
+  }
+
+  private void giveWay() {
+    scene.tell("%s releases the lease unclean", name);
+    master.onLeaseEnded(token, false);
+    state = State.RETAKING;
+  }
+
+  private void retake() {
+    boolean changed = token.isOlderThan(master.writerToken());
+    if (changed && !token.isOlderThan(scene.lastWriter)) {
+      scene.violate("false error", "A kept change fails, though no other mount has written.");
+    }
+    token = master.grant();
+    scene.tell("%s takes the lease anew, with token %s and size %s", name, token, master.size());
+    if (changed || grantedEpoch < master.reopenedEpoch()) {
+      fail();
+      return;
+    }
+    state = State.HOLDING;
+    scene.lastWriter = token;
+    reportedTerm = master.term();
+    receivedSize = master.size();
+    cycle = new DirtyMark(token, cycle.cycle(), 0);
+    if (change != null) {
+      change = new SizeChange(cycle, receivedSize, change.sizeAfter(), change.appended(), 0);
+      maybeSend();
+    }
+  }
+
   private void leave(State next) {
     state = next;
     grantedEpoch = 0;
@@ -230,12 +290,13 @@ final class SizeMount implements SizeReports.Writer {
     if (cycle == null) {
       cycle = new DirtyMark(token, scene.nextSerial(), 0);
     }
+    scene.lastWriter = token;
     change = new SizeChange(cycle, receivedSize, sizeAfter, appended, 0);
     maybeSend();
   }
 
   private void maybeSend() {
-    if (change != null && reachesMembers()) {
+    if (change != null && !isSuspended() && reachesMembers()) {
       SizeChange sent = guarded();
       scene.members.replaceAll(member -> member.expecting(sent));
     }
@@ -301,13 +362,13 @@ final class SizeMount implements SizeReports.Writer {
   /** No further fault: the master may have been away for longer than a lease lives. */
   private void missGrace() {
     scene.tell("the lease of %s runs out before the new lockd hears of it", name);
-    fail();
+    suspendOrFail();
   }
 
   private void timeOut() {
     scene.countFault();
     scene.tell("%s is cut off, and gives up its lease", name);
-    fail();
+    suspendOrFail();
   }
 
   private void die() {
@@ -329,17 +390,20 @@ final class SizeMount implements SizeReports.Writer {
 
   private void fail() {
     if (change != null) {
-      scene.promise = scene.promise.onFailed(change);
+      scene.promise = isSuspended() ? scene.promise : scene.promise.onFailed(change);
       scene.note("its change fails");
       change = null;
     }
+    leave(state == State.HOLDING || isSuspended() ? State.FAILED : state);
     reports.leaveSizeToMembers();
-    leave(state == State.HOLDING ? State.FAILED : state);
   }
 
   void addTo(SizeKey key) {
     key.part('m').add(state).add(hasNews()).add(isAtRisk());
-    if (state == State.HOLDING) {
+    if (isSuspended()) {
+      key.add(token.isOlderThan(master.writerToken())).add(token.isOlderThan(scene.lastWriter));
+    }
+    if (state == State.HOLDING || isSuspended()) {
       key.add(grantedEpoch < knownEpoch).add(grantedEpoch < master.reopenedEpoch());
       key.add(knownEpoch < grantedEpoch).add(hasUnreportedLease());
     }

@@ -25,6 +25,8 @@ final class SizeReports {
 
     boolean reachesMembers();
 
+    boolean isSuspended();
+
     void sync();
   }
 
@@ -102,7 +104,7 @@ final class SizeReports {
   }
 
   private boolean maySend() {
-    return scene.rules.maySendSize(isReporting() || has(Kind.TRUNCATION));
+    return !mount.isSuspended() && scene.rules.maySendSize(isReporting() || has(Kind.TRUNCATION));
   }
 
   /** Reports go in batches, one at a time, whatever the rules say. */
@@ -147,6 +149,12 @@ final class SizeReports {
 
   void onGranted() {
     sizeLeftToMembers = false;
+  }
+
+  /** The answer to a report that is under way proves nothing any more. */
+  void onSuspended() {
+    outdate();
+    postOp = postOp == PostOp.AWAIT ? PostOp.REPORT : postOp;
   }
 
   void onAppended() {
@@ -205,8 +213,10 @@ final class SizeReports {
   private void arrive(Report report) {
     scene.tell("size %s with token %s reaches the master", report.size, report.token);
     underWay.remove(report);
-    master.onSize(report.token, report.size);
-    if (report.kind == Kind.CURRENT || report.kind == Kind.TRUNCATION) {
+    boolean taken = master.onSize(report.token, report.token, report.size);
+    if (!taken && report.kind == Kind.TRUNCATION && scene.isPatient()) {
+      truncationDue = !sizeLeftToMembers;
+    } else if (report.kind == Kind.CURRENT || report.kind == Kind.TRUNCATION) {
       untold = false;
     }
     advancePostOp();

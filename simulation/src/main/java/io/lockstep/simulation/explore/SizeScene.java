@@ -3,6 +3,7 @@ package io.lockstep.simulation.explore;
 import com.google.errorprone.annotations.FormatMethod;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.SizeRules;
+import io.lockstep.core.Token;
 import io.lockstep.simulation.explore.SizeBounds.Fault;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,6 +23,9 @@ final class SizeScene {
   final List<SizeMember> members;
   final List<World.Violation> violations = new ArrayList<>(0);
   SizePromise promise;
+
+  /** The newest token under which a patient mount has begun or repeated a change. */
+  Token lastWriter = Token.NONE;
 
   private final SizeBounds bounds;
   private int changes;
@@ -43,6 +47,7 @@ final class SizeScene {
     bounds = from.bounds;
     members = new ArrayList<>(from.members);
     promise = from.promise;
+    lastWriter = from.lastWriter;
     changes = from.changes;
     faults = from.faults;
     lastSerial = from.lastSerial;
@@ -59,6 +64,10 @@ final class SizeScene {
 
   boolean isOnItsWay(Predicate<SizeChange> change) {
     return members.stream().anyMatch(member -> member.incoming().stream().anyMatch(change));
+  }
+
+  boolean isPatient() {
+    return bounds.patient();
   }
 
   boolean mayChange() {

@@ -143,8 +143,11 @@ final class OutageScenes implements AutoCloseable {
     long session = mount.session();
     cluster.network().cut("mount1", "storage1");
     succeed(begin(() -> append("b")));
-    expect("a");
+    succeed(begin(other, () -> Applications.write(other, Applications.open(other).handle(), "c")));
     assertThat(mount.session()).isEqualTo(session);
+    cluster.network().mendAll();
+    pass(2);
+    cluster.network().cut("mount1", "storage1");
     kill(begin(this::sync));
     cluster.network().mendAll();
     assertThat(end(begin(this::sync))).as("the report of the loss").isEqualTo(ErrorCode.IO_ERROR);

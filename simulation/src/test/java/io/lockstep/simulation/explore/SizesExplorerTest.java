@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.lockstep.core.SizeRules;
+import io.lockstep.core.patch.Patch;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -20,7 +21,12 @@ import picocli.CommandLine;
 /** Size and settling in every order of events: the rules are enough, and each one is needed. */
 class SizesExplorerTest {
   @ParameterizedTest
-  @ValueSource(strings = {"--changes 1 --faults 2", "--changes 2 --faults 1 --kinds power-cut"})
+  @ValueSource(
+      strings = {
+        "--changes 1 --faults 2",
+        "--changes 2 --faults 1 --kinds power-cut",
+        "--changes 1 --faults 2 --patient"
+      })
   void noOrderOfEventsBreaksTheRules(String bounds) {
     assertThat(run(0, bounds)).containsPattern("nothing violated in any of \\d{5,} states\n$");
   }
@@ -77,6 +83,22 @@ class SizesExplorerTest {
           }
         };
     assertThat(kinds(mutant)).containsExactly("false error");
+  }
+
+  @ParameterizedTest
+  @Tag("soak")
+  @CsvSource(
+      delimiter = ';',
+      value = {
+        "SizeMount; changed || grantedEpoch; grantedEpoch; wrong content",
+        "SizeMount; master.onLeaseEnded(token, false); master.onLeaseEnded(token, true); wrong content",
+        "SizeMount; receivedSize, change.sizeAfter(); change.size(), change.sizeAfter(); false error",
+        "SizeMaster; onSize(token, writer, length); onSize(token, token, length); false error"
+      })
+  void eachRuleOfARetakenLeaseIsNeeded(String model, String piece, String mutant, String found) {
+    Patch patch = Patch.of("io.lockstep.simulation.explore." + model, piece, mutant);
+    assertThat(patch.call(() -> run(1, "--changes 2 --faults 1 --kinds timeout --patient")))
+        .contains(found);
   }
 
   @Test

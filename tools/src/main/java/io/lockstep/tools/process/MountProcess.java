@@ -408,6 +408,11 @@ public final class MountProcess {
       dropper().fetchStores(inode, fetched);
     }
 
+    @Override
+    public void awaitWriteBacks(long inode, Consumer<Boolean> served) {
+      dropper().awaitWriteBacks(inode, served);
+    }
+
     private CacheDropper dropper() {
       Mount mounted = mount;
       return mounted == null ? CacheDropper.NONE : mounted;

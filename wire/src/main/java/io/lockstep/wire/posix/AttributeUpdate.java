@@ -267,7 +267,7 @@ public final class AttributeUpdate {
       }
     }
     if (changesContent() && inode.getType() == FileType.REGULAR) {
-      inode.setSizeToken(asked.getToken());
+      WriterTokens.set(inode, asked.getToken(), asked.getToken());
     }
   }
 

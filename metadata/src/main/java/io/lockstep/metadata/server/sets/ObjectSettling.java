@@ -409,6 +409,9 @@ final class ObjectSettling {
             .setInode(inode)
             .setToken(Convert.message(rules.settlingToken(token, writer)))
             .setSize(settled.getSize());
+    if (ports.level() >= FeatureLevel.FOURTH) {
+      update.setWriter(Convert.message(writer));
+    }
     if (settled.hasAllocated()) {
       update.setAllocated(settled.getAllocated());
     }

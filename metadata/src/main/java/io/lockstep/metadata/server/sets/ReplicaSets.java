@@ -184,7 +184,18 @@ public final class ReplicaSets {
     int pages = (all.size() - 1) / EPOCHS_PER_RENEWAL + 1;
     int from =
         Math.floorMod(ports.nowNs() / (2 * ports.times().renewalNs()), pages) * EPOCHS_PER_RENEWAL;
-    return epochs(all.subList(from, Math.min(all.size(), from + EPOCHS_PER_RENEWAL)));
+    return epochs(all.subList(from, Math.min(all.size(), from + EPOCHS_PER_RENEWAL))).stream()
+        .map(
+            each ->
+                isHeard(config(each.getSet())) ? each : each.toBuilder().setSilent(true).build())
+        .toList();
+  }
+
+  /** Whether enough members in step are alive for a write. */
+  private boolean isHeard(SetConfig config) {
+    long nowNs = ports.nowNs();
+    return config.readers().stream().filter(each -> daemons.isAlive(each.daemon(), nowNs)).count()
+        >= config.minReplicas();
   }
 
   /** Epochs of the sets that a daemon is a member of. */
