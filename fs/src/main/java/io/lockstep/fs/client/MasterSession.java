@@ -125,7 +125,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   /** Whether the user has not heard yet of the session that follows an ended one. */
   private volatile boolean between;
 
-  /** Whether this mount gets no session any more. */
+  /** Whether the master has refused this mount its next session. */
   private volatile boolean refused;
 
   private volatile User user;
@@ -354,6 +354,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
         SessionReply opened = next.openSession(again.toBuilder().setTenure(tenure).build(), TRY_NS);
         // The session ages while the open inodes are reported (P13).
         long openedNs = nowNs();
+        refused = false;
         LOG.info("session {} is open in place of the one that ended", opened.getSession());
         if (opened.getInherited() != 0) {
           agent.deliver(() -> onHeirOpened(next, opened, openedNs));
@@ -369,7 +370,10 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
         between = false;
         return;
       } catch (Outcome e) {
-        if (e.code() != ErrorCode.TIMED_OUT && e.code() != ErrorCode.RESOURCE_BUSY) {
+        boolean passes = e.code() == ErrorCode.TIMED_OUT || e.code() == ErrorCode.RESOURCE_BUSY;
+        if (!passes) {
+          // Without its estate, the mount may yet get a session. Else no call may wait for one.
+          refused = !hasTenure() && threads.waits().isPatient();
           giveUpEstate();
         }
         if (e.code() == ErrorCode.STALE_HANDLE) {

@@ -36,6 +36,7 @@ import io.lockstep.wire.message.RetireSnapshot;
 import io.lockstep.wire.message.RetireVolume;
 import io.lockstep.wire.message.RevertSnapshot;
 import io.lockstep.wire.message.SnapshotReady;
+import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeRow;
 import io.lockstep.wire.message.VolumeSnapshotsRecord;
@@ -124,6 +125,29 @@ final class LoggedVolume {
         .getCreateInode()
         .getAttributes()
         .getInode();
+  }
+
+  /** Reserves many inode numbers, and returns the first. */
+  long reserve() {
+    try (KvStore.Batch batch = store.begin()) {
+      long first = namespace.nextInode(batch);
+      namespace.skipInodes(batch, 1 << 20);
+      batch.commit();
+      return first;
+    }
+  }
+
+  /** Creates as an heir does (P32), with a number that may be older than the snapshots. */
+  void createLate(long parent, String name, FileType type, long reserved) {
+    Request.Builder request = Request.newBuilder();
+    request.getCreateInodeBuilder().setParent(parent).setName(Tree.bytes(name)).setType(type);
+    List<SnapshotRecord> all = snapshots().getSnapshotsList();
+    index++;
+    try (KvStore.Batch batch = store.begin()) {
+      namespace.apply(
+          namespace.keeping(batch, all), request.build(), new Stamp(index, set, reserved, index));
+      batch.commit();
+    }
   }
 
   long file(String name, long size) {

@@ -19,9 +19,12 @@ class RandomUse {
   /** Entries that may come again, or for the first time, at any later moment. */
   final List<LogOperation.Builder> late = new ArrayList<>();
 
+  private long reserved;
+
   RandomUse(long seed, SnapshotRules rules) {
     random = new Random(seed);
     volume = new LoggedVolume(rules);
+    reserved = volume.reserve();
   }
 
   void background() {
@@ -40,7 +43,10 @@ class RandomUse {
     for (int i = 0; i < count; i++) {
       List<Long> files = inodes(inode -> inode.isRegular() && !inode.isDead());
       int dice = files.isEmpty() ? 0 : random.nextInt(20);
-      if (dice < 3) {
+      if (dice == 2 || (dice == 3 && i % 2 == 0)) {
+        volume.createLate(
+            directory(), name(), dice == 2 ? FileType.REGULAR : FileType.DIRECTORY, reserved++);
+      } else if (dice < 3) {
         volume.create(directory(), name(), FileType.REGULAR);
       } else if (dice < 5) {
         volume.create(directory(), name(), dice == 3 ? FileType.DIRECTORY : FileType.SYMLINK);

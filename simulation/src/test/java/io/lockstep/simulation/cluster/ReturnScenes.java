@@ -6,9 +6,11 @@ import static io.lockstep.wire.message.LockAction.UNLOCK;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.simulation.world.SimHost;
 import io.lockstep.wire.message.ClearLeases;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.Delegate;
+import io.lockstep.wire.message.DeleteVolume;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RevertSnapshot;
 import java.util.List;
@@ -33,6 +35,23 @@ final class ReturnScenes extends ReturnStage {
     end(recalling);
     assertThat(standby).isNotDone();
     assertThat(exists(other, "late")).isTrue();
+    assertKept(held, "a");
+  }
+
+  /** As SQLite does. The first report comes a second after the mount has started. */
+  void firstReportMeetsAnUpgrade() {
+    ignored = Request::hasRenewSession;
+    away.host().crash();
+    away.start();
+    cluster.await("a mount", 5, away::isMounted);
+    long held = open(away, "a");
+    set(away, held, LOCK_READ);
+    unanswered = Request::hasSetLock;
+    CompletableFuture<ErrorCode> upgrade = ask(away, held, LOCK_WRITE, false);
+    ignored = request -> false;
+    pass(2);
+    unanswered = request -> false;
+    assertThat(end(upgrade)).isEqualTo(ErrorCode.OK);
     assertKept(held, "a");
   }
 
@@ -215,6 +234,32 @@ final class ReturnScenes extends ReturnStage {
     unanswered = request -> false;
     end(change);
     assertReadable(deleted);
+  }
+
+  void noHeirComesInTime() {
+    long held = lock(away, "a");
+    long deleted = firstByte(away, openDeleted()).inode();
+    expire();
+    pass(2);
+    assertThat(succeeds(begin(other, () -> other.vfs().attributes(deleted)))).isTrue();
+    SimHost master = cluster.masters().leader().host();
+    master.jumpWall(TimeUnit.MINUTES.toNanos(10));
+    pass(3);
+    assertThat(succeeds(begin(other, () -> other.vfs().attributes(deleted)))).isFalse();
+    master.jumpWall(TimeUnit.DAYS.toNanos(1));
+    pass(1);
+    mend();
+    assertLost(held);
+    end(mkdir(away, "next"));
+  }
+
+  void volumeWasDeleted() {
+    other.fibers().start(other.host(), "umount", other::unmount);
+    expire();
+    CompletableFuture<?> waiting = mkdir(away, "never");
+    order(Request.newBuilder().setDeleteVolume(DeleteVolume.newBuilder().setName(Cluster.VOLUME)));
+    mend();
+    assertThat(succeeds(waiting)).isFalse();
   }
 
   private long openDeleted() {

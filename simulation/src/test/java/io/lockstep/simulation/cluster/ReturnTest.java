@@ -11,6 +11,9 @@ class ReturnTest {
   enum Scene {
     NETWORK(ReturnScenes::networkIsAway),
     LATE_REPORT(ReturnScenes::returnsAfterTheTimeOfGrace),
+    FIRST_REPORT(ReturnScenes::firstReportMeetsAnUpgrade),
+    NO_HEIR(ReturnScenes::noHeirComesInTime),
+    DELETED_VOLUME(ReturnScenes::volumeWasDeleted),
     NO_REPORT(ReturnScenes::neverReports),
     MISSED_CLEAR(ReturnScenes::missesAClear),
     READERS(ReturnScenes::othersOnlyRead),
@@ -52,6 +55,11 @@ class ReturnTest {
     GRACE_ENDS_BY_TIME(
         Scene.LATE_REPORT, "lockd.server.LeaseEffects", "return insists;", "return false;"),
     GRACE_NEVER_ENDS(Scene.NO_REPORT, "lockd.server.LeaseEffects", "if (insists)", "if (false)"),
+    WANTS_THE_SAME_MODE(
+        Scene.FIRST_REPORT,
+        "lockd.posix.FileLockTable",
+        "there.covers(item.holder(), item)",
+        "there.has(item)"),
     TAKES_ANY_TENURE(Scene.MISSED_CLEAR, "fs.client.MasterSession", "user.onTenureEnded();", ""),
     RECALLS_NO_NAMES(
         Scene.READERS,
