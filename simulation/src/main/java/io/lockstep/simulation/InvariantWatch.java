@@ -154,7 +154,8 @@ final class InvariantWatch {
         (request, payload, timeoutNs, onReply) -> {
           // A write at the start of a file may have waited for a bundle since its mount's check.
           if (!request.hasWriteObject() || request.getWriteObject().getOffset() > 0) {
-            Optional.ofNullable(FenceWatch.change(request)).ifPresent(leases::onChangeSent);
+            Optional.ofNullable(FenceWatch.change(request))
+                .ifPresent(change -> leases.onChangeSent(time.runningHost(), change));
           }
           peers.peer(address).call(request, payload, timeoutNs, senders.onSent(request, onReply));
         };

@@ -1,13 +1,12 @@
 package io.lockstep.simulation;
 
-import io.lockstep.core.Token;
 import io.lockstep.replication.eagerlock.EagerLock;
 import io.lockstep.replication.eagerlock.Mode;
 import io.lockstep.replication.eagerlock.State;
 import io.lockstep.replication.leases.EagerLockHooks;
 import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.simulation.cluster.Variants.WatchedMount;
-import io.lockstep.wire.Convert;
+import io.lockstep.simulation.world.SimHost;
 import io.lockstep.wire.message.ObjectContext;
 import io.lockstep.wire.message.Reply;
 import java.util.HashMap;
@@ -28,7 +27,7 @@ final class LeaseWatch {
 
   private final BiConsumer<String, String> violated;
   private final Map<Long, Map<Holder, EagerLock>> locks = new HashMap<>();
-  private final Map<Token, WatchedMount> writers = new HashMap<>();
+  private final Map<SimHost, WatchedMount> byHost = new HashMap<>();
   private final Set<Long> closing = new HashSet<>();
 
   /** By host: the newest term that its answers to renewals have named. */
@@ -43,6 +42,7 @@ final class LeaseWatch {
 
   EagerLockHooks watching(WatchedMount mount) {
     Holder holder = new Holder(mount, mount.run());
+    byHost.put(mount.host(), mount);
     return new EagerLockHooks() {
       @Override
       public void afterEvent(long inode, EagerLock lock) {
@@ -52,10 +52,8 @@ final class LeaseWatch {
         if (lock.held() != null) {
           all.put(holder, lock);
         }
-        if (lock.held() == Mode.EXCLUSIVE) {
-          writers.put(lock.token(), mount);
-        }
-        if (relies(holder, lock)) {
+
+        if (relies(inode, holder, lock)) {
           all.forEach((other, held) -> compare(inode, holder, lock, other, held));
         }
       }
@@ -63,9 +61,9 @@ final class LeaseWatch {
   }
 
   /** P13: a new lockd would not know the lease, and so not seal the file against this change. */
-  void onChangeSent(ObjectContext change) {
-    WatchedMount sender = writers.get(Convert.token(change.getToken()));
-    if (sender != null && !sender.isLeaseValid()) {
+  void onChangeSent(SimHost from, ObjectContext change) {
+    WatchedMount sender = byHost.get(from);
+    if (sender != null && (!sender.isLeaseValid() || sender.isSuspended(change.getInode()))) {
       violated.accept(
           "inode " + change.getInode(),
           "P13 " + sender.host().name() + " sends a change though its leases have run out");
@@ -101,17 +99,18 @@ final class LeaseWatch {
     }
   }
 
-  private static boolean relies(Holder holder, EagerLock lock) {
+  private static boolean relies(long inode, Holder holder, EagerLock lock) {
     return holder.mount.run() == holder.run
         && holder.mount.isLeaseValid()
         && lock.held() != null
         && !lock.isLost()
+        && !holder.mount.isSuspended(inode)
         && lock.state() != State.RELEASING;
   }
 
   private void compare(long inode, Holder one, EagerLock held, Holder two, EagerLock other) {
     boolean exclusive = held.held() == Mode.EXCLUSIVE || other.held() == Mode.EXCLUSIVE;
-    if (!one.equals(two) && exclusive && relies(two, other)) {
+    if (!one.equals(two) && exclusive && relies(inode, two, other)) {
       violated.accept(
           "inode " + inode,
           "I1 " + words(one, held) + " and " + words(two, other) + " rely on a lease at once");

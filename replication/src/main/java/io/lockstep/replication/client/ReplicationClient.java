@@ -442,6 +442,12 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     return entry == null ? -1 : entry.content.pieces().peek(offset, target, this::readsOf);
   }
 
+  /** Internal. Whether the lease of the file is suspended, though its eager lock holds it (P33). */
+  public boolean isSuspended(long inode) {
+    FileWrites file = find(inode);
+    return file != null && file.lease().suspension().isSuspended();
+  }
+
   private @Nullable FileReads readsOf(long inode) {
     Entry entry = entries.get(inode);
     return entry == null ? null : entry.content.reads();

@@ -114,6 +114,11 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
     return host.isUp() && client != null && client.files().isLeaseValid();
   }
 
+  @Override
+  public boolean isSuspended(long inode) {
+    return client != null && client.files().isSuspended(inode);
+  }
+
   /** Everything that applications can do, in the present run. */
   public Vfs vfs() {
     return vfs;

@@ -103,6 +103,11 @@ public final class Variants {
 
     /** Whether this run relies on the leases that it holds. */
     boolean isLeaseValid();
+
+    /** Whether it keeps work for this file, and waits for a lease to send it (P33). */
+    default boolean isSuspended(long inode) {
+      return false;
+    }
   }
 
   /** Wraps the peers to which a process sends requests. */

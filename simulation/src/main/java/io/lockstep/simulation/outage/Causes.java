@@ -55,7 +55,7 @@ final class Causes {
     usesLocks = true;
   }
 
-  /** A new lockd cannot know who has had a lock, or which files an ended session had open. */
+  /** A new lockd cannot know who has had a lock. */
   void onLogged(long lockdTerm) {
     if (mount.lapses().hasAnySince(startNs)) {
       lapsedNs = Math.min(lapsedNs, nowNs());
@@ -64,7 +64,6 @@ final class Causes {
       }
       if (lockdTerm != term && hasLostSession()) {
         add(Scope.LOCKS, nowNs());
-        add(Scope.DELETED_FILES, nowNs());
       }
       if (nowNs() - lapsedNs >= OPEN_FILES_NS) {
         add(Scope.DELETED_FILES, nowNs());
