@@ -9,10 +9,8 @@ import io.lockstep.lockd.posix.LockDelegations.Delegation;
 import io.lockstep.lockd.posix.LockRequest.Holder;
 import io.lockstep.lockd.posix.LockRequest.Kind;
 import io.lockstep.lockd.posix.LockRequest.Place;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Deque;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -53,7 +51,7 @@ public final class FileLockTable {
   private final FileLockRules rules;
   private final FileLockLimits limits;
   private final Map<Place, InodeLocks> places = new LinkedHashMap<>();
-  private final Map<Holder, Set<Wait>> waits = new LinkedHashMap<>();
+  private final LockWaits waits = new LockWaits(places);
   private final AnsweredOperations operations;
   private final Predecessors predecessors = new Predecessors();
   private final LockUses uses = new LockUses();
@@ -70,7 +68,6 @@ public final class FileLockTable {
   private long graceEndNs;
   private LongPredicate awaited = session -> false;
   private int locks;
-  private int waiters;
 
   public FileLockTable(FileLockLimits limits) {
     this(limits, FileLockRules.PRODUCTION);
@@ -147,7 +144,7 @@ public final class FileLockTable {
   }
 
   private void lock(LockRequest request, long nowNs) {
-    Wait waiting = waitOf(request.holder(), request.operation());
+    Wait waiting = waits.find(request.holder(), request.operation());
     if (waiting != null) {
       onRepeated(waiting, nowNs);
       return;
@@ -167,17 +164,17 @@ public final class FileLockTable {
       }
     } else if (!request.blocking() && !there.isMaybeFree(request)) {
       settle(request, ErrorCode.WOULD_BLOCK);
-    } else if (waiters >= limits.waitersMax()) {
+    } else if (waits.size() >= limits.waitersMax()) {
       settle(request, request.blocking() ? ErrorCode.NO_LOCKS : ErrorCode.WOULD_BLOCK);
     } else if (request.blocking()
         && !request.flock()
         && request.circleNs() == 0
         && rules.refusesCircles()
-        && closesCircle(there, request)) {
+        && waits.closesCircle(there, request)) {
       settle(request, ErrorCode.DEADLOCK);
     } else {
       long lifeNs = request.blocking() ? limits.waitLifeNs() : limits.patienceNs();
-      await(there, new Wait(request, nowNs, nowNs + lifeNs));
+      waits.add(new Wait(request, nowNs, nowNs + lifeNs));
       effects.add(new Answer(request.session(), request.operation(), ErrorCode.OK, true));
     }
     forgetIfEmpty(request.place());
@@ -185,7 +182,7 @@ public final class FileLockTable {
 
   private void onRepeated(Wait wait, long nowNs) {
     LockRequest request = wait.request;
-    if (request.circleNs() == 0 || !closesCircle(there(request.place()), request)) {
+    if (request.circleNs() == 0 || !waits.closesCircle(there(request.place()), request)) {
       wait.outsideCircleNs = nowNs;
     } else if (nowNs - wait.outsideCircleNs >= request.circleNs()) {
       leave(wait);
@@ -196,12 +193,6 @@ public final class FileLockTable {
       wait.deadlineNs = nowNs + limits.waitLifeNs();
     }
     effects.add(new Answer(request.session(), request.operation(), ErrorCode.OK, true));
-  }
-
-  private void await(InodeLocks there, Wait wait) {
-    there.enqueue(wait);
-    waits.computeIfAbsent(wait.request.holder(), h -> new LinkedHashSet<>()).add(wait);
-    waiters++;
   }
 
   private void take(InodeLocks there, LockRequest request) {
@@ -228,7 +219,7 @@ public final class FileLockTable {
   }
 
   private void drop(LockRequest request) {
-    for (Wait wait : waitsOf(request.holder())) {
+    for (Wait wait : waits.of(request.holder())) {
       if (wait.request.place().equals(request.place())) {
         tell(wait, wait.request.blocking() ? ErrorCode.BAD_HANDLE : ErrorCode.WOULD_BLOCK);
       }
@@ -248,7 +239,7 @@ public final class FileLockTable {
     } else if (untold.contains(session) && rules.waitsForGrace()) {
       effects.add(new Answer(session, operation, ErrorCode.IN_GRACE, false));
     } else {
-      Wait wait = anyWait(session, operation);
+      Wait wait = waits.findInSession(session, operation);
       if (wait != null && rules.cancelRemovesWaiter()) {
         leave(wait);
       }
@@ -465,11 +456,7 @@ public final class FileLockTable {
 
   private void forgetRequests(long session) {
     untold.remove(session);
-    for (Holder holder : List.copyOf(waits.keySet())) {
-      if (holder.session() == session) {
-        waitsOf(holder).forEach(this::leave);
-      }
-    }
+    waits.all().stream().filter(wait -> wait.request.session() == session).forEach(this::leave);
     operations.forget(session);
     delegations.forget(session);
   }
@@ -516,15 +503,13 @@ public final class FileLockTable {
   /** To be called every few tens of milliseconds. */
   public List<FileLockEffect> onTick(long nowNs) {
     delegations.onTick(nowNs, effects);
-    for (Set<Wait> ofHolder : List.copyOf(waits.values())) {
-      for (Wait wait : List.copyOf(ofHolder)) {
-        if (nowNs - wait.deadlineNs >= 0) {
-          if (wait.request.blocking()) {
-            // Nobody repeats the request: its program is gone, or will queue again.
-            leave(wait);
-          } else {
-            refuse(wait);
-          }
+    for (Wait wait : waits.all()) {
+      if (nowNs - wait.deadlineNs >= 0) {
+        if (wait.request.blocking()) {
+          // Nobody repeats the request: its program is gone, or will queue again.
+          leave(wait);
+        } else {
+          refuse(wait);
         }
       }
     }
@@ -558,7 +543,7 @@ public final class FileLockTable {
   private void regrant(Place place) {
     InodeLocks there = places.get(place);
     for (Wait free = there.firstFree(); free != null; free = there.firstFree()) {
-      leaveQueue(free);
+      waits.remove(free);
       tell(free, ErrorCode.OK);
       grant(there, free.request);
     }
@@ -583,78 +568,14 @@ public final class FileLockTable {
 
   /** Ends the wait and tells its session the result. */
   private void tell(Wait wait, ErrorCode code) {
-    leaveQueue(wait);
+    waits.remove(wait);
     operations.answer(wait.request.session(), wait.request.operation(), code);
     effects.add(new Tell(wait.request.session(), wait.request.operation(), code));
   }
 
   private void leave(Wait wait) {
-    leaveQueue(wait);
+    waits.remove(wait);
     forgetIfEmpty(wait.request.place());
-  }
-
-  private void leaveQueue(Wait wait) {
-    Set<Wait> ofHolder = waits.get(wait.request.holder());
-    if (ofHolder != null && ofHolder.remove(wait)) {
-      waiters--;
-      if (ofHolder.isEmpty()) {
-        waits.remove(wait.request.holder());
-      }
-      places.get(wait.request.place()).dequeue(wait);
-    }
-  }
-
-  private List<Wait> waitsOf(Holder holder) {
-    return List.copyOf(waits.getOrDefault(holder, Set.of()));
-  }
-
-  private Wait waitOf(Holder holder, long operation) {
-    for (Wait wait : waits.getOrDefault(holder, Set.of())) {
-      if (wait.request.operation() == operation) {
-        return wait;
-      }
-    }
-    return null;
-  }
-
-  private Wait anyWait(long session, long operation) {
-    for (Holder holder : waits.keySet()) {
-      Wait wait = holder.session() == session ? waitOf(holder, operation) : null;
-      if (wait != null) {
-        return wait;
-      }
-    }
-    return null;
-  }
-
-  /**
-   * Whether a conflicting holder waits, directly or through others, for the owner that asks. Only a
-   * new wait can close such a circle: an owner that is granted a lock no longer waits.
-   */
-  private boolean closesCircle(InodeLocks there, LockRequest request) {
-    Deque<Holder> next = new ArrayDeque<>(there.blockers(request));
-    Set<Holder> seen = new HashSet<>(next);
-    while (!next.isEmpty()) {
-      Holder holder = next.poll();
-      if (holder.equals(request.holder())) {
-        return true;
-      }
-      for (Wait wait : waits.getOrDefault(holder, Set.of())) {
-        for (Holder blocker : blockers(wait)) {
-          if (seen.add(blocker)) {
-            next.add(blocker);
-          }
-        }
-      }
-    }
-    return false;
-  }
-
-  /** The holders that may block this wait for ever. */
-  private List<Holder> blockers(Wait wait) {
-    return wait.request.blocking()
-        ? places.get(wait.request.place()).blockers(wait.request)
-        : List.of();
   }
 
   // ---- places and answers
@@ -687,7 +608,7 @@ public final class FileLockTable {
   }
 
   public int waiters() {
-    return waiters;
+    return waits.size();
   }
 
   /** A delegation is shown as an exclusive lock on the whole file. */

@@ -99,12 +99,16 @@ final class LockdHost implements Master {
    */
   void endSession(long session, boolean clean, String reason, Consumer<Reply> then) {
     EndSession.Builder end = EndSession.newBuilder().setSession(session).setReason(reason);
-    end.setLeavesEstate(!clean && lasting.sessions().leavesEstate(session));
+    end.setLeavesEstate(!clean && hasTenure(session));
     ports.log(
         LogOperation.newBuilder().setEndSession(end),
         reply -> {
           if (Replies.isOk(reply)) {
             lockd.onSessionEnded(session, clean);
+            if (end.getLeavesEstate()) {
+              // Those who wait get their turn before an heir has the delegations again.
+              lasting.delegations().onGivenBack();
+            }
           }
           then.accept(reply);
         });

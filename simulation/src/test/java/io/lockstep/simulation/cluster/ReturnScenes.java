@@ -59,22 +59,40 @@ final class ReturnScenes extends ReturnStage {
     long held = lock(away, "a");
     CompletableFuture<ErrorCode> standby = ask(other, open(other, "a"), LOCK_WRITE, true);
     List.of("mount1", "mount2", "storage1").forEach(host -> cluster.network().cut(host, "master"));
+    long session = away.session();
     restartMaster(1);
     pass(14);
     mend();
+    pass(8);
+    assertThat(isOpen(session)).isTrue();
     assertThat(standby).isNotDone();
     assertKept(held, "a");
   }
 
   void neverReports() {
     long held = lock(away, "a");
-    long session = away.session();
-    ignored = request -> request.hasReclaimLocks() && request.getSession() == session;
+    ignored = request -> request.hasReclaimLocks() && request.getSession() != other.session();
     restartMaster(1);
     pass(20);
     lock(other, "a");
+    ignored = request -> false;
     pass(2);
     assertLost(held);
+  }
+
+  void holdsUpAReader() {
+    long held = lock(away, "a");
+    getDelegation();
+    exists(away, "late");
+    ignored = Request::hasApplyChanges;
+    end(mkdir(away, "late"));
+    CompletableFuture<?> reader = begin(other, () -> other.vfs().lookup(root, name("a")));
+    pass(55);
+    end(reader);
+    ignored = request -> false;
+    pass(3);
+    assertThat(exists(other, "late")).isTrue();
+    assertKept(held, "a");
   }
 
   void missesAClear() {

@@ -14,6 +14,7 @@ class ReturnTest {
     FIRST_REPORT(ReturnScenes::firstReportMeetsAnUpgrade),
     NO_HEIR(ReturnScenes::noHeirComesInTime),
     DELETED_VOLUME(ReturnScenes::volumeWasDeleted),
+    DISMISSED(ReturnScenes::holdsUpAReader),
     NO_REPORT(ReturnScenes::neverReports),
     MISSED_CLEAR(ReturnScenes::missesAClear),
     READERS(ReturnScenes::othersOnlyRead),
@@ -66,7 +67,11 @@ class ReturnTest {
         "metadata.server.names.LateChanges",
         "session, directories, timeoutNs",
         "session, List.of(), timeoutNs"),
-    FORGETS_A_GRANT(Scene.TAKEN, "lockd.posix.LockUses", "position >= from &&", "false &&"),
+    FORGETS_A_GRANT(
+        Scene.TAKEN,
+        "lockd.posix.LockUses",
+        "use.conflictsWith(lock)",
+        "use.conflictsWith(lock) && false"),
     SENDS_GUARDED_WORK(Scene.TAKEN, "fs.client.MasterSession", "succession.restart(0);", ""),
     FORGETS_A_TEST(
         Scene.TESTED,

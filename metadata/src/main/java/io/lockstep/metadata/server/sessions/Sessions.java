@@ -152,14 +152,6 @@ public final class Sessions {
     }
   }
 
-  /** Whether the mount may go on with what this session holds, after it has expired. */
-  public boolean leavesEstate(long id) {
-    synchronized (lock) {
-      Session session = sessions.get(id);
-      return session != null && session.tenure != 0 && !session.dismissed;
-    }
-  }
-
   /** A storage daemon has reached this leader. */
   public void onHeard(long nowNs) {
     synchronized (lock) {
