@@ -426,7 +426,7 @@ record Recipe(
     for (Feature feature : features) {
       switch (feature) {
         case NAMES_BEHIND -> variants.withNamesBehind();
-        case TIMEOUTS -> variants.with(Timing.any(new SplittableRandom(seed).split()));
+        case TIMEOUTS -> variants.with(anyTiming());
         case SNAPSHOTS -> simulation.withSnapshots();
         case SEGMENTS ->
             variants.withSegments(work == Work.IMAGES ? 128 << 10 : Limits.BLOCK_BYTES);
@@ -467,6 +467,12 @@ record Recipe(
       case LARGE_FILES -> simulation.withLargeFiles();
       case OUTAGES -> simulation.withOutages(OUTAGE_ROUNDS);
     };
+  }
+
+  /** With shorter times than in production, lockd would dismiss a mount before it gives way. */
+  private Timing anyTiming() {
+    Timing any = Timing.any(new SplittableRandom(seed).split());
+    return work == Work.OUTAGES ? new Timing(Timing.USUAL.servers(), any.mounts()) : any;
   }
 
   /** Tests rely on the runs of lower seeds. With moves, a second disk would be lost for good. */
