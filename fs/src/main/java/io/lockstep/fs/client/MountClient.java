@@ -200,8 +200,8 @@ public final class MountClient {
     }
 
     @Override
-    public void mayArriveLate(long acceptedNs, Consumer<Boolean> then) {
-      locks.session().mayArriveLate(acceptedNs, then);
+    public void mayArriveLate(long acceptedNs, boolean endedEarly, Consumer<Boolean> then) {
+      locks.session().mayArriveLate(acceptedNs, endedEarly, then);
     }
 
     @Override
@@ -278,9 +278,7 @@ public final class MountClient {
 
     @Override
     public void onTenureEnded() {
-      if (!files.isLeaseValid()) {
-        files.onForfeited();
-      }
+      files.onTenureEnded();
       locks.session().onTenureEnded();
     }
 

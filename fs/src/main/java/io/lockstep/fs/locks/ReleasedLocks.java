@@ -69,8 +69,10 @@ final class ReleasedLocks {
 
   /**
    * The question whether others have used the locks released since then. Null if some are unknown.
+   *
+   * @param endedEarly whether others could miss the work before any session had expired
    */
-  ReclaimLocks.@Nullable Builder question(long sinceNs) {
+  ReclaimLocks.@Nullable Builder question(long sinceNs, boolean endedEarly) {
     if (forgottenNs != null && forgottenNs - sinceNs >= 0) {
       return null;
     }
@@ -82,7 +84,7 @@ final class ReleasedLocks {
     LockdPosition first = later.isEmpty() ? LockdPosition.FIRST : later.get(0).after;
     long holder =
         expiries.stream()
-            .filter(expiry -> expiry.atNs - sinceNs >= 0)
+            .filter(expiry -> !endedEarly && expiry.atNs - sinceNs >= 0)
             .mapToLong(Expiry::session)
             .findFirst()
             .orElse(0);

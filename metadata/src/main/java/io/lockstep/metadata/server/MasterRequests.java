@@ -83,6 +83,7 @@ final class MasterRequests {
   /** The feature level below which the request must not reach the log (P19). */
   static int neededLevel(Request request) {
     if (request.getSetAttributes().hasFlags()
+        || request.getSetAttributes().getLeaseEnded()
         || request.hasGiveUpSets()
         || request.getOpenSession().getTenure() != 0
         || request.getApplyChanges().getChangesList().stream()

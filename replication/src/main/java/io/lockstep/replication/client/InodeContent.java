@@ -7,6 +7,7 @@ import io.lockstep.core.Range;
 import io.lockstep.replication.eagerlock.EagerLock;
 import io.lockstep.replication.eagerlock.LockEffect;
 import io.lockstep.replication.leases.EagerLockHooks;
+import io.lockstep.replication.pages.LateStores;
 import io.lockstep.replication.pages.WritesUnderWay;
 import io.lockstep.replication.reads.FileReads;
 import io.lockstep.replication.segments.Piece;
@@ -133,16 +134,26 @@ final class InodeContent implements FileContent {
   @Override
   public int read(long offset, ByteBuffer target) throws Outcome {
     file.awaitFirstLease();
-    if (file.pages().lateStores().areKept()) {
-      awaitKeptStores(new Range(offset, offset + target.remaining()));
+    LateStores stores = file.pages().lateStores();
+    int length = target.remaining();
+    if (stores.areKept()) {
+      awaitLateStores(offset, length);
     }
-    return reads.read(offset, target, pieces::read);
+    int count = reads.read(offset, target, pieces::read);
+    if (!stores.areRefused()) {
+      return count;
+    }
+    // A store into this fresh page would be refused with the old ones.
+    awaitLateStores(offset, length);
+    return reads.read(offset, target.position(target.position() - count), pieces::read);
   }
 
-  private void awaitKeptStores(Range read) throws Outcome {
+  private void awaitLateStores(long offset, int length) throws Outcome {
+    Range read = new Range(offset, offset + length);
     file.pages().waiters().addRead(read, read);
     try {
       file.pages().lateStores().awaitPlaced();
+      file.pages().lateStores().awaitAdmission();
     } finally {
       file.pages().waiters().remove(read);
     }

@@ -581,6 +581,11 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     changes.onForfeited();
   }
 
+  /** Internal. On the agent. An operator has cleared locks, which ends the suspended work. */
+  public void onTenureEnded() {
+    changes.onCleared();
+  }
+
   @Override
   public void onLeaseBudget(int leases) {
     session.onLeaseBudget(leases);

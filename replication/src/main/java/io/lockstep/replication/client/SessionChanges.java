@@ -73,7 +73,7 @@ final class SessionChanges {
   void onEnded() {
     session.onEnded();
     rides.end();
-    session.run(this::onForfeited);
+    session.run(this::loseWork);
   }
 
   void onReopened(SessionReply opened, long openedNs) {
@@ -94,7 +94,19 @@ final class SessionChanges {
   }
 
   void onForfeited() {
+    loseWork();
+    leases().forEach(FileLease::failWaitingChanges);
+  }
+
+  private void loseWork() {
     files.get().forEach(FileWrites::onSessionEnded);
+  }
+
+  /** lockd could not clear a lease that it did not have just then. */
+  void onCleared() {
+    files.get().stream()
+        .filter(file -> !session.isLeaseValid() || file.lease().suspension().isSuspended())
+        .forEach(FileWrites::onSessionEnded);
   }
 
   private void onOpened(SessionReply opened, long openedNs) {

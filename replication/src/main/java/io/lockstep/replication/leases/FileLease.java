@@ -21,16 +21,11 @@ import io.lockstep.replication.session.MountSession;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.EagerLockRow;
 import io.lockstep.wire.message.LeaseGrant;
-import io.lockstep.wire.message.LeaseMode;
 import io.lockstep.wire.message.ReclaimLeases;
-import io.lockstep.wire.message.TokenMessage;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -44,8 +39,6 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the replication agent, but for what says otherwise.
  */
 public final class FileLease implements LeaseChannel.Holder {
-  /** For this long after a read that a write has followed, the next read expects a write, too. */
-  private static final long EXPECTS_WRITE_NS = TimeUnit.SECONDS.toNanos(1);
 
   /** A lease that is held and is not being released. */
   public record ReadGrant(long lease, long epoch) {}
@@ -57,31 +50,23 @@ public final class FileLease implements LeaseChannel.Holder {
   private final KernelPages pages;
   private final EagerLock lock;
   private final IdleLease idle;
+  private final WriteTurns turns;
   private final CatchUp catchUp = new CatchUp();
   private final Demand demand = new Demand();
-  private final Map<Long, LockOp<?>> ops = new HashMap<>();
+  private final LeaseOperations ops;
   private final ArrayDeque<Supplier<List<LockEffect>>> events = new ArrayDeque<>();
+  private final LeaseOutages outages;
   private final Suspension suspension;
-  private final Map<ReadRunner.Listener, ReadRunner> reads = new LinkedHashMap<>();
-
-  /** By operation: those that own the lease, but have not begun, because it is paused. */
-  private final Map<Long, LockEffect.Start> unstarted = new LinkedHashMap<>();
 
   private LeaseUser user;
   private boolean segment;
-  private long lastOp;
+
   private boolean executing;
   private Agent.Timer timer;
   private long grantedEpoch;
 
   /** An exclusive lease whose release still waits for the kernel or the master; 0 = none. */
   private long unreleased;
-
-  /** Until when a read asks for the exclusive lease. */
-  private long expectsWriteUntilNs;
-
-  /** Whether a read has asked for the present lease. */
-  private boolean askedToRead;
 
   /** The lease under which a read on a caller's thread may begin, and must end; null = none. */
   private volatile @Nullable ReadGrant readable;
@@ -106,10 +91,19 @@ public final class FileLease implements LeaseChannel.Holder {
     this.hooks = hooks;
     this.file = file;
     this.pages = pages;
+    this.ops = new LeaseOperations(pages);
     this.lock = new EagerLock(leaseBase, hooks.rules());
     this.idle = new IdleLease(session);
-    this.suspension = new Suspension(session, lockd, file, pages, new Suspended());
-    this.expectsWriteUntilNs = session.nowNs();
+    this.outages =
+        new LeaseOutages(
+            session,
+            lock,
+            ops,
+            demand,
+            new Events(),
+            operations -> new Suspension(session, lockd, file, pages, operations));
+    this.suspension = outages.suspension();
+    this.turns = new WriteTurns(session.nowNs());
   }
 
   /** Sets what the lease protects. Called once, before the first operation. */
@@ -162,7 +156,7 @@ public final class FileLease implements LeaseChannel.Holder {
 
   /** Internal. The reads that wait for a member. An outage interrupts them. */
   public Map<ReadRunner.Listener, ReadRunner> reads() {
-    return reads;
+    return ops.reads();
   }
 
   public Demand demand() {
@@ -222,7 +216,7 @@ public final class FileLease implements LeaseChannel.Holder {
 
   /** Whether an operation needs the buffer to be empty and closed. */
   public boolean isBufferInTheWay() {
-    return ops.values().stream().anyMatch(LockOp::bypassesBuffer);
+    return ops.any(LockOp::bypassesBuffer);
   }
 
   // ---- operations
@@ -239,22 +233,14 @@ public final class FileLease implements LeaseChannel.Holder {
     }
   }
 
-  /**
-   * A program that reads and then writes, in turns with other mounts, would ask for two leases in
-   * each turn. After one such turn, its read asks for the exclusive lease at once.
-   */
   private void maybeAskToWrite(LockOp<?> op) {
-    long nowNs = session.nowNs();
     if (op.kind != Kind.READ) {
-      expectsWriteUntilNs = askedToRead ? nowNs + EXPECTS_WRITE_NS : expectsWriteUntilNs;
-      askedToRead = false;
+      turns.onChange(session.nowNs());
     } else if (lock.isIdle() && !segment && op.mayPrecedeWrite()) {
-      boolean expected = expectsWriteUntilNs - nowNs > 0;
-      if (expected) {
+      if (turns.expectsWrite(session.nowNs())) {
         arrive(new ExpectedWrite(op.deadlineNs));
       }
-      expectsWriteUntilNs = nowNs;
-      askedToRead = true;
+      turns.onReadAsks(session.nowNs());
     }
   }
 
@@ -296,9 +282,7 @@ public final class FileLease implements LeaseChannel.Holder {
   }
 
   private void add(LockOp<?> op) {
-    lastOp++;
-    op.tx = lastOp;
-    ops.put(op.tx, op);
+    ops.add(op);
     user.onArrived();
   }
 
@@ -319,27 +303,35 @@ public final class FileLease implements LeaseChannel.Holder {
     ops.remove(op.tx);
     event(() -> lock.onDone(op.tx, result));
     if (result == Result.LEASE_LOST) {
-      maybeEndSuspension();
+      outages.maybeEndSuspension();
     }
   }
 
   /** Fails the operation unless it runs already. */
   public void giveUp(LockOp<?> op) {
-    if (unstarted.remove(op.tx) == null) {
+    if (!ops.tryWithdraw(op)) {
       event(() -> lock.onDeadline(op.tx));
     } else {
-      execute(new LockEffect.Fail(op.tx, ErrorCode.LEASE_TIMEOUT));
+      ops.fail(op.tx, ErrorCode.LEASE_TIMEOUT);
       event(() -> lock.onDone(op.tx, Result.OK));
+    }
+  }
+
+  /** Internal. Fails the changes that wait for the lease, because they may rely on a lost lock. */
+  public void failWaitingChanges() {
+    for (LockOp<?> op : ops.copy()) {
+      if (!op.running && op.kind != Kind.READ) {
+        op.fail(ErrorCode.IO_ERROR);
+        giveUp(op);
+      }
     }
   }
 
   /** Gives up the operations whose deadline is over, or whose caller has left. */
   public void onTick(long nowNs) {
-    maybeMakeWay(nowNs);
-    suspension.noteProgress();
-    suspension.advance();
+    outages.onTick(nowNs);
 
-    for (LockOp<?> op : List.copyOf(ops.values())) {
+    for (LockOp<?> op : ops.copy()) {
       if (op.result.isCancelled()
           || (op.deadlineNs != Long.MAX_VALUE && op.deadlineNs - nowNs <= 0)) {
         giveUp(op);
@@ -347,28 +339,9 @@ public final class FileLease implements LeaseChannel.Holder {
     }
   }
 
-  private void maybeMakeWay(long nowNs) {
-    long held = lock.heldLease();
-    long waitNs = session.keepsWork() ? Demand.WAIT_SHORT_NS : Demand.WAIT_MAX_NS;
-    if (!session.keepsWork() || !suspension.isHolding()) {
-      if (session.isPatient() && lock.held() != null && demand.tryExpire(held, nowNs, waitNs)) {
-        onExpired();
-      }
-    } else if (demand.hasWaited(held, nowNs, waitNs)
-        && !suspension.isPaused()
-        && (!suspension.hasWork()
-            || suspension.isStuck()
-            || demand.hasWaited(held, nowNs, Demand.WAIT_MAX_NS))) {
-      suspension.giveWay();
-    }
-  }
-
   /** Internal. Whether it needs {@link #onTick} even without an operation. */
   public boolean isRestless() {
-    return suspension.isSuspended()
-        || (suspension.isHolding()
-            && session.keepsWork()
-            && demand.hasWaited(lock.heldLease(), session.nowNs(), 0));
+    return outages.isRestless();
   }
 
   // ---- lockd
@@ -455,7 +428,7 @@ public final class FileLease implements LeaseChannel.Holder {
   @Override
   public void onReleased(long atLockd) {
     long lease = suspension.fromLockd(atLockd);
-    askedToRead = false;
+    turns.onReleased();
     if (endsOwnership(lease)) {
       user.onReleased();
     }
@@ -497,17 +470,7 @@ public final class FileLease implements LeaseChannel.Holder {
 
   @Override
   public void onReclaimRefused(long lease) {
-    long own = suspension.fromLockd(lease);
-    if (!session.keepsWork()) {
-      event(() -> lock.onReclaimRefused(own));
-      if (own == lock.heldLease()) {
-        maybeEndSuspension();
-      }
-    } else if (own == lock.heldLease() && suspension.isHolding()) {
-      suspension.end();
-    } else if (own == lock.heldLease()) {
-      onExpired();
-    }
+    outages.onReclaimRefused(lease);
   }
 
   @Override
@@ -519,25 +482,14 @@ public final class FileLease implements LeaseChannel.Holder {
   public ReclaimLeases.@Nullable Item reclaimItem() {
     if (suspension.isHolding() && session.keepsWork()) {
       LeaseGrant grant = suspension.reported();
-      return grant == null ? null : reclaimItem(grant.getToken(), grant.getEpoch());
+      return grant == null ? null : messages().reclaimItem(grant.getToken(), grant.getEpoch());
     }
     // Not after its release has been sent. Until then, a new lockd must not settle the file: the
     // master would then ignore the times that this mount has yet to send.
     if (!isHeld() && (unreleased == 0 || unreleased != lock.heldLease())) {
       return null;
     }
-    return reclaimItem(Convert.message(lock.token()), grantedEpoch);
-  }
-
-  private ReclaimLeases.Item reclaimItem(TokenMessage token, long epoch) {
-    return ReclaimLeases.Item.newBuilder()
-        .setInode(file.inode())
-        .setLease(suspension.toLockd(lock.heldLease()))
-        .setMode(LeaseChannel.message(lock.held()))
-        .setToken(token)
-        .setSet(file.set())
-        .setEpoch(epoch)
-        .build();
+    return messages().reclaimItem(Convert.message(lock.token()), grantedEpoch);
   }
 
   private boolean isHeld() {
@@ -549,57 +501,12 @@ public final class FileLease implements LeaseChannel.Holder {
 
   /** The lease is no longer valid. Does nothing if there is none. */
   public void onLost() {
-    unreleased = 0;
-    suspension.beforeLoss();
-    if (lock.held() != null && !lock.isLost()) {
-      event(lock::onLost);
-    }
-    maybeEndSuspension();
+    outages.lose();
   }
 
   /** Internal. Other mounts may get the file. A lease that carries work is only suspended (P33). */
   public void onExpired() {
-    if (!session.keepsWork()) {
-      onLost();
-      return;
-    }
-    suspension.onExpired();
-    if (!suspension.isHolding()) {
-      onLost();
-      interruptReads();
-    }
-  }
-
-  private void interruptReads() {
-    List.copyOf(reads.values()).forEach(ReadRunner::interrupt);
-  }
-
-  /** Follows the loss in the eager lock. Operations that have not begun wait for the next lease. */
-  private void maybeEndSuspension() {
-    if (!suspension.isHolding()) {
-      return;
-    }
-    event(
-        () -> {
-          unspareRunning();
-          suspension.onLost();
-          for (LockEffect.Start start : takeUnstarted()) {
-            LockOp<?> op = ops.get(start.tx());
-            event(() -> lock.onDone(op.tx, Result.OK));
-            event(() -> lock.onArrive(op.tx, op.kind, op.range));
-          }
-          return List.of();
-        });
-  }
-
-  private List<LockEffect.Start> takeUnstarted() {
-    List<LockEffect.Start> starts = List.copyOf(unstarted.values());
-    unstarted.clear();
-    return starts;
-  }
-
-  private void unspareRunning() {
-    ops.values().stream().filter(op -> op.running).forEach(pages::begins);
+    outages.onExpired();
   }
 
   /** Releases the lease as soon as its owners are done. */
@@ -660,25 +567,11 @@ public final class FileLease implements LeaseChannel.Holder {
     if (view.state() == State.IDLE && view.frozen().isEmpty() && ops.isEmpty()) {
       return null;
     }
-    return EagerLockRow.newBuilder()
-        .setInode(file.inode())
-        .setSet(file.set())
-        .setState(view.state().name())
-        .setHeld(
-            view.held() == null ? LeaseMode.LEASE_MODE_UNKNOWN : LeaseChannel.message(view.held()))
-        .setLease(suspension.toLockd(view.lease()))
-        .setToken(
-            Convert.message(
-                view.held() == Mode.EXCLUSIVE ? suspension.token(view.token()) : view.token()))
-        .setEpoch(view.epoch())
-        .setCycle(view.cycle())
-        .addAllOwners(view.owners())
-        .addAllWaiters(view.waiting())
-        .addAllFrozen(view.frozen())
-        .setTimer(view.timer())
-        .setRelease(view.release())
-        .setLost(view.lost())
-        .build();
+    return messages().row(view);
+  }
+
+  private LeaseMessages messages() {
+    return new LeaseMessages(file, lock, suspension);
   }
 
   // ---- effects
@@ -721,9 +614,7 @@ public final class FileLease implements LeaseChannel.Holder {
     if (effect instanceof LockEffect.Start start) {
       onStart(start);
     } else if (effect instanceof LockEffect.Fail fail) {
-      LockOp<?> op = ops.remove(fail.tx());
-      pages.waiters().remove(op);
-      op.fail(fail.code());
+      ops.fail(fail.tx(), fail.code());
     } else if (effect instanceof LockEffect.SendAcquire acquire) {
       catchUp.onAsked(acquire.lease(), acquire.mode(), session.nowNs());
       lockd.acquire(this, acquire.lease(), acquire.mode());
@@ -746,7 +637,7 @@ public final class FileLease implements LeaseChannel.Holder {
   private void onStart(LockEffect.Start start) {
     LockOp<?> op = ops.get(start.tx());
     if (!op.part && suspension.isPaused()) {
-      unstarted.put(op.tx, start);
+      ops.postpone(start);
       return;
     }
     if (ops.size() == 1 && op.kind != Kind.READ) {
@@ -816,47 +707,21 @@ public final class FileLease implements LeaseChannel.Holder {
         });
   }
 
-  /** What a suspension does to the operations. */
-  private final class Suspended implements Suspension.Operations {
+  private final class Events implements LeaseOutages.Owner {
     @Override
-    public boolean areChanging() {
-      return ops.values().stream().anyMatch(op -> op.running && op.isChange());
+    public void run(Supplier<List<LockEffect>> event) {
+      event(event);
     }
 
     @Override
-    public long nextLease() {
-      return lock.nextLease();
-    }
-
-    @Override
-    public void onSuspended() {
-      ops.values().stream().filter(op -> op.running).forEach(op -> op.onSuspended(pages.waiters()));
-      event(
-          () -> {
-            interruptReads();
-            return List.of();
-          });
+    public void beforeLoss() {
+      unreleased = 0;
     }
 
     @Override
     public void onResumed(long epoch) {
       grantedEpoch = epoch;
-      demand.onResumed();
-      unspareRunning();
       maybeLetBrokenGo();
-      event(
-          () -> {
-            List<LockEffect> effects = new ArrayList<>(takeUnstarted());
-            if (lock.state() == State.DRAINING) {
-              effects.add(new LockEffect.WriteBack(lock.heldLease()));
-            }
-            return effects;
-          });
-    }
-
-    @Override
-    public void lose() {
-      onLost();
     }
   }
 }

@@ -97,6 +97,9 @@ public final class Suspension implements Pausable {
   private int retakes;
   private boolean probing;
 
+  /** Whether other mounts could get the file while the session was open. */
+  private boolean endedEarly;
+
   /** The id of the lease in the eager lock. The next field: at lockd. */
   private volatile long localId;
 
@@ -215,6 +218,10 @@ public final class Suspension implements Pausable {
     return state == State.ASKING && lease == localId;
   }
 
+  private boolean isTakingAnew() {
+    return state == State.ASKING || state == State.GRANTED || state == State.CHECKING;
+  }
+
   /** The grant that lockd has to know, or null. */
   @Nullable LeaseGrant reported() {
     return switch (state) {
@@ -273,6 +280,7 @@ public final class Suspension implements Pausable {
 
   /** A segment's token reaches the writer token of its file. */
   private void onOwnToken() {
+    endedEarly = false;
     seen = Convert.token(used.getToken());
     if (head != null) {
       head.seen = WriterTokens.newer(head.seen, seen);
@@ -286,6 +294,7 @@ public final class Suspension implements Pausable {
   }
 
   void onReleaseSent(long lease) {
+    endedEarly |= pages.lateStores().doubted() != null && session.isLeaseValid();
     if (lease == localId) {
       become(State.NONE);
     }
@@ -354,6 +363,7 @@ public final class Suspension implements Pausable {
   /** Makes sure that lockd ends the lease. Otherwise it would grant the next one without a seal. */
   void end() {
     if (reported() != null || state == State.ASKING) {
+      endedEarly |= !session.hasEnded() && !isTakingAnew();
       suspend(State.RELEASING);
       segments.values().forEach(Suspension::end);
       lockd.release(new Answers(), lockdId, false);
@@ -407,7 +417,7 @@ public final class Suspension implements Pausable {
     Runnable goOn = ifUnchanged(this::onChecked);
     Runnable lose = ifUnchanged(operations::lose);
     if (head == null) {
-      session.tenure().mayArriveLate(acceptedNs(), may -> (may ? goOn : lose).run());
+      session.tenure().mayArriveLate(acceptedNs(), endedEarly, may -> (may ? goOn : lose).run());
     } else {
       goOn.run();
     }
@@ -453,7 +463,7 @@ public final class Suspension implements Pausable {
     boolean paused = isPaused();
     if (paused) {
       work.onForfeited();
-      if (state == State.ASKING || state == State.GRANTED || state == State.CHECKING) {
+      if (isTakingAnew()) {
         // Other mounts need not wait for the calls that are still to fail.
         lockd.release(new Answers(), lockdId, false);
       }

@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 public final class LateStores {
   private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(100);
   private static final long PAUSE_MAX_NS = TimeUnit.MINUTES.toNanos(1);
+  private static final long ADMISSION_NS = TimeUnit.SECONDS.toNanos(2);
 
   /** The pages of the file. Each {@code then} runs on the agent, and gets whether all is done. */
   interface Kernel {
@@ -111,11 +112,23 @@ public final class LateStores {
     }
   }
 
+  /**
+   * Blocks the caller's thread while {@link #areRefused}, for a limited time: the kernel may hold
+   * write-backs back until it has an answer.
+   */
+  public void awaitAdmission() {
+    Doubt now = doubt;
+    if (now != null && now.refused) {
+      session.waits().await(now.ended, ADMISSION_NS);
+    }
+  }
+
   /** Lasts until the pages are dropped, and their write-backs have ended. */
   private final class Doubt {
     private final Basis basis;
     private final boolean refused;
     private final RetryPause pause = new RetryPause(POLL_NS, PAUSE_MAX_NS);
+    private final CompletableFuture<Void> ended = new CompletableFuture<>();
     private boolean dropped;
 
     Doubt(Basis basis, boolean refused) {
@@ -143,6 +156,7 @@ public final class LateStores {
     private void onServed(boolean all) {
       if (doubt == this && all && !kernel.isWritingBack() && !areKept()) {
         doubt = null;
+        ended.complete(null);
       } else {
         session.schedule(POLL_NS, this::look);
       }

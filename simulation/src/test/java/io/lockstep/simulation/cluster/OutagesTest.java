@@ -61,7 +61,7 @@ class OutagesTest {
         Scene.HUNG_REPLICA, "replication.members.Members", "configs.isPatient()", "false"),
     READ_GIVES_UP(
         Scene.NO_REPLICA, "replication.members.ReadRunner", "session.isPatient()", "false"),
-    NEVER_MAKES_WAY(Scene.BAD_PATH, "replication.leases.FileLease", "suspension.giveWay();", ""),
+    NEVER_MAKES_WAY(Scene.BAD_PATH, "replication.leases.LeaseOutages", "suspension.giveWay();", ""),
     TELLS_A_LOSS_TO_THE_DEAD(Scene.BAD_PATH, "replication.client.InodeContent", "throw late;", ""),
     KEEPS_ITS_HOLD(
         Scene.BAD_PATH_TO_SEGMENT, "replication.leases.Demand", "overdueLease = held;", ""),

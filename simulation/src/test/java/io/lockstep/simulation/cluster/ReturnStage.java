@@ -43,11 +43,21 @@ abstract class ReturnStage implements AutoCloseable {
   /** Those that it ignores. */
   Predicate<Request> ignored = request -> false;
 
+  /** Those that vanish without any reply. */
+  Predicate<Request> swallowed = request -> false;
+
   ReturnStage() {
-    Variants variants = Variants.production().withPatientMounts().withNamesBehind();
+    this(1, Variants.production());
+  }
+
+  ReturnStage(int replicas, Variants base) {
+    Variants variants = base.withPatientMounts().withNamesBehind();
     cluster =
         new Cluster(
-            1, 1, 2, variants.withPeers((name, peers) -> address -> lossy(peers.peer(address))));
+            1,
+            replicas,
+            2,
+            variants.withPeers((name, peers) -> address -> lossy(peers.peer(address))));
     cluster.start();
     away = cluster.mounts().get(0);
     other = cluster.mounts().get(1);
@@ -58,7 +68,9 @@ abstract class ReturnStage implements AutoCloseable {
   private Peer lossy(Peer peer) {
     Reply lost = Replies.failure(ErrorCode.BUSY, "lost");
     return (request, payload, timeoutNs, onReply) -> {
-      if (ignored.test(request)) {
+      if (swallowed.test(request)) {
+        payload.release();
+      } else if (ignored.test(request)) {
         onReply.onReply(lost, Payload.EMPTY);
       } else if (unanswered.test(request)) {
         peer.call(request, payload, timeoutNs, (reply, body) -> onReply.onReply(lost, body));

@@ -169,6 +169,9 @@ final class MasterCall {
   @GuardedBy("lock")
   private Request numbered(long session) {
     Request.Builder sent = request.toBuilder().setSession(session);
+    if (session != request.getSession()) {
+      Succession.withoutLeases(sent);
+    }
     if (sequence != 0) {
       sent.setSequence(sequence).setLowWater(sequences.lowWater());
     }

@@ -1,5 +1,7 @@
 package io.lockstep.wire.master;
 
+import io.lockstep.wire.message.Request;
+
 /**
  * Says under which session the changes of a mount go on (P32). A change that meets the end of its
  * session waits for the heir, and keeps its sequence number: the heir has the answers (P11).
@@ -47,5 +49,14 @@ public final class Succession {
     next.session = session;
     line.ended = true;
     line = next;
+  }
+
+  /** An heir has no lease of its predecessor, and another mount may have those files now (P33). */
+  static void withoutLeases(Request.Builder change) {
+    if (change.hasRefreshInodes()) {
+      change.getRefreshInodesBuilder().clearUpdates();
+    } else if (change.getSetAttributes().hasToken()) {
+      change.getSetAttributesBuilder().setLeaseEnded(true);
+    }
   }
 }

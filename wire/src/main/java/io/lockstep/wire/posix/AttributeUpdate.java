@@ -47,7 +47,7 @@ public final class AttributeUpdate {
       code = checkRights();
     }
     boolean stale = changesContent() && token().isOlderThan(Convert.token(inode.getSizeToken()));
-    return code.isOk() && stale ? ErrorCode.STALE_TOKEN : code;
+    return code.isOk() && (stale || asked.getLeaseEnded()) ? ErrorCode.STALE_TOKEN : code;
   }
 
   /** Makes the change, which has passed {@link #check}. Returns false if it sets nothing. */
