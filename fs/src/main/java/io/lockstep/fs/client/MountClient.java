@@ -200,8 +200,8 @@ public final class MountClient {
     }
 
     @Override
-    public void mayArriveLate(long acceptedNs, boolean endedEarly, Consumer<Boolean> then) {
-      locks.session().mayArriveLate(acceptedNs, endedEarly, then);
+    public void mayArriveLate(long acceptedNs, long endedInTerm, Consumer<Boolean> then) {
+      locks.session().mayArriveLate(acceptedNs, endedInTerm, then);
     }
 
     @Override

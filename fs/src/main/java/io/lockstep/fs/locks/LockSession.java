@@ -291,13 +291,13 @@ public final class LockSession {
       // Later, so that a successor finds the lost locks noted before the verdict (P17).
       agent.deliver(() -> tell.accept(!mustForfeit));
     } else {
-      mayArriveLate(waiting.queuedNs.getAsLong(), /* endedEarly= */ false, tell);
+      mayArriveLate(waiting.queuedNs.getAsLong(), /* endedInTerm= */ 0, tell);
     }
   }
 
   /** See {@link io.lockstep.replication.session.Tenure#mayArriveLate}. */
-  public void mayArriveLate(long acceptedNs, boolean endedEarly, Consumer<Boolean> then) {
-    ReclaimLocks.Builder question = released.question(acceptedNs, endedEarly);
+  public void mayArriveLate(long acceptedNs, long endedInTerm, Consumer<Boolean> then) {
+    ReclaimLocks.Builder question = released.question(acceptedNs, endedInTerm);
     if (question == null || question.getLocksCount() == 0 || !hasTenure()) {
       then.accept(question != null && question.getLocksCount() == 0);
       return;
@@ -308,7 +308,7 @@ public final class LockSession {
         (reply, payload) -> {
           payload.release();
           if (LockReclaim.isWorthRepeating(Replies.code(reply))) {
-            agent.schedule(RETRY_NS, () -> mayArriveLate(acceptedNs, endedEarly, then));
+            agent.schedule(RETRY_NS, () -> mayArriveLate(acceptedNs, endedInTerm, then));
           } else {
             boolean unused = Replies.isOk(reply) && reply.getReclaimLocks().getRefusedCount() == 0;
             agent.deliver(() -> then.accept(unused));

@@ -70,9 +70,9 @@ final class ReleasedLocks {
   /**
    * The question whether others have used the locks released since then. Null if some are unknown.
    *
-   * @param endedEarly whether others could miss the work before any session had expired
+   * @param endedInTerm the term from which on others could miss the work; 0 = only since an expiry
    */
-  ReclaimLocks.@Nullable Builder question(long sinceNs, boolean endedEarly) {
+  ReclaimLocks.@Nullable Builder question(long sinceNs, long endedInTerm) {
     if (forgottenNs != null && forgottenNs - sinceNs >= 0) {
       return null;
     }
@@ -84,7 +84,7 @@ final class ReleasedLocks {
     LockdPosition first = later.isEmpty() ? LockdPosition.FIRST : later.get(0).after;
     long holder =
         expiries.stream()
-            .filter(expiry -> !endedEarly && expiry.atNs - sinceNs >= 0)
+            .filter(expiry -> endedInTerm == 0 && expiry.atNs - sinceNs >= 0)
             .mapToLong(Expiry::session)
             .findFirst()
             .orElse(0);
@@ -93,8 +93,8 @@ final class ReleasedLocks {
         .addAllFormerSessions(formerSessions())
         .setReleasedSince(
             LockMoment.newBuilder()
-                .setLockdTerm(first.term())
-                .setPosition(first.position())
+                .setLockdTerm(Math.max(first.term(), endedInTerm))
+                .setPosition(first.term() < endedInTerm ? 0 : first.position())
                 .setSession(holder));
   }
 }

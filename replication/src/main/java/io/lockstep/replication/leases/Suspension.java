@@ -7,7 +7,6 @@ import io.lockstep.replication.eagerlock.Mode;
 import io.lockstep.replication.members.FileId;
 import io.lockstep.replication.members.Pausable;
 import io.lockstep.replication.pages.KernelPages;
-import io.lockstep.replication.pages.LateStores;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.wire.Convert;
@@ -19,6 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -95,10 +95,11 @@ public final class Suspension implements Pausable {
 
   private int suspensions;
   private int retakes;
+  private final AtomicInteger forfeits = new AtomicInteger();
   private boolean probing;
 
-  /** Whether other mounts could get the file while the session was open. */
-  private boolean endedEarly;
+  /** The last term of lockd that had the lease, if that ended before its session; else 0. */
+  private long endedInTerm;
 
   /** The id of the lease in the eager lock. The next field: at lockd. */
   private volatile long localId;
@@ -112,8 +113,6 @@ public final class Suspension implements Pausable {
 
   /** A change under a newer token is another mount's. */
   private volatile Token seen = Token.NONE;
-
-  private long grantedNs;
 
   /** All work that was accepted before this time is done. */
   private long doneUntilNs;
@@ -130,7 +129,6 @@ public final class Suspension implements Pausable {
     this.pages = pages;
     this.operations = operations;
     this.doneUntilNs = session.nowNs();
-    this.grantedNs = doneUntilNs;
   }
 
   /** Called once, before the first operation. */
@@ -177,6 +175,11 @@ public final class Suspension implements Pausable {
   @Override
   public int retakes() {
     return retakes;
+  }
+
+  /** By any thread. How often a suspended lease of this file or its segments was lost. */
+  public int forfeits() {
+    return forfeits.get();
   }
 
   /** Tells later whether the lease has paused since this call. */
@@ -254,7 +257,7 @@ public final class Suspension implements Pausable {
   // ---- the life of a lease
 
   void onGranted(long lease, Mode mode, LeaseGrant grant) {
-    grantedNs = session.nowNs();
+
     if (mode == Mode.SHARED) {
       seen = WriterTokens.of(grant.getAttributes());
       return;
@@ -264,9 +267,9 @@ public final class Suspension implements Pausable {
     offered = grant;
     used = grant;
     become(State.LIVE);
-    LateStores.Basis stores = pages.lateStores().doubted();
+    Token stores = pages.lateStores().doubted();
     if (stores != null || work.isLate()) {
-      seen = stores == null ? seen : stores.writer();
+      seen = stores == null ? seen : stores;
       suspend(State.GRANTED);
       session.run(this::advance);
     } else if (head != null && head.isSuspended()) {
@@ -280,7 +283,7 @@ public final class Suspension implements Pausable {
 
   /** A segment's token reaches the writer token of its file. */
   private void onOwnToken() {
-    endedEarly = false;
+    endedInTerm = 0;
     seen = Convert.token(used.getToken());
     if (head != null) {
       head.seen = WriterTokens.newer(head.seen, seen);
@@ -294,7 +297,7 @@ public final class Suspension implements Pausable {
   }
 
   void onReleaseSent(long lease) {
-    endedEarly |= pages.lateStores().doubted() != null && session.isLeaseValid();
+
     if (lease == localId) {
       become(State.NONE);
     }
@@ -302,7 +305,7 @@ public final class Suspension implements Pausable {
 
   /** The session's time has run out, or the session has ended. */
   void onExpired() {
-    doubtStores();
+    pages.lateStores().onExpired(seen);
     if (session.hasEnded() || state == State.GRANTED || state == State.CHECKING) {
       end();
     } else if (state == State.LIVE) {
@@ -310,10 +313,6 @@ public final class Suspension implements Pausable {
       segments.values().forEach(Suspension::onExpired);
     }
     advance();
-  }
-
-  private void doubtStores() {
-    pages.lateStores().onExpired(new LateStores.Basis(seen, grantedNs));
   }
 
   /** lockd has answered a report, and has not refused this lease. */
@@ -363,7 +362,9 @@ public final class Suspension implements Pausable {
   /** Makes sure that lockd ends the lease. Otherwise it would grant the next one without a seal. */
   void end() {
     if (reported() != null || state == State.ASKING) {
-      endedEarly |= !session.hasEnded() && !isTakingAnew();
+      if (!session.hasEnded() && !isTakingAnew()) {
+        endedInTerm = Math.max(session.reportedTerm(), used.getLockdTerm());
+      }
       suspend(State.RELEASING);
       segments.values().forEach(Suspension::end);
       lockd.release(new Answers(), lockdId, false);
@@ -375,7 +376,7 @@ public final class Suspension implements Pausable {
     become(next);
     if (begins) {
       suspensions++;
-      doubtStores();
+      pages.lateStores().onExpired(seen);
       work.onSuspended();
       operations.onSuspended();
     }
@@ -416,18 +417,12 @@ public final class Suspension implements Pausable {
     become(State.CHECKING);
     Runnable goOn = ifUnchanged(this::onChecked);
     Runnable lose = ifUnchanged(operations::lose);
-    if (head == null) {
-      session.tenure().mayArriveLate(acceptedNs(), endedEarly, may -> (may ? goOn : lose).run());
+    // Stores through mappings may follow an unlock even without an outage.
+    if (head == null && (lockdId == localId ? work.isLate() : hasWork())) {
+      session.tenure().mayArriveLate(doneUntilNs, endedInTerm, may -> (may ? goOn : lose).run());
     } else {
       goOn.run();
     }
-  }
-
-  private long acceptedNs() {
-    LateStores.Basis stores = pages.lateStores().doubted();
-    return stores == null || (hasWork() && doneUntilNs - stores.sinceNs() < 0)
-        ? doneUntilNs
-        : stores.sinceNs();
   }
 
   private void onChecked() {
@@ -462,6 +457,7 @@ public final class Suspension implements Pausable {
   void onLost() {
     boolean paused = isPaused();
     if (paused) {
+      (head == null ? this : head).forfeits.incrementAndGet();
       work.onForfeited();
       if (isTakingAnew()) {
         // Other mounts need not wait for the calls that are still to fail.

@@ -34,14 +34,6 @@ public final class LateStores {
     void awaitWriteBacks(Consumer<Boolean> then);
   }
 
-  /**
-   * What the mount knew of a file under a lease. Immutable.
-   *
-   * @param writer the newest token under which the file may have been changed
-   * @param sinceNs the grant
-   */
-  public record Basis(Token writer, long sinceNs) {}
-
   private final MountSession session;
   private final Kernel kernel;
 
@@ -56,16 +48,16 @@ public final class LateStores {
     this.kernel = kernel;
   }
 
-  /** Other mounts may change the file from now on. */
-  public void onExpired(Basis basis) {
+  /** Other mounts may change the file from now on. The pages have all changes up to this token. */
+  public void onExpired(Token basis) {
     if (doubt == null && kernel.mayHaveStores()) {
       doubt = new Doubt(basis, false);
       doubt.look();
     }
   }
 
-  /** Null unless stores may be waiting for a verdict. */
-  public @Nullable Basis doubted() {
+  /** That token, or null unless stores may be waiting for a verdict. */
+  public @Nullable Token doubted() {
     return doubt == null || doubt.refused ? null : doubt.basis;
   }
 
@@ -125,13 +117,13 @@ public final class LateStores {
 
   /** Lasts until the pages are dropped, and their write-backs have ended. */
   private final class Doubt {
-    private final Basis basis;
+    private final Token basis;
     private final boolean refused;
     private final RetryPause pause = new RetryPause(POLL_NS, PAUSE_MAX_NS);
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
     private boolean dropped;
 
-    Doubt(Basis basis, boolean refused) {
+    Doubt(Token basis, boolean refused) {
       this.basis = basis;
       this.refused = refused;
     }

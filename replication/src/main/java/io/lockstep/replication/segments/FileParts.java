@@ -47,7 +47,7 @@ record FileParts(
         head,
         table,
         layout,
-        new HeldFlags(layout, file.pages().stores(), file.pages().lateStores()),
+        new HeldFlags(layout, file),
         map,
         new Holds(file),
         new WrittenSegments(file),

@@ -3,7 +3,7 @@ package io.lockstep.replication.segments;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.replication.pages.EarlierStores;
-import io.lockstep.replication.pages.LateStores;
+import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.Scope;
 import io.lockstep.wire.message.AllocateObject;
 import io.lockstep.wire.message.Attributes;
@@ -18,13 +18,13 @@ import java.util.function.BooleanSupplier;
 final class HeldFlags {
   private final HeldLayout layout;
   private final EarlierStores stores;
-  private final LateStores late;
+  private final FileWrites file;
   private volatile InodeFlags flags = InodeFlags.NONE;
 
-  HeldFlags(HeldLayout layout, EarlierStores stores, LateStores late) {
-    this.late = late;
+  HeldFlags(HeldLayout layout, FileWrites file) {
+    this.file = file;
     this.layout = layout;
-    this.stores = stores;
+    this.stores = file.pages().stores();
   }
 
   void take(Attributes attributes) {
@@ -59,6 +59,8 @@ final class HeldFlags {
   /** Judges one call. As a scope, it admits what both the flags and {@link HeldLayout} do. */
   final class Guard implements Scope {
     private final boolean mapped;
+    private final int forfeits = file.lease().suspension().forfeits();
+    private final long losses = file.losses().soFar().count();
     private final BooleanSupplier despiteFlags;
     private volatile boolean refused;
 
@@ -72,10 +74,16 @@ final class HeldFlags {
       return mapped;
     }
 
-    /** A page from before an outage must not replace what another mount has written (P33). */
+    /**
+     * A call that has waited through an outage must neither follow dropped bytes unnoticed, nor
+     * bring a page from before the change of another mount (P33).
+     */
     @Override
     public boolean isValid() {
-      return !mapped || !late.areRefused();
+      boolean followsLoss =
+          forfeits != file.lease().suspension().forfeits()
+              && losses != file.losses().soFar().count();
+      return !followsLoss && (!mapped || !file.pages().lateStores().areRefused());
     }
 
     private boolean admits() {
@@ -88,7 +96,7 @@ final class HeldFlags {
     /** Under a hold that is alone. */
     void check() throws Outcome {
       if (!isValid()) {
-        throw new Outcome(ErrorCode.IO_ERROR, "the mapped page is outdated");
+        throw new Outcome(ErrorCode.IO_ERROR, "work on this file was lost in an outage");
       }
       InodeFlags.require(admits());
     }

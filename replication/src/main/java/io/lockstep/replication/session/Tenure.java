@@ -16,7 +16,7 @@ public interface Tenure {
         }
 
         @Override
-        public void mayArriveLate(long acceptedNs, boolean endedEarly, Consumer<Boolean> then) {
+        public void mayArriveLate(long acceptedNs, long endedInTerm, Consumer<Boolean> then) {
           then.accept(false);
         }
 
@@ -33,10 +33,11 @@ public interface Tenure {
    * lease is held again, so that later readers have to wait for the work.
    *
    * @param acceptedNs not later than the return of the oldest call whose work is unsent
-   * @param endedEarly whether the lease has ended before its session did
+   * @param endedInTerm if the lease has ended before its session: the last term of lockd that had
+   *     it; else 0
    * @param then runs on the agent; at once if no lock was released since
    */
-  void mayArriveLate(long acceptedNs, boolean endedEarly, Consumer<Boolean> then);
+  void mayArriveLate(long acceptedNs, long endedInTerm, Consumer<Boolean> then);
 
   /** Kept work on this file was dropped, so the holders of its locks must not go on. */
   void onWorkLost(long inode);

@@ -194,9 +194,13 @@ final class KeptBytesScenes extends ReturnStage {
   void foreignWriteWins() {
     set(away, handle, LockAction.LOCK_WRITE);
 
+    long second = open(away, "file");
     appendInto(Outage.CUT_OFF);
     end(overwrite(3));
+    CompletableFuture<?> next = start(() -> files.write(second, Files.APPEND, bytes("e"), false));
+    pass(1);
     mend();
+    assertThat(succeeds(next)).as("an append behind the lost one").isFalse();
     assertLost(handle);
     expectLoss("abcX");
   }
@@ -256,6 +260,17 @@ final class KeptBytesScenes extends ReturnStage {
     }
     mend();
     expectLoss("abc");
+  }
+
+  void lockWasReleasedUnderAnEarlierLeader() {
+    long guard = lock(away, "guard");
+    appendInto(Outage.MEMBERS);
+    set(away, guard, LockAction.UNLOCK);
+    restartMaster(1);
+    pass(3);
+    assertThat(end(read(other, theirs))).isEqualTo("abc");
+    mend();
+    expect("abcd");
   }
 
   void locksAreCleared() {

@@ -26,6 +26,7 @@ class KeptBytesTest {
     FOREIGN_PIECE(KeptBytesScenes::foreignWriteToAnotherPieceWins),
     FOREIGN_LOCK(it -> it.releasedLockWasTaken(false)),
     FORGOTTEN_LOCK(it -> it.releasedLockWasTaken(true)),
+    EARLIER_LEADER(KeptBytesScenes::lockWasReleasedUnderAnEarlierLeader),
     LOST_GUARD(KeptBytesScenes::waitingWriteHasLostItsGuard),
     LATER_CALL(KeptBytesScenes::laterCallWaitsForTheNextLease),
     CLEARED(KeptBytesScenes::locksAreCleared),
@@ -88,12 +89,15 @@ class KeptBytesTest {
         "change.level() >= FeatureLevel.FOURTH",
         "false"),
     IGNORES_RELEASED_LOCKS(Scene.FOREIGN_LOCK, SUSPENSION, "may ? goOn", "true ? goOn"),
-    TRUSTS_A_LATER_LEADER(Scene.FORGOTTEN_LOCK, "fs.locks.ReleasedLocks", "!endedEarly &&", ""),
+    TRUSTS_A_LATER_LEADER(
+        Scene.FORGOTTEN_LOCK, "fs.locks.ReleasedLocks", "endedInTerm == 0", "endedInTerm >= 0"),
     WRITES_WITHOUT_ITS_GUARD(
         Scene.LOST_GUARD,
         "replication.client.SessionChanges",
         "leases().forEach(FileLease::failWaitingChanges);",
         ""),
+    APPENDS_BEHIND_A_LOSS(
+        Scene.FOREIGN_WRITE, "replication.segments.HeldFlags", "!followsLoss &&", ""),
     OUTLASTS_A_CLEAR(
         Scene.CLEARED,
         "replication.client.SessionChanges",
@@ -114,7 +118,7 @@ class KeptBytesTest {
     WRITES_OLD_PAGES(
         Scene.LARGE_MAPPING_OVERWRITTEN,
         "replication.segments.HeldFlags",
-        "!late.areRefused()",
+        "!file.pages().lateStores().areRefused()",
         "true");
 
     final Scene scene;
@@ -137,8 +141,7 @@ class KeptBytesTest {
   }
 
   @ParameterizedTest
-  @EnumSource(
-      names = {"OVERWRITES", "SETTLING_IS_A_CHANGE", "WRITES_OLD_PAGES", "BEGINS_IN_THE_PAUSE"})
+  @EnumSource(names = {"OVERWRITES", "SETTLING_IS_A_CHANGE", "WRITES_OLD_PAGES"})
   void mainMutantIsCaught(Mutant mutant) {
     mutantIsCaught(mutant);
   }
