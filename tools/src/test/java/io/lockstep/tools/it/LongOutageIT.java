@@ -10,11 +10,17 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/** An outage that is longer than every deadline of a mount and of its keeper (I10). */
+/**
+ * Outages that are longer than a session, and than every deadline of a mount and of its keeper
+ * (I10).
+ */
 @Tag("soak")
 @Timeout(300)
 class LongOutageIT extends ClusterCase {
@@ -27,9 +33,26 @@ class LongOutageIT extends ClusterCase {
         list(f.ThreadPoolExecutor(600).map(lambda _: os.readlink("", dir_fd=fd), range(600)))'
         """;
 
+  @BeforeAll
+  static void start() throws Exception {
+    start("outage", 1);
+  }
+
+  /** Without its master, a session stays open. That of a suspended mount expires (P32, P33). */
+  @ParameterizedTest
+  @ValueSource(strings = {TestCluster.MASTER, TestCluster.MOUNT})
+  void locksMappingsAndUnsentWorkOutlastASuspended(String role) throws Exception {
+    Path here = mounted(TestCluster.MOUNT).resolve(role);
+    Path there = mounted("mount-b").resolve(role);
+    System.out.println(
+        script(
+            TestCluster.launcher().resolveSibling("tools/src/test/resources/programs"),
+            "python3 outlasting.py %s %s %s %d"
+                .formatted(here, there, role, cluster.process(role).pid())));
+  }
+
   @Test
   void callsWaitAndMountsCanStillEnd() throws Exception {
-    start("outage", 1);
     Path hard = cluster.mount("mount-hard", VOLUME);
     Path soft = cluster.mount("mount-soft", VOLUME, "timeout=5s");
     Path stopped = cluster.mount("mount-stopped", VOLUME);
