@@ -37,6 +37,7 @@ has_tc() { has tc || [[ -x /usr/sbin/tc || -x /sbin/tc ]]; }
 has_mkfs_xfs() { has mkfs.xfs || [[ -x /usr/sbin/mkfs.xfs || -x /sbin/mkfs.xfs ]]; }
 has_mkfs_btrfs() { has mkfs.btrfs || [[ -x /usr/sbin/mkfs.btrfs || -x /sbin/mkfs.btrfs ]]; }
 has_libfaketime() { compgen -G '/usr/lib/*/faketime/libfaketimeMT.so.1' >/dev/null; }
+has_postgres() { compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null; }
 has_gcc() { has gcc; }
 has_libc_headers() { [[ -e /usr/include/dlfcn.h ]]; }
 

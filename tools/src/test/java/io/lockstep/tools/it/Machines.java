@@ -1,5 +1,7 @@
 package io.lockstep.tools.it;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.lockstep.tools.it.TestCluster.Said;
 import io.lockstep.wire.HostPort;
 import java.io.IOException;
@@ -10,6 +12,8 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.awaitility.Awaitility;
 
 /**
  * Network namespaces as machines, each with an address and a home directory of its own ({@code
@@ -76,6 +80,18 @@ final class Machines implements AutoCloseable {
           String.join(" ", words) + " on machine " + number + ": " + said.err() + said.out());
     }
     return said.out();
+  }
+
+  /** Each look starts a process, which takes the CPU that the heal needs. */
+  void awaitHealed(int machine) {
+    Awaitility.await()
+        .atMost(60, TimeUnit.SECONDS)
+        .pollInterval(2, TimeUnit.SECONDS)
+        .untilAsserted(
+            () ->
+                assertThat(succeed(machine, "heal", "status", "--output=json"))
+                    .contains("clean")
+                    .doesNotContain("healing", "waiting", "away", "out of step"));
   }
 
   /** The words before a command that runs on a machine. */

@@ -69,18 +69,6 @@ class MachinesIT {
     Awaitility.await().atMost(HEAL_S, TimeUnit.SECONDS).untilAsserted(assertion);
   }
 
-  /** Each look starts a process, which takes the CPU that the heal needs. */
-  private static void awaitHealed(int machine) {
-    Awaitility.await()
-        .atMost(HEAL_S, TimeUnit.SECONDS)
-        .pollInterval(2, TimeUnit.SECONDS)
-        .untilAsserted(
-            () ->
-                assertThat(machines.succeed(machine, "heal", "status", "--output=json"))
-                    .contains("clean")
-                    .doesNotContain("healing", "waiting", "away", "out of step"));
-  }
-
   @Test
   @Order(1)
   void everyMachineSeesWhatTheOthersWrite() throws Exception {
@@ -113,14 +101,14 @@ class MachinesIT {
         LoadProcess.start(machines.on(4), cluster, List.of(demo(1), demo(2)), seed)) {
       during(load, "hears nobody", () -> machines.cut(2, "in"));
       machines.mend();
-      awaitHealed(1);
+      machines.awaitHealed(1);
       otherFaults(load);
       load.end();
       List<String> verdict = load.judge();
       System.out.println(String.join("\n", verdict));
       assertThat(verdict).as("only the counts").hasSize(1);
     }
-    awaitHealed(1);
+    machines.awaitHealed(1);
     assertThat(machines.succeed(1, "volume", "check", "demo")).contains("EQUAL");
   }
 
@@ -128,10 +116,10 @@ class MachinesIT {
     during(load, "power", () -> machines.cutPower(3));
     machines.succeed(3, "cluster", "start");
     machines.succeed(3, "mount", "demo", demo(3).toString());
-    awaitHealed(2);
+    machines.awaitHealed(2);
     during(load, "cut off", () -> machines.cut(1));
     machines.mend();
-    awaitHealed(2);
+    machines.awaitHealed(2);
     for (int delayMs : new int[] {5, 50}) {
       AutoCloseable[] far = new AutoCloseable[1];
       during(load, delayMs + " ms", () -> far[0] = machines.slowDown(3, delayMs));
