@@ -176,7 +176,7 @@ final class Segments {
     if (file.layout().getTail() == SegmentRows.offset(link.name())) {
       file.change().getLayoutBuilder().setTailSize(segment.size());
     }
-    if (change.level() >= FeatureLevel.FOURTH) {
+    if (rules.countsChanges() && change.level() >= FeatureLevel.FOURTH) {
       TokenMessage writer = Convert.message(WriterTokens.of(segment.attributes()));
       WriterTokens.set(file.change(), file.change().getSizeToken(), writer);
     }
