@@ -94,12 +94,12 @@ public final class AppendHistory {
   }
 
   private final Consumer<FileChange> opened;
-  private final LateChanges late;
+  private final LateWrites late;
   private final List<Append> appends = new ArrayList<>();
   private final List<Read> reads = new ArrayList<>();
   private int lastValue;
 
-  AppendHistory(Consumer<FileChange> opened, LateChanges late) {
+  AppendHistory(Consumer<FileChange> opened, LateWrites late) {
     this.late = late;
     this.opened = opened;
   }

@@ -43,7 +43,7 @@ public final class History {
   private final List<Write> writes = new ArrayList<>();
   private final List<Read> reads = new ArrayList<>();
   private final List<Violation> torn = new ArrayList<>();
-  private final LateChanges late = new LateChanges();
+  private final LateWrites late = new LateWrites();
   private final AppendHistory appends = new AppendHistory(this::open, late);
   private final List<FileModel> models = new ArrayList<>();
   private final Map<String, ImageModel> images = new TreeMap<>();

@@ -54,7 +54,7 @@ record Edit(Kind kind, int offset, int length, byte value, boolean sync) {
     return kind == Kind.WRITE || kind == Kind.APPEND;
   }
 
-  void make(Program program, long handle) throws Outcome {
+  void make(PatientProgram program, long handle) throws Outcome {
     long inode = program.files.inode(handle);
     program.run(
         this + " of inode " + inode,
@@ -72,7 +72,10 @@ record Edit(Kind kind, int offset, int length, byte value, boolean sync) {
                     sync);
           } else if (kind == Kind.TRUNCATE) {
             program.vfs.setAttributes(
-                Program.ROOT, inode, handle, new AttributeChange().size((long) offset + length));
+                PatientProgram.ROOT,
+                inode,
+                handle,
+                new AttributeChange().size((long) offset + length));
           } else {
             boolean punch = kind == Kind.PUNCH;
             program.files.allocate(

@@ -29,7 +29,7 @@ public final class OutageRound {
   private static final long ROUND_SECONDS = 3_000;
 
   private interface Task {
-    void run(Program program) throws Outcome;
+    void run(PatientProgram program) throws Outcome;
   }
 
   private final Cluster cluster;
@@ -39,7 +39,7 @@ public final class OutageRound {
   private final LockHistory locks = new LockHistory();
   private final Map<MountNode, Causes> causes = new LinkedHashMap<>();
   private final Map<String, Job> jobs = new LinkedHashMap<>();
-  private final List<Program> programs = new ArrayList<>();
+  private final List<PatientProgram> programs = new ArrayList<>();
   private final List<Task> lastChecks = new ArrayList<>();
   private final MountNode victim;
   private long directory;
@@ -83,7 +83,10 @@ public final class OutageRound {
               program
                   .vfs
                   .makeDirectory(
-                      Program.ROOT, program.vfs.options().root(), Program.bytes(name), 0755)
+                      PatientProgram.ROOT,
+                      program.vfs.options().root(),
+                      PatientProgram.bytes(name),
+                      0755)
                   .getInode();
         });
     cluster
@@ -125,7 +128,7 @@ public final class OutageRound {
     }
   }
 
-  private void awaitAnyMoment(Program program) {
+  private void awaitAnyMoment(PatientProgram program) {
     do {
       program.await(outages.nextChange());
     } while (!outages.areOver() && program.chance.nextInt(4) == 0);
@@ -133,7 +136,7 @@ public final class OutageRound {
   }
 
   /** Earlier looks would recall all unsent work before the outage. */
-  private void visit(Program reader, Job job) throws Outcome {
+  private void visit(PatientProgram reader, Job job) throws Outcome {
     reader.await(outages.nextChange());
     while (reader.awaitStep()) {
       if (reader.chance.nextInt(4) == 0) {
@@ -145,7 +148,7 @@ public final class OutageRound {
   }
 
   /** A snapshot may lack late work, but must not get it afterwards. */
-  private void makeSnapshot(Program program) throws Outcome {
+  private void makeSnapshot(PatientProgram program) throws Outcome {
     awaitAnyMoment(program);
     if (!cluster.masters().isLeading()) {
       return;
@@ -169,7 +172,7 @@ public final class OutageRound {
     }
   }
 
-  private List<String> readSnapshot(Program reader, List<Job.Look> looks) throws Outcome {
+  private List<String> readSnapshot(PatientProgram reader, List<Job.Look> looks) throws Outcome {
     long inode = reader.vfs.options().root();
     for (String entry : List.of(".snapshots", name, name)) {
       inode = reader.lookup(inode, entry).getInode();
@@ -182,13 +185,13 @@ public final class OutageRound {
   }
 
   /** A change succeeds only when the mount has its session, and has sent its queue. */
-  private void awaitReturn(Program program) {
+  private void awaitReturn(PatientProgram program) {
     try {
       program.run(
           "mkdir",
           () ->
               program.vfs.makeDirectory(
-                  Program.ROOT, directory, Program.bytes(program.name), 0755));
+                  PatientProgram.ROOT, directory, PatientProgram.bytes(program.name), 0755));
     } catch (Outcome e) {
       program.onFailed(e, List.of(Causes.Scope.WORK));
     }
@@ -240,7 +243,8 @@ public final class OutageRound {
             mount.host(),
             role,
             () -> {
-              Program program = new Program(mount, role, chance, causes.get(mount), outages);
+              PatientProgram program =
+                  new PatientProgram(mount, role, chance, causes.get(mount), outages);
               programs.add(program);
               try {
                 task.run(program);
@@ -271,7 +275,7 @@ public final class OutageRound {
     }
     if (cluster.time().nowNs() - checkedNs > SECOND_NS / 4) {
       checkedNs = cluster.time().nowNs();
-      programs.forEach(Program::checkWait);
+      programs.forEach(PatientProgram::checkWait);
     }
   }
 

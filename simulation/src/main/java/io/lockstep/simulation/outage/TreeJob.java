@@ -66,16 +66,19 @@ final class TreeJob implements Job {
   }
 
   @Override
-  public void prepare(Program program, long parent) throws Outcome {
+  public void prepare(PatientProgram program, long parent) throws Outcome {
     causes = program.causes;
     directory =
-        program.vfs.makeDirectory(Program.ROOT, parent, Program.bytes(name), 0755).getInode();
+        program
+            .vfs
+            .makeDirectory(PatientProgram.ROOT, parent, PatientProgram.bytes(name), 0755)
+            .getInode();
     program.note("is inode " + directory);
     sync(program);
   }
 
   @Override
-  public void work(Program program) {
+  public void work(PatientProgram program) {
     try {
       while (program.awaitStep()) {
         for (int left = 2; left > 0 && foreign.isEmpty(); left--) {
@@ -89,7 +92,7 @@ final class TreeJob implements Job {
     }
   }
 
-  private void step(Program program) throws Outcome {
+  private void step(PatientProgram program) throws Outcome {
     String file = anyName(program);
     String target = anyName(program);
     inUse = List.of(file, target);
@@ -107,7 +110,8 @@ final class TreeJob implements Job {
     } else if (dice < 6) {
       next.remove(file);
       program.run(
-          "unlink of " + file, () -> vfs.unlink(Program.ROOT, directory, Program.bytes(file)));
+          "unlink of " + file,
+          () -> vfs.unlink(PatientProgram.ROOT, directory, PatientProgram.bytes(file)));
     } else if (dice < 8) {
       int mode = 0600 + program.chance.nextInt(64);
       next.put(file, new Entry(next.get(file).value, mode));
@@ -115,14 +119,18 @@ final class TreeJob implements Job {
           "chmod of " + file,
           () ->
               vfs.setAttributes(
-                  Program.ROOT, found.get().getInode(), new AttributeChange().mode(mode)));
+                  PatientProgram.ROOT, found.get().getInode(), new AttributeChange().mode(mode)));
     } else if (dice < 11) {
       next.put(target, next.remove(file));
       program.run(
           "rename of " + file + " to " + target,
           () ->
               vfs.rename(
-                  Program.ROOT, directory, Program.bytes(file), directory, Program.bytes(target)));
+                  PatientProgram.ROOT,
+                  directory,
+                  PatientProgram.bytes(file),
+                  directory,
+                  PatientProgram.bytes(target)));
     } else {
       sync(program);
     }
@@ -130,11 +138,11 @@ final class TreeJob implements Job {
     inUse = List.of();
   }
 
-  private static String anyName(Program program) {
+  private static String anyName(PatientProgram program) {
     return "n" + program.chance.nextInt(NAMES);
   }
 
-  private static Optional<Attributes> find(Program program, long parent, String file)
+  private static Optional<Attributes> find(PatientProgram program, long parent, String file)
       throws Outcome {
     try {
       return Optional.of(program.lookup(parent, file));
@@ -152,7 +160,8 @@ final class TreeJob implements Job {
     return bytes;
   }
 
-  private void write(Program program, String file, OpenMode mode, byte value) throws Outcome {
+  private void write(PatientProgram program, String file, OpenMode mode, byte value)
+      throws Outcome {
     long handle = program.create(directory, file, mode).handle();
     try {
       new Edit(FileModel.Kind.WRITE, 0, FILE_BYTES, value, program.mount != owner)
@@ -163,7 +172,7 @@ final class TreeJob implements Job {
     }
   }
 
-  private void sync(Program program) throws Outcome {
+  private void sync(PatientProgram program) throws Outcome {
     program.run("fsync of " + name, () -> program.vfs.fsyncDirectory(directory));
     synced = returned;
     syncedNs = program.nowNs();
@@ -210,7 +219,7 @@ final class TreeJob implements Job {
   }
 
   @Override
-  public void intrude(Program intruder) throws Outcome {
+  public void intrude(PatientProgram intruder) throws Outcome {
     do {
       foreign = anyName(intruder);
     } while (inUse.contains(foreign));
@@ -221,7 +230,7 @@ final class TreeJob implements Job {
   }
 
   @Override
-  public void judge(Program reader) throws Outcome {
+  public void judge(PatientProgram reader) throws Outcome {
     Set<String> listed = reader.list(directory);
     requireNames(listed, failed && behind ? synced : returned);
     if (isForeignSynced) {

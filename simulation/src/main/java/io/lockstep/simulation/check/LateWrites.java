@@ -8,7 +8,7 @@ import java.util.Map;
  * miss them until that mount's next flush. They keep their place in the order of changes, so none
  * may arrive over a later one. Confined to the owner of its {@link History}.
  */
-final class LateChanges {
+final class LateWrites {
   private record Absence(long fromNs, long untilNs) {}
 
   private final Map<FileChange, Absence> late = new HashMap<>();

@@ -8,7 +8,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** The checkers allow late work only as far as it is promised (P33). */
-class LateChangesTest {
+class LateWritesTest {
   private final History history = new History();
 
   @ParameterizedTest

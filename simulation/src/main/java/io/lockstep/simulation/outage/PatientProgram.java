@@ -24,7 +24,7 @@ import java.util.function.BooleanSupplier;
  * One thread on one mount, whose calls wait without a deadline. Confined to the simulation and its
  * fibers.
  */
-final class Program {
+final class PatientProgram {
   static final Caller ROOT = Caller.getDefaultInstance();
   private static final int READ_BYTES = 64 << 10;
   private static final long BUSY_PAUSE_NS_MAX = 30_000_000;
@@ -54,7 +54,7 @@ final class Program {
   private int stepsLeft = 80;
   private long pauseNsMax;
 
-  Program(MountNode mount, String role, Random chance, Causes causes, Outages outages) {
+  PatientProgram(MountNode mount, String role, Random chance, Causes causes, Outages outages) {
     this.mount = mount;
     this.vfs = mount.vfs();
     this.files = vfs.files();
