@@ -8,7 +8,6 @@ import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Stamp;
 import io.lockstep.metadata.namespace.Touched;
-import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.ApplyChangesReply;
@@ -18,6 +17,7 @@ import io.lockstep.wire.message.DelegateReply;
 import io.lockstep.wire.message.Delegation;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.RemoveEntry;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionRecord;
@@ -85,7 +85,7 @@ final class DelegationOperations {
               + " at most");
     }
     // Late changes must not pass under a new delegation where their own has ended.
-    boolean late = new Catalogue(state).session(session).getLateSinceNs() != 0;
+    boolean late = new Catalogue(state).session(session).getLate();
     if (late || !tryGrant(state, session, asked.getDirectory(), asked.getId())) {
       return Replies.failure(
           ErrorCode.RESOURCE_BUSY, "directory " + asked.getDirectory() + " is not delegated now");
@@ -129,10 +129,10 @@ final class DelegationOperations {
       return Replies.failure(
           ErrorCode.BAD_REQUEST, changes.size() + " changes, expected " + CHANGES_MAX + " at most");
     }
-    long lateSinceNs = new Catalogue(state).session(operation.getSession()).getLateSinceNs();
+    boolean late = new Catalogue(state).session(operation.getSession()).getLate();
     for (ApplyChanges.Change change : changes) {
       ErrorCode code =
-          lateSinceNs != 0 && removesNewerBytes(state, change, lateSinceNs)
+          late && removesNewerBytes(state, change.getRemoveEntry())
               ? ErrorCode.CONFLICT
               : apply(state, operation, change);
       if (!code.isOk() && rules.stopsAtARefusal()) {
@@ -156,16 +156,16 @@ final class DelegationOperations {
   }
 
   /** A write changes no directory, so it has left the delegation to the estate. */
-  private boolean removesNewerBytes(KvReader state, ApplyChanges.Change change, long sinceNs) {
-    Attributes file = Delegations.fileRemovedBy(state, namespace, change);
-    return file != null && Convert.nanos(file.getCtime()) > sinceNs;
+  private boolean removesNewerBytes(KvReader state, RemoveEntry removal) {
+    Attributes file = namespace.entry(state, removal.getParent(), removal.getName());
+    return file != null && ForeignWriters.isNoted(state, removal.getParent(), file.getInode());
   }
 
   /** An heir has sent all changes from before, and gives back what it has inherited. */
   private static void onCaughtUp(KvTransaction state, SessionRecord heir) {
-    if (heir.getLateSinceNs() != 0) {
+    if (heir.getLate()) {
       Delegations.forget(state, heir.getSession());
-      Catalogue.put(state, heir.toBuilder().clearLateSinceNs().build());
+      Catalogue.put(state, heir.toBuilder().clearLate().build());
     }
   }
 

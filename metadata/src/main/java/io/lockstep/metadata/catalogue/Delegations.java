@@ -4,14 +4,10 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
-import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ApplyChanges;
-import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Delegate;
 import io.lockstep.wire.message.Delegation;
-import io.lockstep.wire.message.FileType;
-import io.lockstep.wire.message.RemoveEntry;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SessionRecord;
 import java.nio.ByteBuffer;
@@ -135,17 +131,6 @@ public final class Delegations {
         .toList();
   }
 
-  /** The regular file that a change would remove, or null. */
-  public static @Nullable Attributes fileRemovedBy(
-      KvReader state, Namespace namespace, ApplyChanges.Change change) {
-    RemoveEntry removal = change.getRemoveEntry();
-    Attributes found =
-        change.hasRemoveEntry()
-            ? namespace.entry(state, removal.getParent(), removal.getName())
-            : null;
-    return found != null && found.getType() == FileType.REGULAR ? found : null;
-  }
-
   /** The replica set of the file that a change makes: the mount has chosen it already (P22). */
   public static long setOf(ApplyChanges.Change change, long firstOfVolume) {
     return change.getSet() == 0 ? firstOfVolume : change.getSet();
@@ -173,7 +158,10 @@ public final class Delegations {
       count(state, session, 1);
     }
     long newest = before == null ? id : Math.max(id, before.getId());
-    state.put(Keys.of(Tables.DELEGATION, directory), Keys.numbers(session, newest));
+    byte[] key = Keys.of(Tables.DELEGATION, directory);
+    // The rest of the row belongs to ForeignWriters.
+    byte[] row = before == null ? new byte[2 * Long.BYTES] : state.get(key).clone();
+    state.put(key, ByteBuffer.wrap(row).putLong(session).putLong(newest).array());
     state.put(Keys.of(Tables.DELEGATED_TO, session, directory), Keys.numbers(newest));
   }
 
@@ -196,16 +184,20 @@ public final class Delegations {
 
   /** Passes all delegations and reserved numbers of an estate to its heir. */
   static void move(KvTransaction state, long estate, long heir) {
-    put(state, heir, account(state, estate).withCount(0));
+    put(state, heir, account(state, estate));
     for (long directory : directoriesOf(state, estate)) {
-      long id = of(state, directory).getId();
-      giveBack(state, estate, directory, id);
-      grant(state, heir, directory, id);
+      state.delete(Keys.of(Tables.DELEGATED_TO, estate, directory));
+      grant(state, heir, directory, 0);
     }
   }
 
-  /** The directories that are delegated to a session. */
-  public static List<Long> directoriesOf(KvReader state, long session) {
+  /** The directories of an heir that has yet to send its late changes (P32). */
+  public static List<Long> inherited(KvReader state, long session) {
+    SessionRecord heir = new Catalogue(state).session(session);
+    return heir != null && heir.getLate() ? directoriesOf(state, session) : List.of();
+  }
+
+  private static List<Long> directoriesOf(KvReader state, long session) {
     List<Long> directories = new ArrayList<>();
     state.scan(
         Keys.of(Tables.DELEGATED_TO, session),

@@ -35,9 +35,6 @@ final class Estates {
 
   static void leave(KvTransaction state, SessionRecord expired, long nowNs) {
     SessionRecord.Builder estate = expired.toBuilder().setExpiredNs(nowNs);
-    if (estate.getLateSinceNs() == 0) {
-      estate.setLateSinceNs(nowNs);
-    }
     state.delete(Keys.of(Tables.SESSION, expired.getSession()));
     state.put(Keys.of(Tables.ESTATE, expired.getSession()), estate.build().toByteArray());
   }
@@ -73,7 +70,7 @@ final class Estates {
     return heir.toBuilder()
         .setTenure(estate.getTenure())
         .setInherited(estate.getSession())
-        .setLateSinceNs(estate.getLateSinceNs())
+        .setLate(true)
         .build();
   }
 

@@ -141,6 +141,7 @@ public final class MasterState {
       case OPEN_SESSION -> sessions.open(state, operation.getOpenSession(), nowNs);
       case END_SESSION -> sessions.end(state, operation.getEndSession(), nowNs);
       case SET_TENURE -> Estates.setTenure(state, operation.getSetTenure());
+      case NOTE_WRITER -> ForeignWriters.note(state, operation.getNoteWriter());
       case RECORD_EVENTS -> EventOperations.record(state, operation.getRecordEvents(), nowNs);
       case CHANGE_SET -> changeSet(state, operation.getChangeSet());
       case REGISTER_DAEMON -> registerDaemon(state, operation.getRegisterDaemon(), index);

@@ -24,7 +24,7 @@ final class Tables {
   static final byte HEAL_RATE = (byte) 0x8e; // -> u64, bytes in a second
   static final byte SNAPSHOTS = (byte) 0x8f; // volume -> VolumeSnapshotsRecord
 
-  static final byte DELEGATION = (byte) 0x90; // directory -> session, id
+  static final byte DELEGATION = (byte) 0x90; // directory -> session, id, files
   static final byte DELEGATED_TO = (byte) 0x91; // session, directory -> id
   static final byte DELEGATE = (byte) 0x92; // session -> delegations, next inode, end of its inodes
   static final byte ESTATE = (byte) 0x93; // session -> SessionRecord

@@ -6,6 +6,7 @@ import static io.lockstep.wire.message.LockAction.UNLOCK;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.wire.message.ClearLeases;
 import io.lockstep.wire.message.CreateSnapshot;
@@ -262,10 +263,13 @@ final class ReturnScenes extends ReturnStage {
     assertThat(succeeds(begin(other, () -> other.vfs().attributes(deleted)))).isTrue();
     SimHost master = cluster.masters().leader().host();
     master.jumpWall(TimeUnit.MINUTES.toNanos(10));
-    pass(3);
+    restartMaster(0);
+    pass(6);
     assertThat(succeeds(begin(other, () -> other.vfs().attributes(deleted)))).isFalse();
     master.jumpWall(TimeUnit.DAYS.toNanos(1));
-    pass(1);
+    restartMaster(0);
+    pass(3);
+    assertThat(cluster.masters().catalogue(Catalogue::estates)).isEmpty();
     mend();
     assertLost(held);
     end(mkdir(away, "next"));
@@ -326,12 +330,18 @@ final class ReturnScenes extends ReturnStage {
   void removedFileWasWritten() {
     queueRemoval();
     long theirs = open(other, "a");
-    ignored = Request::hasApplyChanges;
-    mend();
     run(other, () -> Applications.write(other, theirs, "newer"));
-    ignored = request -> false;
-    pass(2);
+    mend();
     assertThat(exists(other, "a")).isTrue();
+  }
+
+  void neighbourOfARemovedFileWasWritten() {
+    long theirs = open(other, "b");
+    pass(6);
+    queueRemoval();
+    run(other, () -> Applications.write(other, theirs, "newer"));
+    mend();
+    assertThat(exists(other, "a")).isFalse();
   }
 
   void snapshotCameBetween() {

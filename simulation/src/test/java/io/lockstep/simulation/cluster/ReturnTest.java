@@ -30,6 +30,7 @@ class ReturnTest {
     LOST_ANSWERS(ReturnScenes::answersWereLost),
     REPLACED(ReturnScenes::removedNameWasReplaced),
     WRITTEN(ReturnScenes::removedFileWasWritten),
+    NEIGHBOUR(ReturnScenes::neighbourOfARemovedFileWasWritten),
     SNAPSHOT(ReturnScenes::snapshotCameBetween);
 
     private final Consumer<ReturnScenes> steps;
@@ -63,10 +64,7 @@ class ReturnTest {
         "there.has(item)"),
     TAKES_ANY_TENURE(Scene.MISSED_CLEAR, "fs.client.MasterSession", "user.onTenureEnded();", ""),
     RECALLS_NO_NAMES(
-        Scene.READERS,
-        "metadata.server.names.LateChanges",
-        "session, directories, timeoutNs",
-        "session, List.of(), timeoutNs"),
+        Scene.READERS, "metadata.catalogue.Delegations", "&& heir.getLate()", "&& false"),
     FORGETS_A_GRANT(
         Scene.TAKEN,
         "lockd.posix.LockUses",
@@ -107,8 +105,7 @@ class ReturnTest {
         Scene.REPLACED, "metadata.catalogue.DelegationOperations", "&& !found", "&& false"),
     DELEGATES_TO_THE_LATE(
         Scene.REPLACED, "metadata.catalogue.DelegationOperations", "if (late ||", "if ("),
-    REMOVES_NEWER_BYTES(
-        Scene.WRITTEN, "metadata.server.names.LateChanges", "file != null &&", "false &&");
+    REMOVES_NEWER_BYTES(Scene.WRITTEN, "metadata.catalogue.ForeignWriters", "return true;", "");
 
     final Scene scene;
     final String type;

@@ -3,12 +3,16 @@ package io.lockstep.metadata.server.names;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.lockd.server.Master;
 import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.ForeignWriters;
 import io.lockstep.metadata.catalogue.MissingSets;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.server.context.QueryThreads;
+import io.lockstep.metadata.server.sessions.DelegationRecalls;
+import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.NoteWriter;
 import io.lockstep.wire.message.VolumeRecord;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -16,7 +20,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Reads the attributes that go to a session with a new lease. Immutable. */
-record LeasedAttributes(HeldSizes sizes, QueryThreads threads) {
+record LeasedAttributes(HeldSizes sizes, QueryThreads threads, DelegationRecalls delegations) {
   /** How long a new lease waits for its tail, and for the directory leases that cover its file. */
   private static final long WAIT_NS = TimeUnit.SECONDS.toNanos(4);
 
@@ -52,6 +56,12 @@ record LeasedAttributes(HeldSizes sizes, QueryThreads threads) {
       }
       covering =
           asked.exclusive && !file.getSegment() ? namespace.covering(state, asked.inode) : Set.of();
+      for (long directory : covering) {
+        if (ForeignWriters.needsNote(state, asked.session, directory, asked.inode)) {
+          noteWriter(asked, directory);
+          return;
+        }
+      }
     }
     if (file.hasLayout() && !tailKnown) {
       awaitTail(asked, sizes.heldTail(asked.session, file));
@@ -66,6 +76,19 @@ record LeasedAttributes(HeldSizes sizes, QueryThreads threads) {
               WAIT_NS,
               code -> asked.then.accept(new Master.Inode(code, file)));
     }
+  }
+
+  private void noteWriter(Asked asked, long directory) {
+    NoteWriter.Builder note = NoteWriter.newBuilder().setDirectory(directory).setInode(asked.inode);
+    delegations.noteWriter(
+        note.build(),
+        reply -> {
+          if (Replies.isOk(reply)) {
+            read(asked);
+          } else {
+            asked.fail(ErrorCode.BUSY);
+          }
+        });
   }
 
   /** Reads again in any case, because the tail may have been settled just after the first read. */

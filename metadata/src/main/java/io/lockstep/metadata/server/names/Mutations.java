@@ -114,12 +114,13 @@ public final class Mutations {
     if (isRepeat(id, inOrder(request, responder))) {
       return;
     }
-    if (request.hasApplyChanges() && sessions.isHeir(id.session)) {
-      new LateChanges(ports, namespace, lockd, NAMES_NS)
-          .prepare(
-              id.session,
-              request.getApplyChanges(),
-              code -> onRecalled(id, request, code.isOk() ? code : ErrorCode.BUSY));
+    List<Long> inherited =
+        request.hasApplyChanges() && sessions.isHeir(id.session)
+            ? ports.read(state -> Delegations.inherited(state, id.session))
+            : null;
+    if (inherited != null && !inherited.isEmpty()) {
+      // Other mounts have read these directories while they belonged to an estate (P32).
+      lockd.recallNames(id.session, inherited, NAMES_NS, code -> onRecalled(id, request, code));
       return;
     }
     if (!request.hasDelegate()) {

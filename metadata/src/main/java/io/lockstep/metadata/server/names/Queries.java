@@ -257,7 +257,7 @@ public final class Queries {
   /** See {@link Master#readForLease}. */
   public void readForLease(
       long session, long inode, boolean exclusive, Consumer<Master.Inode> then) {
-    new LeasedAttributes(sizes, threads)
+    new LeasedAttributes(sizes, threads, delegations)
         .read(new LeasedAttributes.Asked(session, inode, exclusive, then));
   }
 

@@ -5,7 +5,10 @@ import io.lockstep.metadata.catalogue.Delegations;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.wire.message.Delegate;
 import io.lockstep.wire.message.Delegation;
+import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.NoteWriter;
 import io.lockstep.wire.message.Push;
+import io.lockstep.wire.message.Reply;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -130,6 +133,11 @@ public final class DelegationRecalls {
         .map(recall -> recall.getKey().getSession())
         .distinct()
         .toList();
+  }
+
+  /** By any thread. Logs that a file in another session's directory gets a writer (P32). */
+  public void noteWriter(NoteWriter note, Consumer<Reply> then) {
+    ports.submit(LogOperation.newBuilder().setNoteWriter(note), then::accept);
   }
 
   /** By any thread. The log has ended delegations. */

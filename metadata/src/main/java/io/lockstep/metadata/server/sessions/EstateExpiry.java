@@ -7,8 +7,10 @@ import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.message.SetTenure;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
@@ -28,6 +30,9 @@ public final class EstateExpiry {
 
   /** The estates whose files the last tick has found to be needed no more. */
   private Set<Long> due = Set.of();
+
+  /** By estate: when it began, on the monotonic clock. So setting the time ends none. */
+  private Map<Long, Long> sinceNs = Map.of();
 
   private boolean logging;
 
@@ -53,8 +58,13 @@ public final class EstateExpiry {
     due.forEach(openTable::remove);
     due = new HashSet<>(openTable.estates());
     List<SessionRecord> estates = context.catalogue(Catalogue::estates);
+    Map<Long, Long> known = sinceNs;
+    sinceNs = new HashMap<>();
     for (SessionRecord estate : estates == null ? List.<SessionRecord>of() : estates) {
-      long ageNs = Math.abs(context.wallTimeNs() - estate.getExpiredNs());
+      long loggedAgeNs = Math.max(0, context.wallTimeNs() - estate.getExpiredNs());
+      long beganNs = known.getOrDefault(estate.getSession(), context.nowNs() - loggedAgeNs);
+      sinceNs.put(estate.getSession(), beganNs);
+      long ageNs = context.nowNs() - beganNs;
       if (ageNs < FILES_NS && !needsRoom(estate.getVolume())) {
         due.remove(estate.getSession());
       } else if (ageNs >= LIFE_NS && !logging) {
