@@ -89,7 +89,8 @@ class OutageTrialIT {
       TimeUnit.SECONDS.sleep(SECONDS);
       end.close();
       long endNs = System.nanoTime();
-      List<JsonNode> reports = List.of(first.step(), second.step());
+      second.beginStep();
+      List<JsonNode> reports = List.of(first.step(), second.report());
       long ms = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - endNs);
       System.out.printf(
           "%s for %d s: all worked again after %d ms: %s%n", outage, SECONDS, ms, reports);
@@ -119,10 +120,11 @@ class OutageTrialIT {
     assertThat(failed(work.step())).isEmpty();
     AutoCloseable end = begin(Outage.FOLLOWER_CUT);
     try (end) {
+      // It waits 10 s for the session, and 4 s for the storage daemon of that machine; plus 5 s.
       on(2)
           .types(
-              "cd ~/demo/contested && timeout 15 flock lock-0/file true && echo newer >log-0/file");
-      TimeUnit.SECONDS.sleep(SECONDS - 10L);
+              "cd ~/demo/contested && timeout 19 flock lock-0/file true && echo newer >log-0/file");
+      TimeUnit.SECONDS.sleep(SECONDS - 14L);
     }
     JsonNode report = work.step();
     System.out.println("after a conflict: " + report);
@@ -231,8 +233,12 @@ class OutageTrialIT {
 
     /** Waits until each program has begun and finished a new step. */
     JsonNode step() throws IOException {
-      process.outputWriter().append('\n').flush();
+      beginStep();
       return report();
+    }
+
+    void beginStep() throws IOException {
+      process.outputWriter().append('\n').flush();
     }
 
     /** Ends the programs, and checks their files through the other mount. */
@@ -243,7 +249,7 @@ class OutageTrialIT {
       return report;
     }
 
-    private JsonNode report() throws IOException {
+    JsonNode report() throws IOException {
       String line = process.inputReader().readLine();
       assertThat(line).as("the report of the programs").isNotNull();
       return new ObjectMapper().readTree(line);
