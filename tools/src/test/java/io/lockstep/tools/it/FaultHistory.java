@@ -133,6 +133,7 @@ final class FaultHistory {
 
   synchronized void kept(String client, String file, Promise promise, long openedNs, long beganNs) {
     history.kept(client, file, promise, openedNs, beganNs);
+    history.sent(client, file, beganNs, System.nanoTime());
     durable += promise == Promise.DURABLE ? 1 : 0;
   }
 
@@ -150,6 +151,11 @@ final class FaultHistory {
    */
   synchronized void lost(String client, String file) {
     history.lost(client, file, System.nanoTime());
+  }
+
+  /** Records that the client's session may have expired, so its unsent writes may be late (P33). */
+  synchronized void silent(String client, long sinceNs) {
+    history.lapsed(client, file -> true, sinceNs);
   }
 
   /** Records that no replica in step was left running. */

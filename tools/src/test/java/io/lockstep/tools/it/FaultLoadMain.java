@@ -66,6 +66,7 @@ final class FaultLoadMain {
         case "go" -> load.letGo();
         case "died" -> load.mountDied(mount);
         case "came" -> load.mountCame(mount);
+        case "silent" -> load.history().silent(load.client(mount), Long.parseLong(words[2]));
         case "blackout" -> load.history().blackout();
         case "read" -> load.readAll(mount);
         case "end" -> load.end();

@@ -258,10 +258,12 @@ final class FaultRun {
     String role = FaultCluster.mountRole(account.step.mount());
     account.begins();
     cluster.freeze(role);
-    long untilNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(LEASE_LIFE_MS + 2_000);
+    long stoppedNs = System.nanoTime();
+    long untilNs = stoppedNs + TimeUnit.MILLISECONDS.toNanos(LEASE_LIFE_MS + 2_000);
     cluster.eventually(
         "the leases of " + role + " are over", 20, () -> System.nanoTime() - untilNs > 0);
     account.awaitProgress();
+    load.mountWasSilent(account.step.mount(), stoppedNs);
     cluster.resume(role);
     account.awaitProgress();
   }

@@ -151,6 +151,11 @@ final class LoadProcess implements Closeable {
     demand("came " + mount);
   }
 
+  /** Records that the mount has reached no master since then. Call it just before that ends. */
+  void mountWasSilent(int mount, long sinceNs) throws IOException {
+    demand("silent " + mount + " " + sinceNs);
+  }
+
   /** Records that no replica in step was left running. */
   void blackout() throws IOException {
     demand("blackout");

@@ -99,8 +99,7 @@ class MachinesIT {
     System.out.println("MachinesIT -Dseed=" + seed);
     try (LoadProcess load =
         LoadProcess.start(machines.on(4), cluster, List.of(demo(1), demo(2)), seed)) {
-      during(load, "hears nobody", () -> machines.cut(2, "in"));
-      machines.mend();
+      cutAndMend(load, "hears nobody", 2, "in");
       machines.awaitHealed(1);
       otherFaults(load);
       load.end();
@@ -117,14 +116,21 @@ class MachinesIT {
     machines.succeed(3, "cluster", "start");
     machines.succeed(3, "mount", "demo", demo(3).toString());
     machines.awaitHealed(2);
-    during(load, "cut off", () -> machines.cut(1));
-    machines.mend();
+    cutAndMend(load, "cut off", 1);
     machines.awaitHealed(2);
     for (int delayMs : new int[] {5, 50}) {
       AutoCloseable[] far = new AutoCloseable[1];
       during(load, delayMs + " ms", () -> far[0] = machines.slowDown(3, delayMs));
       far[0].close();
     }
+  }
+
+  private static void cutAndMend(LoadProcess load, String what, int machine, String... direction)
+      throws Exception {
+    long cutNs = System.nanoTime();
+    during(load, what, () -> machines.cut(machine, direction));
+    load.mountWasSilent(machine - 1, cutNs);
+    machines.mend();
   }
 
   private interface Event {
