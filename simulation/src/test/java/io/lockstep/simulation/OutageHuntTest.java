@@ -66,6 +66,17 @@ class OutageHuntTest {
         8_000_009);
   }
 
+  @Test
+  @Tag("soak")
+  void repeatingAWriteUnderASuspendedLeaseIsFound() {
+    assertFound(
+        Patch.of(
+            "io.lockstep.replication.members.WriteBundler",
+            "&& !call.lease.suspended.getAsBoolean()",
+            ""),
+        8_002_018);
+  }
+
   private static void assertFound(Patch mutant, long first) {
     long seed = mutant.call(() -> firstFailing(first));
     assertThat(seed).isPositive();

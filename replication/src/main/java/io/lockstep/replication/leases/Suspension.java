@@ -152,7 +152,7 @@ public final class Suspension implements Pausable {
     return state != State.NONE;
   }
 
-  /** By any thread. */
+  @Override
   public boolean isSuspended() {
     State now = state;
     return now != State.NONE && now != State.LIVE;

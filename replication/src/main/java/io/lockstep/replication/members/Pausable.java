@@ -10,6 +10,9 @@ public interface Pausable {
   /** Whether nothing may be sent or confirmed under the lease just now. */
   boolean isPaused();
 
+  /** By any thread. The same, but false if only the clock has run out so far. */
+  boolean isSuspended();
+
   /** Runs the task when the lease goes on or is lost; at once if it is not paused. */
   void afterPause(Runnable task);
 

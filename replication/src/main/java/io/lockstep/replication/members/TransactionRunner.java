@@ -256,7 +256,8 @@ public final class TransactionRunner {
         send.member(),
         message.request(send.epoch(), send.absent()),
         payload,
-        message::hasLostItsLease,
+        new WriteBundler.Lease(
+            message::hasLostItsLease, () -> lease != null && lease.isSuspended()),
         reply -> unlessPaused(() -> onReply(send, reply)));
   }
 

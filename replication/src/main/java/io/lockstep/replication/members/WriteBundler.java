@@ -35,8 +35,10 @@ final class WriteBundler {
   /** A member, as one configuration of its set shows it. */
   private record Target(long set, long epoch, int member) {}
 
-  private record Call(
-      Request request, Payload payload, BooleanSupplier leaseLost, Consumer<Reply> onReply) {}
+  /** The lease that a request needs. Any thread may ask whether it is suspended (P33). */
+  record Lease(BooleanSupplier lost, BooleanSupplier suspended) {}
+
+  private record Call(Request request, Payload payload, Lease lease, Consumer<Reply> onReply) {}
 
   private static final class Bundle {
     final SetView view;
@@ -63,16 +65,15 @@ final class WriteBundler {
    * Calls a member. {@code onReply} runs on the agent, after this has returned.
    *
    * @param payload the caller keeps its own reference
-   * @param leaseLost whether the request needs a lease that has ended
    */
   void call(
       SetView view,
       int member,
       Request request,
       Payload payload,
-      BooleanSupplier leaseLost,
+      Lease lease,
       Consumer<Reply> onReply) {
-    Call call = new Call(request, payload.retain(), leaseLost, onReply);
+    Call call = new Call(request, payload.retain(), lease, onReply);
     if (!mayShare(call)) {
       sendGathered();
       sendAlone(view, member, call);
@@ -122,7 +123,9 @@ final class WriteBundler {
         new Call(
             WriteBundle.request(parts),
             WriteBundle.payload(parts),
-            () -> false,
+            new Lease(
+                () -> false,
+                () -> bundle.calls.stream().anyMatch(call -> call.lease.suspended.getAsBoolean())),
             reply -> onAnswered(bundle, reply));
     sendAlone(bundle.view, bundle.member, whole);
   }
@@ -132,7 +135,7 @@ final class WriteBundler {
     boolean unsupported = code == ErrorCode.BAD_REQUEST || code == ErrorCode.NOT_PERMITTED;
     for (int i = 0; i < bundle.calls.size(); i++) {
       Call call = bundle.calls.get(i);
-      if (unsupported && !call.leaseLost.getAsBoolean()) {
+      if (unsupported && !call.lease.lost.getAsBoolean()) {
         sendAlone(bundle.view, bundle.member, call);
       } else {
         call.payload.release();
@@ -149,7 +152,7 @@ final class WriteBundler {
         member,
         call.request,
         call.payload,
-        () -> session.nowNs() - leasedUntilNs < 0,
+        () -> session.nowNs() - leasedUntilNs < 0 && !call.lease.suspended.getAsBoolean(),
         (reply, payload) -> {
           payload.release();
           session.run(() -> call.onReply.accept(reply));
