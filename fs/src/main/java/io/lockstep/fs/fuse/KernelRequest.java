@@ -302,4 +302,9 @@ public class KernelRequest {
   boolean aclKillsSetgid() {
     return (bytes.getInt(BODY + 8) & ACL_KILLS) != 0;
   }
+
+  /** Of OPEN. */
+  boolean truncates() {
+    return (openFlags() & LinuxFlags.O_TRUNC) != 0;
+  }
 }

@@ -11,7 +11,7 @@ public final class LinuxFlags {
   private static final int O_WRONLY = 1;
   private static final int O_RDWR = 2;
   private static final int O_EXCL = 0200;
-  private static final int O_TRUNC = 01000;
+  static final int O_TRUNC = 01000;
   private static final int O_APPEND = 02000;
   private static final int O_DSYNC = 010000;
   private static final int O_NOATIME = 01000000;

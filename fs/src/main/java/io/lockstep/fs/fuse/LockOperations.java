@@ -8,6 +8,7 @@ import io.lockstep.fs.kernel.LockOwnerKind;
 import io.lockstep.fs.locks.LockOperation;
 import io.lockstep.fs.locks.LockSpec;
 import io.lockstep.fs.vfs.Locks;
+import io.lockstep.fs.vfs.OpenFile;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.FileLockRow;
@@ -171,6 +172,8 @@ final class LockOperations {
 
   private void set(FuseThread t, LockSpec spec, LockAction action, int sleep) throws Outcome {
     long handle = t.memory().handle();
+    OpenFile file = vfs.files().get(handle);
+    frame.fences().beforeLock(handle, spec, action, () -> file.descriptor().begin().hasItsLocks());
     long number = lastNumber.incrementAndGet();
     boolean blocking = sleep != 0 && action != LockAction.UNLOCK;
     Pending entry = defer(t, number, blocking || !vfs.waits().isPatient());

@@ -39,6 +39,7 @@ final class RequestFrame {
   private final FuseLibrary fuse;
   private final Vfs vfs;
   private final KernelCaches caches;
+  private final LockFences fences = new LockFences();
   private final VanishedNodes vanished = new VanishedNodes();
   private final Set<String> reported = ConcurrentHashMap.newKeySet();
 
@@ -46,6 +47,11 @@ final class RequestFrame {
     this.fuse = fuse;
     this.vfs = vfs;
     this.caches = caches;
+    vfs.locks().onExclusiveLost(fences::onLost);
+  }
+
+  LockFences fences() {
+    return fences;
   }
 
   long inode(long node) {
@@ -68,6 +74,7 @@ final class RequestFrame {
     caches.onRequest(thread.memory().pid(), kind, node);
     int errno = 0;
     try {
+      fences.beforeRequest(kind, inode(node), thread.memory());
       body.run(thread);
     } catch (Outcome e) {
       errno = errno(vanished.onFailed(thread.memory().pid(), kind, node, e.code()));

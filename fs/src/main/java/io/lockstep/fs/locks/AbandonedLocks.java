@@ -10,13 +10,15 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
+import java.util.function.Supplier;
 
 /**
  * Gives up locks that this mount cannot be sure of. Their descriptors fail from then on. lockd is
  * told to release what it may still count as held: others would wait for it as long as the session
  * lives.
  *
- * <p>Confined to the agent of its {@link FileLocks}, but for {@link #onLost}.
+ * <p>Confined to the agent of its {@link FileLocks}, but for the setters of its listeners.
  */
 final class AbandonedLocks {
   private final HeldLocks held;
@@ -31,6 +33,7 @@ final class AbandonedLocks {
   private final Set<Whose> leftovers = new HashSet<>();
 
   private volatile Consumer<Collection<Long>> onLost = handles -> {};
+  private volatile LongConsumer onExclusiveLost = handle -> {};
 
   /**
    * @param release asks lockd to release all locks of an owner, and runs the task afterwards
@@ -45,6 +48,10 @@ final class AbandonedLocks {
     onLost = listener;
   }
 
+  void onExclusiveLost(LongConsumer listener) {
+    onExclusiveLost = listener;
+  }
+
   /** These descriptors fail. */
   void tellLost(Set<Long> handles) {
     if (!handles.isEmpty()) {
@@ -55,9 +62,19 @@ final class AbandonedLocks {
   /** Gives up these locks at once. {@link #release} tells lockd. */
   void lose(Collection<Whose> keys) {
     leftovers.addAll(keys);
-    Set<Long> handles = new HashSet<>();
-    keys.forEach(key -> handles.addAll(held.forget(key)));
+    keys.forEach(key -> lose(key, () -> held.forget(key)));
+  }
+
+  /**
+   * @param forget forgets the locks of the owner, and returns their descriptors
+   */
+  void lose(Whose key, Supplier<Set<Long>> forget) {
+    boolean exclusive = held.pieces(key).stream().anyMatch(piece -> piece.write());
+    Set<Long> handles = forget.get();
     tellLost(handles);
+    if (exclusive) {
+      handles.forEach(onExclusiveLost::accept);
+    }
   }
 
   /** Notes an owner whose locks lockd has to release, though this mount may know of none. */
@@ -76,7 +93,7 @@ final class AbandonedLocks {
     List<Whose> keys = List.copyOf(leftovers);
     leftovers.clear();
     for (Whose key : keys) {
-      tellLost(held.forget(key));
+      lose(key, () -> held.forget(key));
       beginRelease(key);
     }
   }

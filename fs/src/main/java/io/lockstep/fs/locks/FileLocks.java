@@ -26,6 +26,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 
 /**
  * Sets and releases fcntl and flock locks at lockd, for the applications of one mount.
@@ -108,6 +109,11 @@ public final class FileLocks implements SessionEvents {
    */
   public void onLost(Consumer<Collection<Long>> listener) {
     abandoned.onLost(listener);
+  }
+
+  /** Internal. Sets a further listener, for each descriptor that has lost an exclusive lock. */
+  public void onExclusiveLost(LongConsumer listener) {
+    abandoned.onExclusiveLost(listener);
   }
 
   /**
@@ -444,7 +450,7 @@ public final class FileLocks implements SessionEvents {
       // The descriptors fail from here on, so what lockd still counts as locked is of no use.
       abandoned.release(key);
     } else {
-      abandoned.tellLost(held.onTaken(key, at));
+      abandoned.lose(key, () -> held.onTaken(key, at));
     }
   }
 

@@ -46,6 +46,11 @@ public final class Locks {
     onLost.add(listener);
   }
 
+  /** Internal. See {@link FileLocks#onExclusiveLost}. */
+  public void onExclusiveLost(LongConsumer listener) {
+    locks.onExclusiveLost(listener);
+  }
+
   /**
    * Locks or unlocks.
    *

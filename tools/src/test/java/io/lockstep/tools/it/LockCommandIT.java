@@ -121,12 +121,15 @@ class LockCommandIT extends ClusterCase {
    * again. If the lease of its file was cleared, too, the next write that reaches the mount reports
    * that.
    */
-  private static void lockIsLostAndTold(FileChannel locked, FileChannel other, boolean leaseCleared)
+  private void lockIsLostAndTold(FileChannel locked, FileChannel other, boolean leaseCleared)
       throws IOException {
     other.lock(0, 1, false).release();
     assertThatThrownBy(() -> write(locked, "x")).hasMessageContaining("Input/output error");
     assertThatThrownBy(() -> write(locked, "x")).hasMessageContaining("Input/output error");
     assertThatThrownBy(() -> locked.lock(1, 1, false)).hasMessageContaining("Input/output error");
+    assertThatThrownBy(() -> Files.delete(here.resolve("leased")))
+        .as("a clean-up under the lost lock")
+        .hasMessageContaining("Input/output error");
     assertThat(locked.lock(2, 1, false)).isNotNull();
     assertThat(other.tryLock(2, 1, false)).isNull();
     if (leaseCleared) {

@@ -1,0 +1,63 @@
+package io.lockstep.fs.fuse;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.Outcome;
+import io.lockstep.core.patch.Patch;
+import io.lockstep.fs.locks.LockSpec;
+import io.lockstep.fs.vfs.OperationLog.Kind;
+import io.lockstep.wire.message.LockAction;
+import java.nio.ByteBuffer;
+import org.junit.jupiter.api.Test;
+
+class LockFencesTest {
+  private static final long HANDLE = 5;
+  private static final int HOLDER = (int) ProcessHandle.current().pid();
+  private static final int OTHER = HOLDER - 1;
+  private static final LockSpec LOCK = new LockSpec(7, false, 1, 0, 1, HOLDER);
+
+  private final LockFences fences = new LockFences();
+
+  LockFencesTest() {
+    fences.beforeLock(HANDLE, LOCK, LockAction.LOCK_WRITE, () -> true);
+    fences.onLost(HANDLE);
+  }
+
+  private boolean passes(Kind kind, int thread) {
+    KernelRequest request = new KernelRequest(ByteBuffer.allocate(80));
+    request.bytes().putInt(32, thread).putLong(40, HANDLE);
+    try {
+      fences.beforeRequest(kind, 8, request);
+      return true;
+    } catch (Outcome e) {
+      return false;
+    }
+  }
+
+  @Test
+  void holderChangesNothingBetweenTheReportAndItsUnlock() {
+    fences.beforeLock(HANDLE, LOCK, LockAction.LOCK_WRITE, () -> false);
+    assertThat(passes(Kind.UNLINK, HOLDER)).isFalse();
+    assertThat(passes(Kind.WRITE, HOLDER)).isFalse();
+    assertThat(passes(Kind.READ, HOLDER)).isTrue();
+    assertThat(passes(Kind.UNLINK, OTHER)).isTrue();
+
+    fences.beforeLock(HANDLE, LOCK, LockAction.UNLOCK, () -> false);
+    assertThat(passes(Kind.UNLINK, HOLDER)).isTrue();
+  }
+
+  @Test
+  void onlyItsOwnCloseFreesTheHolder() {
+    passes(Kind.FLUSH, OTHER);
+    assertThat(passes(Kind.UNLINK, HOLDER)).isFalse();
+    passes(Kind.FLUSH, HOLDER);
+    assertThat(passes(Kind.UNLINK, HOLDER)).isTrue();
+  }
+
+  @Test
+  void fenceThatEndsWithTheReportIsCaught() {
+    Patch.of(LockFences.class, "reported.getAsBoolean()", "true")
+        .assertCaughtBy(
+            () -> new LockFencesTest().holderChangesNothingBetweenTheReportAndItsUnlock());
+  }
+}
