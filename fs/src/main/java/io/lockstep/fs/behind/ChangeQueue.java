@@ -45,6 +45,7 @@ public final class ChangeQueue {
   private static final long AGE_MAX_NS = TimeUnit.SECONDS.toNanos(1);
   private static final long TICK_NS = TimeUnit.MILLISECONDS.toNanos(500);
   private static final int BATCHES_MAX = 16;
+  private static final int LOGGED_MAX = 20;
 
   /** A batch is never given up, because later changes rely on it. Callers have their deadlines. */
   private static final long FOR_EVER_NS = TimeUnit.DAYS.toNanos(36_500);
@@ -589,7 +590,10 @@ public final class ChangeQueue {
     List<Long> inodes = batches.stream().flatMap(Batch::concerned).distinct().toList();
     inodes.forEach(losses::add);
     if (!inodes.isEmpty()) {
-      LOG.warn("the last changes of {} directories and files may be lost", inodes.size());
+      LOG.warn(
+          "the last changes of {} directories and files may be lost, first the inodes {}",
+          inodes.size(),
+          inodes.stream().limit(LOGGED_MAX).toList());
       listener.onLost();
     }
     for (Batch batch : batches) {
@@ -601,6 +605,11 @@ public final class ChangeQueue {
 
   /** Whether unmounting now leaves an unreported loss, unsent changes, or unsent closed files. */
   public boolean leavesLoss() {
-    return losses.isAnyUnheard() || !beforeRequest(false).isDone() || !closed.allSent().isDone();
+    return losses.isAnyUnheard() || hasUnsent();
+  }
+
+  /** Internal. Whether changes, or the bytes of closed files, are unsent. Hurries them. */
+  public boolean hasUnsent() {
+    return !beforeRequest(false).isDone() || !closed.allSent().isDone();
   }
 }

@@ -412,7 +412,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
 
   private void onVerdict(SessionReply heir, boolean keepsWork) {
     if (keepsWork) {
-      LOG.info("session {} has kept all file locks, and sends what is unsent", heir.getSession());
+      LOG.info("session {} has claimed its file locks with success", heir.getSession());
     } else {
       LOG.warn("another mount may have used a lock of this one, so all unsent work is lost");
       succession.restart(0);

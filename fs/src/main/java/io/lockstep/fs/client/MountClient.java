@@ -35,6 +35,8 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * One mount without its kernel: builds files, file locks, names and vfs on a session, passes them
@@ -42,7 +44,10 @@ import org.jspecify.annotations.Nullable;
  * thread may call it afterwards.
  */
 public final class MountClient {
+  private static final Logger LOG = LoggerFactory.getLogger(MountClient.class);
   private static final long NOTICED_NS = TimeUnit.SECONDS.toNanos(1);
+
+  private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(20);
 
   private final MasterSession session;
   private final SessionReply opened;
@@ -178,6 +183,18 @@ public final class MountClient {
   }
 
   /**
+   * After an unmount, a patient mount waits here until all that it has accepted is sent or lost.
+   */
+  public void awaitSent() {
+    while (session.isPatient()
+        && ((queue != null && queue.hasUnsent())
+            || files.hasUnsentWrites()
+            || (session.isSilent() && files.hasUnsentTimes()))) {
+      session.threads.pause(POLL_NS);
+    }
+  }
+
+  /**
    * Writes back, releases all leases and ends the session, each within a limited time.
    *
    * @param afterWriteBack gets whether changes that programs believe made may be lost
@@ -206,6 +223,7 @@ public final class MountClient {
 
     @Override
     public void onWorkLost(long inode) {
+      LOG.warn("the writes to inode {} that waited through an outage are dropped", inode);
       locks.session().onWorkLost(inode);
     }
   }

@@ -481,6 +481,11 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     return entries.values().stream().anyMatch(entry -> entry.content.hasUnsentWrites());
   }
 
+  /** Internal. By any thread. Whether the master lacks a time that a program has set. */
+  public boolean hasUnsentTimes() {
+    return files().stream().anyMatch(file -> file.buffer().hasUntoldMtime());
+  }
+
   /** Internal. What a call on the bytes of this file waits for, if the master answers. */
   public Awaited awaited(long inode) {
     FileWrites file = find(inode);

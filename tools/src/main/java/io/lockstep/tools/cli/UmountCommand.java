@@ -109,7 +109,8 @@ final class UmountCommand implements Callable<Integer> {
       while (process.isAlive()) {
         if (System.nanoTime() - deadlineNs >= 0) {
           throw UserError.failed(
-              "unmounted, but process %d is still writing after %d s; see its log",
+              "unmounted, but process %d is still writing after %d s: it ends when the cluster has all"
+                  + " its changes, which may be lost if you kill it or shut down",
               process.pid(), TimeUnit.NANOSECONDS.toSeconds(END_NS));
         }
         LockSupport.parkNanos(POLL_NS);

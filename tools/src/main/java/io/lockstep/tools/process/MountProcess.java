@@ -80,6 +80,7 @@ public final class MountProcess {
 
   private volatile MasterSession master;
   private volatile Mount mount;
+  private volatile MountClient client;
 
   private MountProcess(
       MountSettings settings,
@@ -152,7 +153,7 @@ public final class MountProcess {
     handover = handover(session);
     SessionReply opened = openSession(session);
     BehindRules behind = flags.namesBehind() ? BehindRules.PRODUCTION : null;
-    MountClient client =
+    client =
         new MountClient(
             session,
             opened,
@@ -160,7 +161,7 @@ public final class MountProcess {
             behind,
             parts,
             flags.timeoutNs().orElse(parts.times().operationNs()));
-    closeAtEnd(client, state, lifetime);
+    closeAtEnd(state, lifetime);
     ReplicationClient files = client.files();
     files.cacheDropper(new Kernel());
     long root =
@@ -218,7 +219,7 @@ public final class MountProcess {
   }
 
   /** Files tell {@code lockstep umount} whether the write-back has ended, and with a loss. */
-  private void closeAtEnd(MountClient client, Path state, Lifetime lifetime) throws IOException {
+  private void closeAtEnd(Path state, Lifetime lifetime) throws IOException {
     Path note = MountRecord.lossOf(state, ProcessHandle.current().pid());
     Path unfinished = MountRecord.unfinishedOf(state, ProcessHandle.current().pid());
     lifetime.closes(() -> client.close(lost -> noteEnd(lost, note, unfinished)));
@@ -374,6 +375,7 @@ public final class MountProcess {
                 while (!mounted.awaitEnd(Long.MAX_VALUE)) {
                   // Wait again until the mount has ended.
                 }
+                client.awaitSent();
                 lifetime.end(0);
               } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();

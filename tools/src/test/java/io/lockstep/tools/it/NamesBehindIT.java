@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.lockstep.tools.it.TestCluster.Said;
+import io.lockstep.tools.records.ProcessIdentity;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -235,7 +236,7 @@ class NamesBehindIT extends ClusterCase {
 
   @Test
   @Tag("soak")
-  void umountFailsIfChangesStayUnsent() throws Exception {
+  void umountFailsIfChangesStayUnsentAndTheMountSendsThemLater() throws Exception {
     Path point = cluster.mount("mount-killed-by-umount", VOLUME);
     for (int i = 0; i < 200; i++) {
       Files.createDirectories(point.resolve("unsent/d" + i));
@@ -246,10 +247,13 @@ class NamesBehindIT extends ClusterCase {
       Files.createDirectory(point.resolve("unsent/d199/last"));
       Said umount = TestCluster.run(Map.of(), List.of("umount", point.toString()));
       assertThat(umount.exitCode()).as(umount.err()).isEqualTo(1);
-      assertThat(umount.err()).contains("may be lost");
+      assertThat(umount.err()).contains("is still writing", "may be lost");
     } finally {
       cluster.resume(TestCluster.MASTER);
     }
+    ProcessIdentity process = cluster.process("mount-killed-by-umount");
+    cluster.eventually("the mount has ended", 20, () -> !process.isAlive());
+    assertThat(mounted(TestCluster.MOUNT).resolve("unsent/d199/last")).isDirectory();
   }
 
   /** The sessions of the two mounts that are not killed. */
