@@ -141,13 +141,6 @@ class KeptBytesTest {
   }
 
   @ParameterizedTest
-  @EnumSource(names = {"OVERWRITES", "SETTLING_IS_A_CHANGE", "WRITES_OLD_PAGES"})
-  void mainMutantIsCaught(Mutant mutant) {
-    mutantIsCaught(mutant);
-  }
-
-  @ParameterizedTest
-  @Tag("soak")
   @EnumSource
   void mutantIsCaught(Mutant mutant) {
     Scene scene = mutant.scene;

@@ -105,7 +105,11 @@ class ReturnTest {
         Scene.REPLACED, "metadata.catalogue.DelegationOperations", "&& !found", "&& false"),
     DELEGATES_TO_THE_LATE(
         Scene.REPLACED, "metadata.catalogue.DelegationOperations", "if (late ||", "if ("),
-    REMOVES_NEWER_BYTES(Scene.WRITTEN, "metadata.catalogue.ForeignWriters", "return true;", "");
+    REMOVES_NEWER_BYTES(
+        Scene.WRITTEN,
+        "metadata.catalogue.ForeignWriters",
+        "holder == null ||",
+        "holder != null &&");
 
     final Scene scene;
     final String type;

@@ -65,6 +65,7 @@ class EagerLockExplorerTest {
 
   /** Found here: a recall of an upgrade whose answer was lost was answered "not mine". */
   @Test
+  @Tag("soak")
   void readersUpgradesAndBuffersBreakNothingEither() {
     Exploration exploration =
         explore(EagerLockVariant.LOCKSTEP, new EagerLockBounds(2, 1, 1, 1, 1, 1, 0));
