@@ -275,6 +275,17 @@ final class ReturnScenes extends ReturnStage {
     end(mkdir(away, "next"));
   }
 
+  void certificateWasRevoked() {
+    long held = lock(away, "a");
+    expire();
+    CompletableFuture<ErrorCode> waiting = ask(away, held, UNLOCK, false);
+    CompletableFuture<?> change = mkdir(away, "never");
+    failure = ErrorCode.UNAUTHENTICATED;
+    ignored = request -> request.hasRenewSession() || request.hasOpenSession();
+    assertThat(succeeds(change)).isFalse();
+    assertThat(end(waiting)).isEqualTo(ErrorCode.IO_ERROR);
+  }
+
   void volumeWasDeleted() {
     other.fibers().start(other.host(), "umount", other::unmount);
     expire();

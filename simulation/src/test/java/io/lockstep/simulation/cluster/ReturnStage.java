@@ -46,6 +46,9 @@ abstract class ReturnStage implements AutoCloseable {
   /** Those that vanish without any reply. */
   Predicate<Request> swallowed = request -> false;
 
+  /** What a mount hears instead of those answers. */
+  ErrorCode failure = ErrorCode.BUSY;
+
   ReturnStage() {
     this(1, Variants.production());
   }
@@ -66,8 +69,8 @@ abstract class ReturnStage implements AutoCloseable {
   }
 
   private Peer lossy(Peer peer) {
-    Reply lost = Replies.failure(ErrorCode.BUSY, "lost");
     return (request, payload, timeoutNs, onReply) -> {
+      Reply lost = Replies.failure(failure, "lost");
       if (swallowed.test(request)) {
         payload.release();
       } else if (ignored.test(request)) {

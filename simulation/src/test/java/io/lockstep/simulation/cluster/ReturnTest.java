@@ -12,6 +12,7 @@ class ReturnTest {
     NETWORK(ReturnScenes::networkIsAway),
     LATE_REPORT(ReturnScenes::returnsAfterTheTimeOfGrace),
     FIRST_REPORT(ReturnScenes::firstReportMeetsAnUpgrade),
+    REVOKED(ReturnScenes::certificateWasRevoked),
     NO_HEIR(ReturnScenes::noHeirComesInTime),
     DELETED_VOLUME(ReturnScenes::volumeWasDeleted),
     DISMISSED(ReturnScenes::holdsUpAReader),

@@ -15,6 +15,7 @@ import java.util.Deque;
 import java.util.Iterator;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -58,6 +59,10 @@ final class SessionRenewal {
   private boolean retrying;
   private boolean renewedOnce;
   private long renewedNs;
+  private boolean tenured;
+
+  /** Since when each master that was reached has refused this client; null = none has. */
+  private @Nullable Long shutOutNs;
 
   SessionRenewal(
       MasterRoute way,
@@ -122,9 +127,10 @@ final class SessionRenewal {
       return;
     }
     ErrorCode code = Replies.code(reply);
+    boolean shutOut = staysShutOut(code);
     if (code.isOk()) {
       onRenewed(sentNs, told, reply.getRenewSession());
-    } else if (code == ErrorCode.SESSION_ENDED) {
+    } else if (code == ErrorCode.SESSION_ENDED || shutOut) {
       stopped = true;
       listener.onEnded(reply.getMessage());
     } else {
@@ -133,6 +139,18 @@ final class SessionRenewal {
       boolean known = way.onFailure(address, code, reply);
       retrySoon(known, code, reply.getMessage());
     }
+  }
+
+  /** A revoked client never hears that its session has ended, and would keep its work for ever. */
+  private boolean staysShutOut(ErrorCode code) {
+    if (code == ErrorCode.UNAUTHENTICATED) {
+      shutOutNs = shutOutNs == null ? way.nowNs() : shutOutNs;
+      return tenured && way.nowNs() - shutOutNs >= times.leaseLifeNs();
+    }
+    if (code != ErrorCode.TIMED_OUT && code != ErrorCode.DISCONNECTED) {
+      shutOutNs = null;
+    }
+    return false;
   }
 
   private void onRenewed(long sentNs, RenewSession told, RenewSessionReply reply) {
@@ -154,6 +172,7 @@ final class SessionRenewal {
   private void maybeExtend(long sentNs, RenewSessionReply reply) {
     if (!renewedOnce || sentNs - renewedNs > 0) {
       renewedOnce = true;
+      tenured = reply.getTenure() != 0;
       renewedNs = sentNs;
       listener.onRenewed(sentNs, reply);
     }
