@@ -67,7 +67,7 @@ class Postgres(Program):
         # The templates are two thirds of all files.
         drops = "update pg_database set datistemplate = false\ndrop database template0\ndrop database template1\n"
         run(*self.tool("postgres"), "--single", "-F", "--max-wal-size=2MB", "--min-wal-size=2MB", "-D", local / "new", "postgres", text=drops)
-        run("sh", "-ec", 'cp -a "$0/." "$1"; rm -r "$0"; sync "$(stat -c %m "$1")"', local / "new", self.own)
+        run("sh", "-ec", 'cp -a "$0/." "$1"; rm -r "$0"', local / "new", self.own)
         self.serve(self.own)
         self.ask("create table t(n int primary key, a text); select 'done';", "done")
 
