@@ -35,7 +35,7 @@ class HuntTest {
   @Test
   void twoHundredSeedsMakeEveryChoice() {
     List<Recipe> recipes =
-        LongStream.range(Recipe.FIRST_MODELLED, Recipe.FIRST_MODELLED + 200)
+        LongStream.range(Recipe.FIRST_OUTAGES, Recipe.FIRST_OUTAGES + 200)
             .mapToObj(Recipe::of)
             .toList();
 

@@ -119,7 +119,7 @@ class BehavioursTest {
     for (int i = 1; i <= 15; i++) {
       expected.add("I" + i);
     }
-    for (int i = 1; i <= 31; i++) {
+    for (int i = 1; i <= 33; i++) {
       expected.add("P" + i);
     }
     assertThat(rules).containsExactlyElementsOf(expected);
