@@ -3,7 +3,9 @@ package io.lockstep.fs.fuse;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.locks.LockSpec;
+import io.lockstep.fs.vfs.Locks;
 import io.lockstep.fs.vfs.OperationLog.Kind;
+import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.LockAction;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -48,6 +50,17 @@ final class LockFences {
 
   /** Those of them that have lost it. */
   private final Map<Long, Holder> fenced = new ConcurrentHashMap<>();
+
+  /** Hears of the locks that this mount loses, or has lost in a handover. */
+  void watch(Vfs vfs) {
+    vfs.locks().onExclusiveLost(this::onLost);
+    for (Locks.Inherited lock : vfs.locks().inherited()) {
+      holders.put(lock.handle(), new Holder(lock.inode(), lock.pid()));
+      if (vfs.locks().owesLoss(lock.handle())) {
+        onLost(lock.handle());
+      }
+    }
+  }
 
   void onLost(long handle) {
     holders.computeIfPresent(

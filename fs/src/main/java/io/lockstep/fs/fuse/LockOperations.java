@@ -8,7 +8,6 @@ import io.lockstep.fs.kernel.LockOwnerKind;
 import io.lockstep.fs.locks.LockOperation;
 import io.lockstep.fs.locks.LockSpec;
 import io.lockstep.fs.vfs.Locks;
-import io.lockstep.fs.vfs.OpenFile;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.FileLockRow;
@@ -172,8 +171,7 @@ final class LockOperations {
 
   private void set(FuseThread t, LockSpec spec, LockAction action, int sleep) throws Outcome {
     long handle = t.memory().handle();
-    OpenFile file = vfs.files().get(handle);
-    frame.fences().beforeLock(handle, spec, action, () -> file.descriptor().begin().hasItsLocks());
+    frame.fences().beforeLock(handle, spec, action, () -> !locks.owesLoss(handle));
     long number = lastNumber.incrementAndGet();
     boolean blocking = sleep != 0 && action != LockAction.UNLOCK;
     Pending entry = defer(t, number, blocking || !vfs.waits().isPatient());

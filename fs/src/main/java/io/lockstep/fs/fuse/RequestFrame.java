@@ -47,7 +47,7 @@ final class RequestFrame {
     this.fuse = fuse;
     this.vfs = vfs;
     this.caches = caches;
-    vfs.locks().onExclusiveLost(fences::onLost);
+    fences.watch(vfs);
   }
 
   LockFences fences() {

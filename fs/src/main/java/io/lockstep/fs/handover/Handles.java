@@ -1,6 +1,7 @@
 package io.lockstep.fs.handover;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.vfs.Locks;
 import io.lockstep.fs.vfs.OpenFile;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.Vfs;
@@ -123,6 +124,7 @@ final class Handles {
     for (KeptEntry entry : log.entries(KeptEntry.BodyCase.LOCKS)) {
       List<Long> open =
           entry.getLocks().getHandlesList().stream().filter(files::containsKey).toList();
+      open.forEach(handle -> noteHolder(handle, entry.getLocks()));
       if (lost || open.isEmpty()) {
         for (long handle : open) {
           files.get(handle).file.descriptor().loseLocks();
@@ -134,6 +136,14 @@ final class Handles {
       }
     }
     return held;
+  }
+
+  private void noteHolder(long handle, KeptLocks locks) {
+    locks.getRangesList().stream()
+        .filter(KeptLocks.Range::getWrite)
+        .findFirst()
+        .map(range -> new Locks.Inherited(handle, locks.getInode(), range.getPid()))
+        .ifPresent(vfs.locks().inherited()::add);
   }
 
   void onLocksChanged(KeptLocks locks) {

@@ -322,6 +322,11 @@ public final class Files {
     }
   }
 
+  boolean hasLostLocks(long handle) {
+    OpenFile file = handles.find(handle);
+    return file != null && !file.descriptor().begin().hasItsLocks();
+  }
+
   /** Marks these handles, whose locks are lost. Returns the inodes of those that are still open. */
   Set<Long> onLocksLost(Collection<Long> lost) {
     Set<Long> inodes = new HashSet<>();

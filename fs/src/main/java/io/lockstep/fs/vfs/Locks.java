@@ -8,6 +8,7 @@ import io.lockstep.fs.locks.LockOperation;
 import io.lockstep.fs.locks.LockSpec;
 import io.lockstep.wire.message.FileLockRow;
 import io.lockstep.wire.message.LockAction;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -21,6 +22,10 @@ import java.util.function.LongConsumer;
  * comes through a callback, which must not block. Immutable, but for its listeners.
  */
 public final class Locks {
+  /** Internal. An exclusive lock that was taken through an earlier process of the mount (P17). */
+  public record Inherited(long handle, long inode, int pid) {}
+
+  private final List<Inherited> inherited = new ArrayList<>();
   private final FileLocks locks;
   private final Files files;
   private final MasterCalls master;
@@ -44,6 +49,16 @@ public final class Locks {
    */
   public void onLost(LongConsumer listener) {
     onLost.add(listener);
+  }
+
+  /** Internal. Whether the next lock request through this handle will report a loss. */
+  public boolean owesLoss(long handle) {
+    return files.hasLostLocks(handle);
+  }
+
+  /** Internal. Filled and read by the main thread, before the kernel is served. */
+  public List<Inherited> inherited() {
+    return inherited;
   }
 
   /** Internal. See {@link FileLocks#onExclusiveLost}. */

@@ -1,9 +1,12 @@
 package io.lockstep.tools.it;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.fs.fuse.Liveness;
+import io.lockstep.fs.fuse.Posix;
 import io.lockstep.tools.process.MountPoint;
+import io.lockstep.tools.records.ProcessIdentity;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,6 +27,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("soak")
 @Timeout(300)
 class LongOutageIT extends ClusterCase {
+  private static final int LOCK_EX = 2;
+
   /** More calls than a mount has threads. */
   private static final String CROWD =
       """
@@ -49,6 +54,26 @@ class LongOutageIT extends ClusterCase {
             TestCluster.launcher().resolveSibling("tools/src/test/resources/programs"),
             "python3 outlasting.py %s %s %s %d"
                 .formatted(here, there, role, cluster.process(role).pid())));
+  }
+
+  @Test
+  void holderIsFencedIfTheSuccessorComesTooLate() throws Exception {
+    KeptMount kept = new KeptMount(cluster, "mount-late", "handover");
+    Path journal = Files.createFile(kept.point().resolve("journal"));
+    Path database = Files.createFile(kept.point().resolve("database"));
+    int holder = Posix.open(database.toString(), Posix.O_RDWR);
+    assertThat(Posix.C.flock(holder, LOCK_EX)).isZero();
+    ProcessIdentity keeper = cluster.process(kept.keeper());
+    // Not through a child process, which would wait to close the descriptor.
+    Posix.C.kill((int) keeper.pid(), Posix.SIGSTOP);
+    kept.kill();
+    TimeUnit.SECONDS.sleep(12);
+    Posix.C.kill((int) keeper.pid(), Posix.SIGCONT);
+    kept.awaitSuccessor();
+
+    assertThatThrownBy(() -> Files.delete(journal)).hasMessageContaining("Input/output error");
+    Posix.C.close(holder);
+    Files.delete(journal);
   }
 
   @Test
