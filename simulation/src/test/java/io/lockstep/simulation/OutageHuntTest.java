@@ -24,6 +24,20 @@ class OutageHuntTest {
   }
 
   @Test
+  @Tag("soak")
+  void reportingTheBytesOfADeletedFileAsLostIsFound() {
+    assertFound(
+        Patch.of("io.lockstep.replication.writes.Losses", "deleted = true;", ""), 11_000_115);
+  }
+
+  @Test
+  @Tag("soak")
+  void failingACallForAnEarlierLossIsFound() {
+    assertFound(
+        Patch.of("io.lockstep.fs.client.MasterSession", "verdictNs = nowNs();", ""), 10_000_149);
+  }
+
+  @Test
   void leavingNoEstateIsFound() {
     assertFound(
         Patch.of(

@@ -119,6 +119,9 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   private volatile boolean closed;
   private volatile long renewedNs;
 
+  /** When the last heir has learned which locks are left. */
+  private volatile long verdictNs;
+
   /** When the answer to the last renewal came. */
   private volatile long heardNs;
 
@@ -188,6 +191,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
         SessionReply opened = current.openSession(request, Math.max(TRY_NS, deadlineNs - nowNs()));
         renewedNs = nowNs();
         heardNs = renewedNs;
+        verdictNs = renewedNs;
         succession.resume(opened.getSession());
         return opened;
       } catch (Outcome e) {
@@ -245,7 +249,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   public Reply askAny(Request question, long timeoutNs) throws Outcome {
     count(question.getBodyCase());
     long deadlineNs = nowNs() + timeoutNs;
-    long aliveNs = renewedNs;
+    long aliveNs = aliveNs();
     MasterClient client = current;
     Reply reply = between && hasTenure() ? ENDED : client.askAny(question, timeoutNs);
     while (Replies.code(reply) == ErrorCode.SESSION_ENDED && tryPause(aliveNs, deadlineNs)) {
@@ -260,7 +264,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   public Reply mutate(Request.Builder mutation, long timeoutNs) throws Outcome {
     count(mutation.getBodyCase());
     long deadlineNs = nowNs() + timeoutNs;
-    long aliveNs = renewedNs;
+    long aliveNs = aliveNs();
     // Once sent, a change can move only to an heir. Another session would execute it again (P11).
     boolean waits = mayEndSoon();
     while (waits) {
@@ -270,6 +274,11 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     MasterClient client = current;
     Request change = mutation.build();
     return client.ask(user == null ? change : user.number(client, change), deadlineNs - nowNs());
+  }
+
+  /** A call that begins now cannot rely on a lock that was lost before this time. */
+  private long aliveNs() {
+    return verdictNs - renewedNs > 0 ? verdictNs : renewedNs;
   }
 
   private boolean mayEndSoon() {
@@ -419,6 +428,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     }
     user.onResumed(heir, keepsWork);
     succession.resume(heir.getSession());
+    verdictNs = nowNs();
     between = false;
   }
 

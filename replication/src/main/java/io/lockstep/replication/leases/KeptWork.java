@@ -26,6 +26,9 @@ public interface KeptWork {
   /** The work goes on under this token. The object was settled meanwhile. */
   void onRetaken(Attributes settled, Token token);
 
+  /** The master has deleted the file meanwhile. {@link #onForfeited} follows. */
+  void onDeleted();
+
   /** The work must never be sent. */
   void onForfeited();
 }

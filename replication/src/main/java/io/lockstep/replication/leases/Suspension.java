@@ -527,6 +527,9 @@ public final class Suspension implements Pausable {
       if (!isAwaited(lease)) {
         return;
       }
+      if (head == null && (code == ErrorCode.STALE_HANDLE || code == ErrorCode.OBJECT_DELETED)) {
+        work.onDeleted();
+      }
       if (code == ErrorCode.STALE_LEASE) {
         end();
       } else {

@@ -582,6 +582,11 @@ public final class FileWrites implements LeaseUser {
     }
 
     @Override
+    public void onDeleted() {
+      losses.onDeleted();
+    }
+
+    @Override
     public void onForfeited() {
       writeBack.giveUpFirst();
       writeBack.refuseStores();

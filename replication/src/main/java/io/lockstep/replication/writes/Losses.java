@@ -26,6 +26,8 @@ public final class Losses {
   private final Consumer<ErrorCode> onLoss;
   private final AtomicReference<Loss> loss = new AtomicReference<>(new Loss(0, ErrorCode.IO_ERROR));
 
+  private boolean deleted;
+
   /**
    * @param attributesListener is told when the size of the file is no longer known here
    */
@@ -40,16 +42,23 @@ public final class Losses {
     this.attributesListener = attributesListener;
   }
 
+  /** On the agent. No program can miss the bytes of a file that is gone, so they are no loss. */
+  void onDeleted() {
+    deleted = true;
+  }
+
   public Loss soFar() {
     return loss.get();
   }
 
   /** On the agent. Accepted writes are lost. Each descriptor that is open now reports it once. */
   void add(ErrorCode code) {
-    counters.add(Counters.Phase.LOSSES);
     boolean transport = code == ErrorCode.TIMED_OUT || code == ErrorCode.DISCONNECTED;
     ErrorCode told = transport ? ErrorCode.IO_ERROR : code;
-    loss.updateAndGet(before -> new Loss(before.count + 1, told));
+    if (!deleted) {
+      counters.add(Counters.Phase.LOSSES);
+      loss.updateAndGet(before -> new Loss(before.count + 1, told));
+    }
     buffer.leaveSizeToMembers();
     attributesListener.accept(buffer.inode());
     onLoss.accept(told);
