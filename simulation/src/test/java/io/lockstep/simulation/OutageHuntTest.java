@@ -38,6 +38,12 @@ class OutageHuntTest {
   }
 
   @Test
+  @Tag("soak")
+  void estateKeepsNoHalfCopyFromTheReaper() {
+    assertThat(problems(13_000_063)).isEmpty();
+  }
+
+  @Test
   void leavingNoEstateIsFound() {
     assertFound(
         Patch.of(

@@ -151,7 +151,7 @@ public final class Reaper {
     Set<Long> unknown = openTable.unknownVolumes();
     List<Long> taken =
         orphans.stream()
-            .filter(inode -> !isIn(unknown, inode))
+            .filter(inode -> !mayBeOpenIn(unknown, inode))
             .filter(openTable::tryCondemn)
             .toList();
     if (taken.size() < orphans.size() && ports.level() >= FeatureLevel.SECOND) {
@@ -184,10 +184,16 @@ public final class Reaper {
     }
   }
 
-  private boolean isIn(Set<Long> volumes, long inode) {
+  /**
+   * No mount opens a segment or a half copy. The latter must go soon, since it may hold up a heal.
+   */
+  private boolean mayBeOpenIn(Set<Long> volumes, long inode) {
     Attributes orphan =
         volumes.isEmpty() ? null : ports.read(state -> namespace.attributes(state, inode));
-    return orphan != null && volumes.contains(orphan.getVolume());
+    return orphan != null
+        && volumes.contains(orphan.getVolume())
+        && !orphan.getSegment()
+        && !Boolean.TRUE.equals(ports.read(state -> namespace.isHalfCopy(state, inode)));
   }
 
   private void continueSoon() {
