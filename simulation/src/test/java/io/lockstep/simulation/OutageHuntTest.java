@@ -44,6 +44,14 @@ class OutageHuntTest {
   }
 
   @Test
+  @Tag("soak")
+  void renewalsThatWaitBehindAnOldConnectionAreFound() {
+    assertFound(
+        Patch.of("io.lockstep.wire.netty.SessionConnectionTable", "server != Role.MASTER", "true"),
+        13_000_078);
+  }
+
+  @Test
   void leavingNoEstateIsFound() {
     assertFound(
         Patch.of(

@@ -176,7 +176,7 @@ public final class MasterNode {
               .build();
       LeaderGate gate =
           metadata.gating(variants.history ? metadata.keepingHistory(router) : router);
-      network.listen(host, address, variants.handlers.wrap(host.name(), gate));
+      network.listen(host, Role.MASTER, address, variants.handlers.wrap(host.name(), gate));
       metadata.announce(address);
       metadata.start();
     } catch (IOException e) {

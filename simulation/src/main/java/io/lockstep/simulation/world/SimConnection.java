@@ -423,14 +423,15 @@ final class SimConnection implements SessionConnectionTable.Line {
   }
 
   private void maybeFinish() {
-    if (executing > 0 || (served != End.RETIRED && served != End.CLOSED)) {
+    boolean inTheWay = executing > 0 && SessionConnectionTable.finishesOlderRequests(server.role);
+    if (inTheWay || (served != End.RETIRED && served != End.CLOSED)) {
       return;
     }
     if (inLines) {
       inLines = false;
       server.lines.finished(session, this);
     }
-    if (served == End.RETIRED) {
+    if (executing == 0 && served == End.RETIRED) {
       served = End.CLOSED;
       toClient.send(() -> closeClient("a newer connection took over"));
       server.handler.onDisconnected(identity);

@@ -53,10 +53,12 @@ public final class SimNetwork {
   /** A handler that listens at an address. */
   static final class Server {
     final SimHost host;
+    final Role role;
     final RequestHandler handler;
     final SessionConnectionTable lines;
 
-    Server(SimHost host, RequestHandler handler, SessionConnectionTable lines) {
+    Server(SimHost host, Role role, RequestHandler handler, SessionConnectionTable lines) {
+      this.role = role;
       this.lines = lines;
       this.host = host;
       this.handler = handler;
@@ -119,7 +121,12 @@ public final class SimNetwork {
 
   /** From now on {@code handler} serves {@code address}, until its host crashes. */
   public void listen(SimHost host, String address, RequestHandler handler) {
-    servers.put(address, new Server(host, handler, lines.get()));
+    listen(host, Role.STORAGE, address, handler);
+  }
+
+  /** The same for any role. */
+  public void listen(SimHost host, Role role, String address, RequestHandler handler) {
+    servers.put(address, new Server(host, role, handler, lines.get()));
     host.onCrash(() -> onCrash(host, address));
   }
 

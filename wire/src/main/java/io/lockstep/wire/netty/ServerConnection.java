@@ -466,16 +466,21 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
             });
   }
 
-  /** When no request is being executed any more, lets the newer connection of the session begin. */
+  /** When no request is in the way any more, lets the newer connection of the session begin. */
   private void maybeFinish() {
-    if (isExecuting() || (state != State.RETIRED && state != State.CLOSED)) {
+    boolean inTheWay =
+        isExecuting()
+            && SessionConnectionTable.finishesOlderRequests(context.options.identity().role());
+    if (inTheWay || (state != State.RETIRED && state != State.CLOSED)) {
       return;
     }
     if (inLines) {
       inLines = false;
       context.lines(identity.holder()).finished(identity.session(), this);
     }
-    if (state == State.RETIRED && handshake.state() == ServerHandshake.State.PROVED) {
+    if (!isExecuting()
+        && state == State.RETIRED
+        && handshake.state() == ServerHandshake.State.PROVED) {
       ctx.flush();
       ctx.close();
     }

@@ -1,6 +1,7 @@
 package io.lockstep.wire.netty;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.lockstep.wire.identity.Role;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -80,6 +81,15 @@ public class SessionConnectionTable {
       older.forEach(Line::retire);
     }
     return true;
+  }
+
+  /**
+   * Whether a server of this role finishes the requests of an older connection first. A master only
+   * takes no further ones: it may hold a request for as long as another mount is silent, and the
+   * renewals of the session must not wait for that.
+   */
+  public static boolean finishesOlderRequests(Role server) {
+    return server != Role.MASTER;
   }
 
   /** P11: the single decision that a test changes. */
