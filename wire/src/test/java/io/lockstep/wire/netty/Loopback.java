@@ -42,12 +42,16 @@ final class Loopback {
 
   /** Patient with handshakes: a test of that deadline sets its own, others may run slowly. */
   ServerOptions serverOptions(int port) {
+    return serverOptions(port, Role.MASTER);
+  }
+
+  ServerOptions serverOptions(int port, Role role) {
     ServerLimits usual = ServerLimits.DEFAULT;
     return new ServerOptions(
             "127.0.0.1",
             port,
             new Credentials.Secret(SECRET, CLUSTER),
-            Identity.of(Role.MASTER),
+            Identity.of(role),
             (loop, failure) -> failures.add(failure))
         .with(usual.withHandshakes(usual.handshakesMax(), 60 * SECOND));
   }

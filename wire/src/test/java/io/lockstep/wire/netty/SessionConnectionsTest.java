@@ -54,8 +54,26 @@ class SessionConnectionsTest {
   }
 
   @Test
-  void aNewerConnectionWaitsUntilTheOlderOnesRequestsAreAnswered() throws Exception {
+  void aMasterServesTheNewerConnectionWhileItHoldsAnOlderRequest() throws Exception {
     NettyServer server = net.server(keeping);
+    try (RawClient old = new RawClient(server).prove(7, 1);
+        RawClient newer = new RawClient(server)) {
+      assertThat(old.verdict()).isZero();
+      old.request(1, Loopback.ask());
+      Responder held = nextAsked();
+      assertThat(newer.prove(7, 2).verdict()).isZero();
+      newer.request(2, Loopback.ask());
+      nextAsked().ok();
+      assertThat(newer.reply().getCall()).isEqualTo(2);
+      held.ok();
+      assertThat(old.reply().getCall()).isEqualTo(1);
+      assertThat(old.isClosedByServer()).isTrue();
+    }
+  }
+
+  @Test
+  void aNewerConnectionWaitsUntilTheOlderOnesRequestsAreAnswered() throws Exception {
+    NettyServer server = net.server(net.serverOptions(0, Role.STORAGE), keeping);
     try (RawClient old = new RawClient(server).prove(7, 1);
         RawClient newer = new RawClient(server)) {
       assertThat(old.verdict()).isZero();
@@ -87,7 +105,7 @@ class SessionConnectionsTest {
 
   @Test
   void aBrokenConnectionCountsUntilItsRequestsAreAnswered() throws Exception {
-    NettyServer server = net.server(keeping);
+    NettyServer server = net.server(net.serverOptions(0, Role.STORAGE), keeping);
     Responder first;
     try (RawClient old = new RawClient(server).prove(7, 1)) {
       old.verdict();
@@ -123,7 +141,7 @@ class SessionConnectionsTest {
   void requestsThatNeverEndKeepTheNewerConnectionOutUntilTheHandshakeLapses() throws Exception {
     ServerLimits limits =
         ServerLimits.DEFAULT.withHandshakes(10, TimeUnit.MILLISECONDS.toNanos(400));
-    NettyServer server = net.server(net.serverOptions(0).with(limits), keeping);
+    NettyServer server = net.server(net.serverOptions(0, Role.STORAGE).with(limits), keeping);
     try (RawClient old = new RawClient(server).prove(7, 1);
         RawClient newer = new RawClient(server)) {
       old.verdict();
