@@ -52,6 +52,12 @@ class OutageHuntTest {
   }
 
   @Test
+  @Tag("soak")
+  void queuedSettlingWaitsForASilentMemberOnlyOnce() {
+    assertThat(problems(14_000_034)).isEmpty();
+  }
+
+  @Test
   void leavingNoEstateIsFound() {
     assertFound(
         Patch.of(

@@ -161,7 +161,9 @@ public final class MasterSettler {
       } else if (!config.open()) {
         retry(ErrorCode.SET_CLOSED, RETRY_NS);
       } else {
-        new Try(config, inode, result -> onResult(config, result)).enqueue(token, this::isInTime);
+        // An outdated try would hold its place while it waits for a member that is out of step.
+        new Try(config, inode, result -> onResult(config, result))
+            .enqueue(token, () -> isInTime() && board.epoch(set) <= config.epoch());
       }
     }
 
@@ -265,7 +267,12 @@ public final class MasterSettler {
       if (result.code().isOk() && !waiting.isEmpty()) {
         segments.onQueueAdvanced();
       }
-      maybeLeave();
+      if (result.code() == ErrorCode.TIMED_OUT && !waiting.isEmpty()) {
+        // The log first gets time to take the silent member out.
+        ports.after(RETRY_NS, this::maybeLeave);
+      } else {
+        maybeLeave();
+      }
       if (result.code().isOk()) {
         ports.stalls().onAdvanced(config.set(), inode);
       } else if (result.code() != ErrorCode.STALE_TOKEN) {
