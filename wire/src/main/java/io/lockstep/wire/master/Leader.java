@@ -28,6 +28,13 @@ public final class Leader {
   @GuardedBy("lock")
   private long silentUntilNs;
 
+/** The master that has last renewed the session, and when. */
+@GuardedBy("lock")
+private String renewer = "";
+
+@GuardedBy("lock")
+private long renewedNs;
+
   public Leader(List<String> addresses) {
     Check.that(!addresses.isEmpty(), "no master address is given");
     this.addresses = List.copyOf(addresses);
@@ -53,7 +60,20 @@ public final class Leader {
     }
   }
 
-  /** Passes over {@code tried} until then, unless another master names it as the leader. */
+  void onRenewed(String address, long nowNs) {
+synchronized (lock) {
+renewer = address;
+renewedNs = nowNs;
+}
+}
+
+boolean hasRenewedSince(String address, long sinceNs) {
+synchronized (lock) {
+return renewer.equals(address) && renewedNs - sinceNs > 0;
+}
+}
+
+/** Passes over {@code tried} until then, unless another master names it as the leader. */
   void onSilence(String tried, long untilNs) {
     synchronized (lock) {
       silent = tried;

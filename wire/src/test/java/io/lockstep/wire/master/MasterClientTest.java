@@ -150,7 +150,18 @@ class MasterClientTest {
     assertThat(client.leader()).isEqualTo("m2");
   }
 
-  /** It may be the leader all the same, which the others do not hear. */
+  /** As while a query waits for a silent mount. The next master may be cut off with that mount. */
+@Test
+void leaderThatRenewsKeepsItsTurnThoughItHoldsARequest() throws Outcome {
+open();
+agent.advance(500);
+masters.next("m1", VANISH);
+
+assertThat(Replies.isOk(onlyAfter(stat(30 * S), 2_100))).isTrue();
+assertThat(client.leader()).isEqualTo("m1");
+}
+
+/** It may be the leader all the same, which the others do not hear. */
   @Test
   void masterThatHungIsAskedAgainLater() {
     masters.next("m1", VANISH);
