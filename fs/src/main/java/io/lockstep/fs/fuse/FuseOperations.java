@@ -44,7 +44,7 @@ final class FuseOperations {
     this.caches = caches;
     this.writes = new KernelWrites(vfs, caches, journal);
     this.journal = journal;
-    this.frame = new RequestFrame(fuse, vfs, caches);
+    this.frame = new RequestFrame(fuse, vfs, caches, journal);
     this.locks = new LockOperations(fuse, frame, vfs, journal, programs);
     this.changes = new AttributeOperations(fuse, frame, vfs, caches, journal);
     this.xattrs = new XattrOperations(fuse, frame, vfs, caches);
@@ -142,11 +142,11 @@ final class FuseOperations {
     NewFile created =
         caches.create(caller, in.node(), name, mode & 07777, how, in::needsKernelToOpen);
     journal.onOpened(created.handle());
+    frame.fences().onOpened(created.handle(), in.pid());
     FuseRequest.opened(fileInfo, created.handle(), LinuxFlags.bypassesPages(in.openFlags()));
     long entry = in.entry(created.answer());
     if (t.replied(fuse.fuse_reply_create(t.request(), entry, fileInfo)) == -ENOENT) {
-      // The program no longer waits for the descriptor, so the kernel will never close it.
-      vfs.files().release(created.handle());
+      abandon(created.handle());
     }
   }
 
@@ -157,11 +157,18 @@ final class FuseOperations {
     boolean kills = how.truncate() && in.openKillsPrivileges();
     long handle = writes.open(in.pid(), in.node(), how, kills ? in::lostBits : null);
     journal.onOpened(handle);
+    frame.fences().onOpened(handle, in.pid());
     int keep = caches.tryKeepPages(handle) ? LinuxFlags.FOPEN_KEEP_CACHE : 0;
     if (replyOpened(t, handle, keep | LinuxFlags.openReply(flags)) == -ENOENT) {
-      vfs.files().release(handle);
+      abandon(handle);
     }
     caches.onAnswered(in.pid());
+  }
+
+  /** The program no longer waits for the descriptor, so the kernel will never close it. */
+  private void abandon(long handle) throws Outcome {
+    frame.fences().onReleased(handle);
+    vfs.files().release(handle);
   }
 
   void read(FuseThread t, FuseRequest in) throws Outcome {

@@ -3,6 +3,7 @@ package io.lockstep.fs.fuse;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.kernel.KernelWrites;
+import io.lockstep.wire.message.LockHolder;
 
 /**
  * Notes what another process needs to go on with this mount (P17). The default methods note
@@ -66,6 +67,9 @@ public interface Journal extends KernelWrites.Notes {
   }
 
   default void onOpened(long handle) throws Outcome {}
+
+  /** Internal. By any thread. */
+  default void onLockHolder(long handle, LockHolder holder) {}
 
   default void onDirectoryOpened(long handle, long inode) {}
 }

@@ -2,25 +2,27 @@ package io.lockstep.fs.fuse;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.kernel.ProcessTree;
 import io.lockstep.fs.locks.LockSpec;
-import io.lockstep.fs.vfs.Locks;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.LockAction;
-import java.nio.file.Files;
-import java.nio.file.Path;
+import io.lockstep.wire.message.LockHolder;
 import java.util.EnumSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
+import java.util.function.UnaryOperator;
 
 /**
- * Keeps a process that has lost an exclusive lock from changing any file, until it has unlocked,
- * locked anew or closed that descriptor (P32). Programs clean up under a lock even after an error:
- * SQLite would remove the journal of the next holder. Guarded by its concurrent maps.
+ * Keeps a process that has lost an exclusive lock from changing any file, also through its
+ * descendants, until it has unlocked, locked anew or closed that descriptor (P32). Programs clean
+ * up under a lock even after an error: SQLite would remove the journal of the next holder. Guarded
+ * by its concurrent maps.
  */
 final class LockFences {
+  private static final LockHolder NOBODY = LockHolder.getDefaultInstance();
   private static final Set<Kind> CHANGES =
       EnumSet.of(
           Kind.SETATTR,
@@ -36,39 +38,47 @@ final class LockFences {
           Kind.REMOVEXATTR,
           Kind.FALLOCATE);
 
-  /**
-   * @param pid the process, or one of its threads; 0 stands for all in hidden PID namespaces
-   */
-  private record Holder(long inode, int pid) {
-    boolean hasThread(int thread) {
-      return pid == thread || Files.exists(Path.of("/proc/" + pid + "/task/" + thread));
-    }
-  }
+  private final Journal journal;
+
+  /** By handle: the thread that has opened it. */
+  private final Map<Long, Integer> openers = new ConcurrentHashMap<>();
 
   /** By handle: who has last asked for an exclusive lock through it. */
-  private final Map<Long, Holder> holders = new ConcurrentHashMap<>();
+  private final Map<Long, LockHolder> holders = new ConcurrentHashMap<>();
 
   /** Those of them that have lost it. */
-  private final Map<Long, Holder> fenced = new ConcurrentHashMap<>();
+  private final Map<Long, LockHolder> fenced = new ConcurrentHashMap<>();
+
+  LockFences(Journal journal) {
+    this.journal = journal;
+  }
 
   /** Hears of the locks that this mount loses, or has lost in a handover. */
   void watch(Vfs vfs) {
     vfs.locks().onExclusiveLost(this::onLost);
-    for (Locks.Inherited lock : vfs.locks().inherited()) {
-      holders.put(lock.handle(), new Holder(lock.inode(), lock.pid()));
-      if (vfs.locks().owesLoss(lock.handle())) {
-        onLost(lock.handle());
-      }
-    }
+    vfs.locks()
+        .inherited()
+        .forEach(
+            (handle, holder) -> {
+              change(handle, none -> holder);
+              if (vfs.locks().owesLoss(handle)) {
+                onLost(handle);
+              }
+            });
+  }
+
+  void onOpened(long handle, int thread) {
+    openers.put(handle, thread);
+  }
+
+  void onReleased(long handle) {
+    openers.remove(handle);
+    holders.remove(handle);
+    fenced.remove(handle);
   }
 
   void onLost(long handle) {
-    holders.computeIfPresent(
-        handle,
-        (same, holder) -> {
-          fenced.put(handle, holder);
-          return null;
-        });
+    change(handle, holder -> holder.toBuilder().setLost(true).build());
   }
 
   /**
@@ -76,23 +86,39 @@ final class LockFences {
    */
   void beforeLock(long handle, LockSpec spec, LockAction action, BooleanSupplier reported) {
     if (fenced.containsKey(handle) && (action == LockAction.UNLOCK || reported.getAsBoolean())) {
-      fenced.remove(handle);
+      change(handle, holder -> NOBODY);
     }
     if (action == LockAction.LOCK_WRITE) {
-      holders.put(handle, new Holder(spec.inode(), spec.pid()));
+      change(handle, holder -> holder.getLost() ? holder : holderOf(handle, spec));
     }
+  }
+
+  /**
+   * A {@code flock} belongs to the open file: a shell opens it, and lets a child ask for the lock.
+   */
+  private LockHolder holderOf(long handle, LockSpec spec) {
+    LockHolder.Builder holder =
+        LockHolder.newBuilder()
+            .setInode(spec.inode())
+            .setFlock(spec.flock())
+            .addThreads(spec.pid());
+    if (spec.flock()) {
+      holder.addThreads(openers.getOrDefault(handle, spec.pid()));
+    }
+    return holder.build();
   }
 
   /** Throws if the request is a change by a fenced process. The locked file has its own rule. */
   void beforeRequest(Kind kind, long inode, KernelRequest request) throws Outcome {
     if (kind == Kind.RELEASE) {
-      holders.remove(request.handle());
-      fenced.remove(request.handle());
+      onReleased(request.handle());
     } else if (kind == Kind.FLUSH) {
       onClosed(request.handle(), request.pid());
     } else if (!fenced.isEmpty() && isChange(kind, request)) {
-      for (Holder holder : fenced.values()) {
-        if (holder.inode != inode && holder.hasThread(request.pid())) {
+      for (LockHolder holder : fenced.values()) {
+        if (holder.getInode() != inode
+            && holder.getThreadsList().stream()
+                .anyMatch(root -> ProcessTree.isWithin(request.pid(), root))) {
           throw new Outcome(ErrorCode.IO_ERROR, "this process has lost a lock");
         }
       }
@@ -109,10 +135,26 @@ final class LockFences {
 
   /** The children of a holder close its descriptors, too. */
   private void onClosed(long handle, int thread) {
-    holders.computeIfPresent(handle, (same, holder) -> holder.pid == thread ? null : holder);
-    Holder holder = fenced.get(handle);
-    if (holder != null && holder.hasThread(thread)) {
-      fenced.remove(handle);
+    LockHolder holder = holders.getOrDefault(handle, NOBODY);
+    if (holder.getLost()) {
+      if (holder.getThreadsList().stream()
+          .anyMatch(own -> ProcessTree.isSameProcess(thread, own))) {
+        change(handle, lost -> NOBODY);
+      }
+    } else if (!holder.getFlock() && holder.getThreadsList().contains(thread)) {
+      change(handle, released -> NOBODY);
     }
+  }
+
+  private void change(long handle, UnaryOperator<LockHolder> how) {
+    holders.compute(
+        handle,
+        (same, before) -> {
+          LockHolder after = how.apply(before == null ? NOBODY : before);
+          boolean exists = after.getThreadsCount() > 0;
+          fenced.compute(handle, (key, former) -> exists && after.getLost() ? after : null);
+          journal.onLockHolder(handle, exists ? after : NOBODY);
+          return exists ? after : null;
+        });
   }
 }

@@ -39,14 +39,15 @@ final class RequestFrame {
   private final FuseLibrary fuse;
   private final Vfs vfs;
   private final KernelCaches caches;
-  private final LockFences fences = new LockFences();
+  private final LockFences fences;
   private final VanishedNodes vanished = new VanishedNodes();
   private final Set<String> reported = ConcurrentHashMap.newKeySet();
 
-  RequestFrame(FuseLibrary fuse, Vfs vfs, KernelCaches caches) {
+  RequestFrame(FuseLibrary fuse, Vfs vfs, KernelCaches caches, Journal journal) {
     this.fuse = fuse;
     this.vfs = vfs;
     this.caches = caches;
+    this.fences = new LockFences(journal);
     fences.watch(vfs);
   }
 

@@ -1,13 +1,13 @@
 package io.lockstep.fs.handover;
 
 import io.lockstep.core.Outcome;
-import io.lockstep.fs.vfs.Locks;
 import io.lockstep.fs.vfs.OpenFile;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.KeptEntry;
 import io.lockstep.wire.message.KeptHandle;
 import io.lockstep.wire.message.KeptLocks;
+import io.lockstep.wire.message.LockHolder;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -96,6 +96,9 @@ final class Handles {
     if (kept.getLostLocks()) {
       file.descriptor().loseLocks();
     }
+    if (kept.hasHolder()) {
+      vfs.locks().inherited().put(kept.getHandle(), kept.getHolder());
+    }
     add(kept.getHandle(), new KeptFile(file, kept, log));
   }
 
@@ -138,12 +141,20 @@ final class Handles {
     return held;
   }
 
+  /** Version 0.3 has noted no holders. */
   private void noteHolder(long handle, KeptLocks locks) {
     locks.getRangesList().stream()
         .filter(KeptLocks.Range::getWrite)
         .findFirst()
-        .map(range -> new Locks.Inherited(handle, locks.getInode(), range.getPid()))
-        .ifPresent(vfs.locks().inherited()::add);
+        .map(range -> LockHolder.newBuilder().setInode(locks.getInode()).addThreads(range.getPid()))
+        .ifPresent(holder -> vfs.locks().inherited().putIfAbsent(handle, holder.build()));
+  }
+
+  void onLockHolder(long handle, LockHolder holder) {
+    KeptFile kept = files.get(handle);
+    if (kept != null) {
+      kept.noteHolder(holder);
+    }
   }
 
   void onLocksChanged(KeptLocks locks) {

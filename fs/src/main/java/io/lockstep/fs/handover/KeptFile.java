@@ -5,6 +5,7 @@ import io.lockstep.fs.vfs.OpenFile;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.wire.message.KeptEntry;
 import io.lockstep.wire.message.KeptHandle;
+import io.lockstep.wire.message.LockHolder;
 
 /**
  * Notes what the descriptor of one open file would have to report after a crash: writes that are
@@ -76,6 +77,14 @@ final class KeptFile {
         if (underWay > 0 || file.descriptor().owesLoss(count)) {
           note(noted.toBuilder().setLostWrites(true).build());
         }
+      }
+    }
+  }
+
+  void noteHolder(LockHolder holder) {
+    synchronized (lock) {
+      if (!released && !holder.equals(noted.getHolder())) {
+        note(noted.toBuilder().setHolder(holder).build());
       }
     }
   }

@@ -8,6 +8,7 @@ import io.lockstep.fs.fuse.KernelRequest;
 import io.lockstep.fs.vfs.OpenFile;
 import io.lockstep.wire.master.MasterClient;
 import io.lockstep.wire.message.KeptEntry;
+import io.lockstep.wire.message.LockHolder;
 import io.lockstep.wire.message.Request;
 import java.nio.ByteBuffer;
 import java.util.Map;
@@ -111,6 +112,11 @@ final class Requests implements Journal {
   @Override
   public void onOpened(long handle) throws Outcome {
     handles.onOpened(handle, CURRENT.get().slot.request.unique());
+  }
+
+  @Override
+  public void onLockHolder(long handle, LockHolder holder) {
+    handles.onLockHolder(handle, holder);
   }
 
   @Override

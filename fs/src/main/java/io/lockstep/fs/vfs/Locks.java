@@ -8,8 +8,10 @@ import io.lockstep.fs.locks.LockOperation;
 import io.lockstep.fs.locks.LockSpec;
 import io.lockstep.wire.message.FileLockRow;
 import io.lockstep.wire.message.LockAction;
-import java.util.ArrayList;
+import io.lockstep.wire.message.LockHolder;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiConsumer;
@@ -22,10 +24,9 @@ import java.util.function.LongConsumer;
  * comes through a callback, which must not block. Immutable, but for its listeners.
  */
 public final class Locks {
-  /** Internal. An exclusive lock that was taken through an earlier process of the mount (P17). */
-  public record Inherited(long handle, long inode, int pid) {}
+  /** By handle: who has locked through an earlier process of the mount (P17). */
+  private final Map<Long, LockHolder> inherited = new HashMap<>();
 
-  private final List<Inherited> inherited = new ArrayList<>();
   private final FileLocks locks;
   private final Files files;
   private final MasterCalls master;
@@ -57,7 +58,7 @@ public final class Locks {
   }
 
   /** Internal. Filled and read by the main thread, before the kernel is served. */
-  public List<Inherited> inherited() {
+  public Map<Long, LockHolder> inherited() {
     return inherited;
   }
 

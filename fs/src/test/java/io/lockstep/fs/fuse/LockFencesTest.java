@@ -13,10 +13,10 @@ import org.junit.jupiter.api.Test;
 class LockFencesTest {
   private static final long HANDLE = 5;
   private static final int HOLDER = (int) ProcessHandle.current().pid();
-  private static final int OTHER = HOLDER - 1;
+  private static final int OTHER = Integer.MAX_VALUE;
   private static final LockSpec LOCK = new LockSpec(7, false, 1, 0, 1, HOLDER);
 
-  private final LockFences fences = new LockFences();
+  private final LockFences fences = new LockFences(Journal.NONE);
 
   LockFencesTest() {
     fences.beforeLock(HANDLE, LOCK, LockAction.LOCK_WRITE, () -> true);
@@ -52,6 +52,31 @@ class LockFencesTest {
     assertThat(passes(Kind.UNLINK, HOLDER)).isFalse();
     passes(Kind.FLUSH, HOLDER);
     assertThat(passes(Kind.UNLINK, HOLDER)).isTrue();
+  }
+
+  /** As in {@code exec 9>lock; flock 9; rm file}. */
+  @Test
+  void childOfTheShellThatOpenedTheLockChangesNothing() throws Exception {
+    fences.onReleased(HANDLE);
+    fences.onOpened(HANDLE, HOLDER);
+    fences.beforeLock(
+        HANDLE, new LockSpec(7, true, 1, 0, 1, OTHER), LockAction.LOCK_WRITE, () -> true);
+    passes(Kind.FLUSH, OTHER);
+    fences.onLost(HANDLE);
+    Process child = new ProcessBuilder("cat").start();
+    try {
+      passes(Kind.FLUSH, (int) child.pid());
+      assertThat(passes(Kind.UNLINK, (int) child.pid())).isFalse();
+    } finally {
+      child.destroy();
+    }
+  }
+
+  @Test
+  void fenceThatSparesChildrenIsCaught() {
+    Patch.of(LockFences.class, "ProcessTree.isWithin(", "ProcessTree.isSameProcess(")
+        .assertCaughtBy(
+            () -> new LockFencesTest().childOfTheShellThatOpenedTheLockChangesNothing());
   }
 
   @Test

@@ -3,6 +3,7 @@ package io.lockstep.tools.it;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.lockstep.fs.fuse.Liveness;
 import io.lockstep.fs.fuse.Posix;
 import io.lockstep.tools.it.TestCluster.Said;
@@ -21,6 +22,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
@@ -132,6 +134,30 @@ class HandoverIT extends ClusterCase {
           .forEach(Posix.C::close);
     }
     cluster.eventually("inherited locks end with their files", 20, () -> fileLocks() == 0);
+  }
+
+  @Test
+  @Order(2)
+  @Tag("long")
+  void scriptThatHasLostItsLockStaysFencedThroughAnUpgrade() throws Exception {
+    String script = "exec 9>lock; flock 9; echo locked; read; mkdir early; exec 9>&-; mkdir late";
+    Process shell = new ProcessBuilder("bash", "-c", script).directory(here.toFile()).start();
+    try {
+      assertThat(shell.inputReader().readLine()).isEqualTo("locked");
+      JsonNode locks = cluster.ask("lock", "list", "--output=json").json().path("fileLocks");
+      assertThat(
+              cluster
+                  .ask("lock", "clear", "--client=" + locks.at("/0/session").asText())
+                  .exitCode())
+          .isZero();
+      mount.upgrade(() -> () -> true);
+      shell.getOutputStream().close();
+      assertThat(shell.waitFor()).isZero();
+    } finally {
+      shell.destroy();
+    }
+    assertThat(there.resolve("early")).doesNotExist();
+    assertThat(there.resolve("late")).exists();
   }
 
   private static int fileLocks() throws IOException {

@@ -28,12 +28,12 @@ public final class Leader {
   @GuardedBy("lock")
   private long silentUntilNs;
 
-/** The master that has last renewed the session, and when. */
-@GuardedBy("lock")
-private String renewer = "";
+  /** The master that has last renewed the session, and when. */
+  @GuardedBy("lock")
+  private String renewer = "";
 
-@GuardedBy("lock")
-private long renewedNs;
+  @GuardedBy("lock")
+  private long renewedNs;
 
   public Leader(List<String> addresses) {
     Check.that(!addresses.isEmpty(), "no master address is given");
@@ -61,19 +61,19 @@ private long renewedNs;
   }
 
   void onRenewed(String address, long nowNs) {
-synchronized (lock) {
-renewer = address;
-renewedNs = nowNs;
-}
-}
+    synchronized (lock) {
+      renewer = address;
+      renewedNs = nowNs;
+    }
+  }
 
-boolean hasRenewedSince(String address, long sinceNs) {
-synchronized (lock) {
-return renewer.equals(address) && renewedNs - sinceNs > 0;
-}
-}
+  boolean hasRenewedSince(String address, long sinceNs) {
+    synchronized (lock) {
+      return renewer.equals(address) && renewedNs - sinceNs > 0;
+    }
+  }
 
-/** Passes over {@code tried} until then, unless another master names it as the leader. */
+  /** Passes over {@code tried} until then, unless another master names it as the leader. */
   void onSilence(String tried, long untilNs) {
     synchronized (lock) {
       silent = tried;

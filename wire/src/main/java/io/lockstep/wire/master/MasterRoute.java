@@ -106,10 +106,10 @@ record MasterRoute(PeerDirectory peers, Leader leader, Agent agent, Random rando
   boolean onFailure(String tried, ErrorCode code, Reply reply) {
     if (code == ErrorCode.TIMED_OUT) {
       leader.onSilence(tried, nowNs() + TRY_NS);
-if (leader.hasRenewedSince(tried, nowNs() - TRY_NS)) {
-// It leads, and only holds this request. The next in the list may be the one that is away.
-return true;
-}
+      if (leader.hasRenewedSince(tried, nowNs() - TRY_NS)) {
+        // It leads, and only holds this request. The next in the list may be the one that is away.
+        return true;
+      }
     }
     return switch (code) {
       // Only the leader answers with these.

@@ -129,8 +129,8 @@ final class SessionRenewal {
     ErrorCode code = Replies.code(reply);
     boolean shutOut = staysShutOut(code);
     if (code.isOk()) {
-way.leader().onRenewed(address, way.nowNs());
-onRenewed(sentNs, told, reply.getRenewSession());
+      way.leader().onRenewed(address, way.nowNs());
+      onRenewed(sentNs, told, reply.getRenewSession());
     } else if (code == ErrorCode.SESSION_ENDED || shutOut) {
       stopped = true;
       listener.onEnded(reply.getMessage());

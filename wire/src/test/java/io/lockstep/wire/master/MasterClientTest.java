@@ -151,17 +151,17 @@ class MasterClientTest {
   }
 
   /** As while a query waits for a silent mount. The next master may be cut off with that mount. */
-@Test
-void leaderThatRenewsKeepsItsTurnThoughItHoldsARequest() throws Outcome {
-open();
-agent.advance(500);
-masters.next("m1", VANISH);
+  @Test
+  void leaderThatRenewsKeepsItsTurnThoughItHoldsARequest() throws Outcome {
+    open();
+    agent.advance(500);
+    masters.next("m1", VANISH);
 
-assertThat(Replies.isOk(onlyAfter(stat(30 * S), 2_100))).isTrue();
-assertThat(client.leader()).isEqualTo("m1");
-}
+    assertThat(Replies.isOk(onlyAfter(stat(30 * S), 2_100))).isTrue();
+    assertThat(client.leader()).isEqualTo("m1");
+  }
 
-/** It may be the leader all the same, which the others do not hear. */
+  /** It may be the leader all the same, which the others do not hear. */
   @Test
   void masterThatHungIsAskedAgainLater() {
     masters.next("m1", VANISH);
