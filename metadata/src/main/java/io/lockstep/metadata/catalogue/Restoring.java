@@ -96,9 +96,7 @@ public final class Restoring {
     Lineage.onRestore(state, nowNs);
     for (SessionRecord session : catalogue.sessions()) {
       // Its mount has seen a later state of the cluster, and must begin anew.
-      state.delete(Keys.of(Tables.SESSION, session.getSession()));
-      Answers.forget(state, session.getSession());
-      Delegations.forget(state, session.getSession());
+      SessionOperations.endSession(state, session.getSession());
     }
     Estates.deleteIf(state, estate -> true);
     for (TokenRecord token : new Identities(state).tokens()) {

@@ -153,7 +153,7 @@ final class SessionOperations {
     return Replies.OK;
   }
 
-  private static void endSession(KvTransaction state, long session) {
+  static void endSession(KvTransaction state, long session) {
     state.delete(Keys.of(Tables.SESSION, session));
     Answers.forget(state, session);
     Delegations.forget(state, session);
