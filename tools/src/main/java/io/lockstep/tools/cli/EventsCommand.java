@@ -11,6 +11,7 @@ import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.config.HomePath;
+import io.lockstep.tools.config.PastTime;
 import io.lockstep.tools.config.Quantity;
 import io.lockstep.tools.events.Bookmark;
 import io.lockstep.tools.events.EventFollower;
@@ -22,6 +23,8 @@ import io.lockstep.wire.message.ListEvents;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.ZoneId;
+import java.time.ZonedDateTime;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -44,7 +47,7 @@ import picocli.CommandLine.Option;
       "         lockstep events --follow --run 'mail -s Lockstep root'"
     })
 final class EventsCommand implements Callable<Integer> {
-  private static final Quantity SINCE = Quantity.millis("0s", "3650d");
+
   private static final Quantity TIMEOUT = Quantity.millis("1s", "1h");
 
   @Mixin private ClusterOptions cluster;
@@ -53,7 +56,8 @@ final class EventsCommand implements Callable<Integer> {
   @Option(
       names = "--since",
       paramLabel = "TIME",
-      description = "how far to look back (default: all; --follow: 1h; first --run: 0s)")
+      description =
+          "an age like 2h, or a time like yesterday (default: all; --follow: 1h; first --run: 0s)")
   private String since;
 
   @Option(names = "--follow", description = "wait for new events; JSON has one on each line")
@@ -103,7 +107,10 @@ final class EventsCommand implements Callable<Integer> {
   }
 
   private long ageMs(String otherwise) throws UserError {
-    return SINCE.parse("--since", Objects.requireNonNullElse(since, otherwise));
+    return PastTime.ageMs(
+        "--since",
+        Objects.requireNonNullElse(since, otherwise),
+        ZonedDateTime.now(ZoneId.systemDefault()));
   }
 
   private void list() throws UserError, Outcome {
@@ -118,7 +125,7 @@ final class EventsCommand implements Callable<Integer> {
     if (output.isJson()) {
       output.print(events);
     } else if (events.isEmpty()) {
-      complain(since == null ? "no events yet" : "no events in the last " + since);
+      complain(since == null ? "no events yet" : "no events since then");
     } else {
       events.forEach(event -> output.out().println(event.line()));
       output.out().flush();

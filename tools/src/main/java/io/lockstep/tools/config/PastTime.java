@@ -3,6 +3,7 @@ package io.lockstep.tools.config;
 import io.lockstep.tools.UserError;
 import java.time.DateTimeException;
 import java.time.DayOfWeek;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalDate;
 import java.time.LocalTime;
@@ -19,7 +20,8 @@ import java.util.regex.Pattern;
  * includes what a schedule made a moment after the hour. Immutable.
  */
 public final class PastTime {
-  private static final Quantity AGE = Quantity.millis("0s", "36500d");
+  private static final Duration AGE_MAX = Duration.ofDays(36_500);
+  private static final Quantity AGE = Quantity.millis("0s", AGE_MAX.toDays() + "d");
   private static final Pattern CALENDAR =
       Pattern.compile(
           "(?<day>\\d{4}-\\d\\d?-\\d\\d?|(?:last )?[a-z]+)?"
@@ -31,6 +33,12 @@ public final class PastTime {
   private static final Pattern COMPACT =
       Pattern.compile("^(\\d{4})(\\d\\d)(\\d\\d)t(\\d\\d)(\\d\\d)(\\d\\d)");
 
+  private record Span(Instant first, Instant last) {
+    static Span at(Instant instant) {
+      return new Span(instant, instant);
+    }
+  }
+
   private PastTime() {}
 
   /**
@@ -39,9 +47,33 @@ public final class PastTime {
    * @param now also gives the zone, unless the text names one
    */
   public static Optional<Instant> parse(String text, ZonedDateTime now) {
+    return span(text, now).map(Span::last);
+  }
+
+  /**
+   * Internal. Reads how far to look back: an age, or a time, which here stands for its beginning.
+   *
+   * @param name of the option, for the error message
+   */
+  public static long ageMs(String name, String text, ZonedDateTime now) throws UserError {
+    try {
+      return AGE.parse(name, text);
+    } catch (UserError noAge) {
+      Span span =
+          span(text, now)
+              .orElseThrow(
+                  () ->
+                      UserError.misuse(
+                          "%s is \"%s\", expected a duration or a past time, written like 15min, 7d, yesterday, 14:00 or 2026-03-01",
+                          name, text));
+      return Math.min(Duration.between(span.first, now).toMillis(), AGE_MAX.toMillis());
+    }
+  }
+
+  private static Optional<Span> span(String text, ZonedDateTime now) {
     String plain = text.strip().replaceAll("\\h+", " ");
     if (plain.equalsIgnoreCase("now")) {
-      return Optional.of(now.toInstant());
+      return Optional.of(Span.at(now.toInstant()));
     }
     // A number alone could be an hour, a year or an age.
     if (plain.matches("[-+.\\d]?[.\\d]*( ago)?")) {
@@ -52,16 +84,16 @@ public final class PastTime {
             COMPACT.matcher(plain.toLowerCase(Locale.ROOT)).replaceFirst("$1-$2-$3t$4:$5:$6"));
     try {
       if (calendar.matches()) {
-        return end(calendar, now);
+        return onCalendar(calendar, now);
       }
       String age = plain.replaceAll("(?i)^-| ago$", "").replaceFirst("(?i)^an? ", "1 ");
-      return Optional.of(now.toInstant().minusMillis(AGE.parse("the age", age)));
+      return Optional.of(Span.at(now.toInstant().minusMillis(AGE.parse("the age", age))));
     } catch (DateTimeException | UserError e) {
       return Optional.empty();
     }
   }
 
-  private static Optional<Instant> end(Matcher typed, ZonedDateTime now) {
+  private static Optional<Span> onCalendar(Matcher typed, ZonedDateTime now) {
     String day = typed.group("day");
     boolean wholeDay = typed.group("hour") == null;
     if (day == null && wholeDay) {
@@ -79,7 +111,9 @@ public final class PastTime {
     }
     ZonedDateTime next =
         wholeDay ? start.plusDays(1) : start.plusSeconds(typed.group("second") == null ? 60 : 1);
-    return start.isAfter(now) ? Optional.empty() : Optional.of(next.toInstant().minusMillis(1));
+    return start.isAfter(now)
+        ? Optional.empty()
+        : Optional.of(new Span(start.toInstant(), next.toInstant().minusMillis(1)));
   }
 
   private static LocalDate date(String day, LocalDate today) {

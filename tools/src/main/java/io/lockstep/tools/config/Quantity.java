@@ -34,6 +34,10 @@ public final class Quantity {
   private static final Kind DURATION =
       new Kind("a duration", "30s, 15min, 1h30m or 7d", durationUnits(), Set.of("M"));
 
+  private static final Map<String, String> INTERVALS =
+      Map.of(
+          "hourly", "1h", "daily", "1d", "weekly", "1w", "hour", "1h", "day", "1d", "week", "1w");
+
   /** On networks, Mb is a megabit. */
   private static final Kind SIZE =
       new Kind("a size", "200MiB, 200MB or 1.5G", sizeUnits(), Set.of("Kb", "Mb", "Gb", "Tb"));
@@ -84,7 +88,10 @@ public final class Quantity {
 
   /** The sum of the terms, whose units have to fall; null if the text is anything else. */
   private @Nullable BigDecimal value(String text) {
-    String plain = kind.equals(SIZE) ? text.replaceFirst("/s$", "") : text;
+    String plain =
+        kind.equals(SIZE)
+            ? text.replaceFirst("/s$", "")
+            : INTERVALS.getOrDefault(text.toLowerCase(Locale.ROOT), text);
     String terms = plain.matches(NUMBER) ? plain + bareUnit : plain;
     BigDecimal sum = BigDecimal.ZERO;
     long previous = Long.MAX_VALUE;

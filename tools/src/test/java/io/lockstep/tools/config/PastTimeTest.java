@@ -2,8 +2,10 @@ package io.lockstep.tools.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.tools.UserError;
 import java.time.Instant;
 import java.time.ZonedDateTime;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -36,6 +38,20 @@ class PastTimeTest {
   })
   void timeStandsForItsEnd(String typed, String utc) {
     assertThat(PastTime.parse(typed, NOW)).contains(Instant.parse("2026-03-" + utc + "Z"));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "7200, 2",
+    "2h ago, 2",
+    "today, 12",
+    "yesterday, 35",
+    "2026-03-28, 59",
+    "9:00, 3",
+    "Daily, 24"
+  })
+  void lookingBackIncludesAllOfThatTime(String typed, long hours) throws UserError {
+    assertThat(PastTime.ageMs("--since", typed, NOW)).isEqualTo(TimeUnit.HOURS.toMillis(hours));
   }
 
   @ParameterizedTest
