@@ -37,6 +37,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -147,18 +149,22 @@ final class StorageAdmin {
   static void awaitEmpty(AdminConnection connection, DaemonRow daemon, PrintWriter err)
       throws Outcome, UserError {
     boolean shown = Terminal.isStderr();
+    AtomicLong nextLineNs = new AtomicLong(System.nanoTime());
     Rebuild.await(
         connection,
         daemon.getDaemon(),
         moves -> {
+          String line =
+              RepairViews.progress(moves.get(0))
+                  + (moves.size() > 1 ? "; " + (moves.size() - 1) + " more" : "");
           if (shown) {
             // Back to the beginning of the line, and clear it.
-            err.print(
-                "\r\033[K"
-                    + RepairViews.progress(moves.get(0))
-                    + (moves.size() > 1 ? "; " + (moves.size() - 1) + " more" : ""));
-            err.flush();
+            err.print("\r\033[K" + line);
+          } else if (System.nanoTime() - nextLineNs.get() >= 0) {
+            nextLineNs.set(System.nanoTime() + TimeUnit.SECONDS.toNanos(10));
+            err.println(Words.oneLine(line));
           }
+          err.flush();
         });
     if (shown) {
       err.print("\r\033[K");
