@@ -1,6 +1,7 @@
 package io.lockstep.fs.fuse;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import com.kenai.jffi.PageManager;
 import io.lockstep.core.Check;
 import io.lockstep.core.Life;
 import io.lockstep.fs.vfs.Vfs;
@@ -153,6 +154,11 @@ public final class Mount implements CacheDropper, AutoCloseable {
   public static void checkMachine(boolean allowOther) throws MountFailed {
     FuseSystem.check(allowOther);
     FuseSystem.library();
+  }
+
+  /** Internal. The size of the kernel's pages. */
+  public static long pageBytes() {
+    return PageManager.getInstance().pageSize();
   }
 
   public Path mountPoint() {

@@ -12,6 +12,7 @@ import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
+import io.lockstep.tools.process.KernelVersion;
 import io.lockstep.tools.process.MountProbe;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -97,6 +98,7 @@ final class DoctorCommand implements Callable<Integer> {
   private void examineMachine() {
     try {
       Mount.checkMachine(false);
+      KernelVersion.warnings().forEach(text -> output.err().println("warning: " + text));
       FuseControl.warning().ifPresent(text -> output.err().println("warning: " + text));
     } catch (MountFailed e) {
       String[] parts = e.getMessage().split(": ", 2);

@@ -1,16 +1,34 @@
 package io.lockstep.tools.process;
 
+import io.lockstep.fs.fuse.Mount;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
-/** Knows the oldest kernel that a mount supports; see docs/kernels.md. Immutable. */
-final class KernelVersion {
+/** Knows the kernels that a mount supports; see docs/kernels.md. Internal. Immutable. */
+public final class KernelVersion {
   private static final int[] OLDEST = {5, 15};
   private static final Pattern RELEASE = Pattern.compile("(\\d{1,4})\\.(\\d{1,4})");
 
   private KernelVersion() {}
+
+  /** About the kernel of this machine. */
+  public static List<String> warnings() {
+    return Stream.of(warning(System.getProperty("os.version")), pageWarning(Mount.pageBytes()))
+        .flatMap(Optional::stream)
+        .toList();
+  }
+
+  static Optional<String> pageWarning(long pageBytes) {
+    return pageBytes == 4096
+        ? Optional.empty()
+        : Optional.of(
+            "this kernel has pages of %d KiB, so programs may read old bytes of files that two mounts share: use one with pages of 4 KiB"
+                .formatted(pageBytes / 1024));
+  }
 
   /**
    * @param release as {@code uname -r} prints it

@@ -193,9 +193,10 @@ public record MountFlags(
 
   /** Checks that the directory can be mounted on, before anything is started. */
   public void prepare() throws UserError {
-    KernelVersion.warning(System.getProperty("os.version")).ifPresent(LOG::warn);
+
     try {
       Mount.prepare(mount);
+      KernelVersion.warnings().forEach(LOG::warn);
       if (!handover()) {
         FuseControl.warning().ifPresent(LOG::warn);
       }

@@ -2,10 +2,17 @@ package io.lockstep.tools.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class KernelVersionTest {
+  @Test
+  void onlyPagesOf4KibGetNoWarning() {
+    assertThat(KernelVersion.pageWarning(4096)).isEmpty();
+    assertThat(KernelVersion.pageWarning(16_384).orElseThrow()).contains("16 KiB");
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {"4.19.0-27-amd64", "5.4.0", "5.14.0-503.el9.x86_64"})
   void olderKernelGetsAWarning(String release) {
