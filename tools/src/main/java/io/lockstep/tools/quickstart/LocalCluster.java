@@ -224,7 +224,7 @@ public final class LocalCluster {
       if (live.isEmpty()) {
         throw UserError.failed("%s did not start: %s", role, lastWords(role));
       }
-      checkMasterIsCurrent();
+      checkMastersRun();
       if (deadline.isOver(Path.of("/proc/" + live.get().pid()), System.nanoTime())) {
         throw UserError.failed(
             "%s is not ready after %d s; its log is %s",
@@ -235,13 +235,16 @@ public final class LocalCluster {
   }
 
   /**
-   * A master that was ready stops when a daemon shows its log to be old (P30). That daemon would
-   * wait in vain.
+   * The others would wait in vain for a master that has died since it was ready. A machine may do
+   * without its own, and tests kill theirs, but not if a daemon has shown its log to be old (P30).
    */
-  private void checkMasterIsCurrent() throws IOException, UserError {
+  private void checkMastersRun() throws IOException, UserError {
+    boolean quickstart = !endsWithCaller && !directory.isMachine();
     for (String role : directory.masters()) {
       Process child = children.get(role);
-      if (child != null && !child.isAlive() && MasterDirectory.isOld(directory.data(role))) {
+      if (child != null
+          && !child.isAlive()
+          && (quickstart || MasterDirectory.isOld(directory.data(role)))) {
         throw UserError.failed("%s has stopped: %s", role, lastWords(role));
       }
     }
