@@ -46,7 +46,7 @@
     <jspecify.version>1.0.0</jspecify.version>
     <junit.version>5.14.4</junit.version>
     <lincheck.version>3.7</lincheck.version>
-    <logback.version>1.5.20</logback.version>
+    <logback.version>1.5.38</logback.version>
     <micrometer.version>1.17.2</micrometer.version>
     <netty.version>4.2.18.Final</netty.version>
     <picocli.version>4.7.7</picocli.version>
