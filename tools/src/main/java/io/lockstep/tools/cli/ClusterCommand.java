@@ -46,6 +46,7 @@ import picocli.CommandLine.Mixin;
       MachineCommands.Init.class,
       MachineCommands.Invitation.class,
       MachineCommands.Start.class,
+      MachineCommands.Restart.class,
       MachineCommands.Run.class,
       MachineCommands.Stop.class,
       MachineCommands.Leave.class

@@ -17,11 +17,13 @@ import io.lockstep.tools.config.Quantity;
 import io.lockstep.tools.config.ZoneName;
 import io.lockstep.tools.machine.Machine;
 import io.lockstep.tools.machine.MachineFile;
+import io.lockstep.tools.machine.MachineMounts;
 import io.lockstep.tools.quickstart.LocalCluster;
 import io.lockstep.tools.quickstart.LocalProcesses;
 import io.lockstep.wire.HostPort;
 import io.lockstep.wire.message.JoinToken;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -89,6 +91,10 @@ final class MachineCommands {
 
     LocalCluster cluster(ClusterDirectory of) throws UserError {
       return new LocalCluster(of, LocalCluster.launcher(), false, Map.of());
+    }
+
+    MachineMounts mounts(ClusterDirectory of) throws UserError {
+      return new MachineMounts(cluster(of), progress());
     }
 
     Consumer<String> progress() {
@@ -266,6 +272,7 @@ final class MachineCommands {
       name = "start",
       description = {
         "Starts the processes of this machine, for example after a reboot.",
+        "It mounts again what cluster stop has unmounted.",
         "It gets a new master if it has lost its own, or if the cluster has too few.",
         "If its address has changed, give the new one with --listen."
       },
@@ -299,8 +306,45 @@ final class MachineCommands {
         return 0;
       }
       machine.start();
+      where.mounts(directory).start();
       return ProcessTable.print(
           output, new LocalProcesses(where.cluster(directory), step -> {}).status());
+    }
+  }
+
+  /** {@code lockstep cluster restart}. Confined to the main thread. */
+  @Command(
+      name = "restart",
+      description = {
+        "Restarts the master and the storage daemons of this machine, for example after an upgrade.",
+        "Mounts stay, and their programs wait if they need these daemons."
+      },
+      mixinStandardHelpOptions = true,
+      footer = {"", "Example: lockstep cluster restart"})
+  static final class Restart implements Callable<Integer> {
+    @Mixin private MachineOption where;
+    @Mixin private OutputOptions output;
+
+    @Override
+    public Integer call() throws UserError, IOException {
+      ClusterDirectory directory = where.joined();
+      Machine machine = where.machine(directory);
+      if (machine.isClient()) {
+        return 0;
+      }
+      LocalCluster cluster = where.cluster(directory);
+      for (String role : directory.roles()) {
+        if (cluster.live(role).isPresent() && Files.notExists(directory.errorFile(role))) {
+          throw UserError.failed(
+              "a service manager runs the %s; next: systemctl restart lockstep-master 'lockstep-storage*'",
+              role);
+        }
+      }
+      where.progress().accept("stopping the daemons");
+      cluster.stop(directory.roles());
+      machine.start();
+      where.mounts(directory).start();
+      return ProcessTable.print(output, new LocalProcesses(cluster, step -> {}).status());
     }
   }
 
@@ -316,11 +360,18 @@ final class MachineCommands {
   static final class Run implements Callable<Integer> {
     @Mixin private MachineOption where;
 
-    @Parameters(paramLabel = "ROLE", description = "master, storage, or storage-N for disk N")
+    @Parameters(
+        paramLabel = "ROLE",
+        description =
+            "master, storage, or storage-N for disk N; mounts only mounts what cluster stop has unmounted")
     private String role;
 
     @Override
     public Integer call() throws UserError, IOException, Outcome, InterruptedException {
+      if (role.equals("mounts")) {
+        where.mounts(where.joined()).start();
+        return 0;
+      }
       String[] options = where.machine(where.joined()).adopt(role).toArray(String[]::new);
       return role.equals(ClusterDirectory.MASTER)
           ? CommandLine.populateCommand(new MasterCommand(), options).call()
@@ -333,7 +384,7 @@ final class MachineCommands {
       name = "stop",
       description = {
         "Unmounts the volumes on this machine and ends its processes. The data stays.",
-        "The other machines go on."
+        "The other machines go on. The next start mounts the volumes again."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep cluster stop"})
@@ -343,6 +394,7 @@ final class MachineCommands {
     @Override
     public Integer call() throws UserError, IOException {
       ClusterDirectory directory = where.joined();
+      where.mounts(directory).stop();
       new LocalProcesses(where.cluster(directory), where.progress()).stop();
       return 0;
     }

@@ -15,7 +15,9 @@ import io.lockstep.tools.process.MountPoint;
 import io.lockstep.tools.process.MountProcess;
 import io.lockstep.tools.quickstart.BackgroundMount;
 import io.lockstep.tools.quickstart.LocalCluster;
+import io.lockstep.tools.records.StoppedMount;
 import java.io.IOException;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
@@ -62,6 +64,18 @@ final class MountCommand implements Callable<Integer> {
     }
   }
 
+  /** A script may mount after {@code cluster start}, which has done that for it. */
+  private static boolean tryAdopt(MountSettings settings) throws IOException {
+    Optional<StoppedMount> same =
+        StoppedMount.on(ClusterDirectory.state(), settings.directory())
+            .filter(noted -> noted.restored() && noted.arguments().equals(settings.arguments()));
+    if (same.isEmpty() || !new MountPoint(settings.directory()).isThere()) {
+      return false;
+    }
+    same.get().forget(ClusterDirectory.state());
+    return true;
+  }
+
   @Override
   public Integer call() throws UserError, IOException, Outcome, InterruptedException {
     long waitMs = WAIT.parse("--wait", wait);
@@ -74,6 +88,9 @@ final class MountCommand implements Callable<Integer> {
       return 0;
     }
     new MountPoint(settings.directory()).clearIfDead(ClusterDirectory.state());
+    if (!foreground && tryAdopt(settings)) {
+      return 0;
+    }
     MountFlags.parse(settings.directory(), settings.options()).prepare();
     if (!foreground) {
       if (waitMs > 0) {

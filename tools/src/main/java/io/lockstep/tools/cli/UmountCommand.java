@@ -3,11 +3,13 @@ package io.lockstep.tools.cli;
 import io.lockstep.fs.fuse.MountTable;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.output.Words;
+import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.RootOwner;
 import io.lockstep.tools.process.MountCopies;
 import io.lockstep.tools.process.MountPoint;
 import io.lockstep.tools.process.MountServer;
 import io.lockstep.tools.records.ProcessIdentity;
+import io.lockstep.tools.records.StoppedMount;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -49,6 +51,13 @@ final class UmountCommand implements Callable<Integer> {
   public Integer call() throws UserError, IOException {
     MountPoint mount = new MountPoint(directory);
     Optional<MountTable.Row> row = MountTable.read().on(mount.directory());
+    Optional<StoppedMount> stopped = StoppedMount.on(ClusterDirectory.state(), mount.directory());
+    if (stopped.isPresent()) {
+      stopped.get().forget(ClusterDirectory.state());
+      if (row.isEmpty() && !stopped.get().restored()) {
+        return 0;
+      }
+    }
     if (row.isEmpty()) {
       throw UserError.failed("nothing is mounted on %s", mount.directory());
     }

@@ -1,5 +1,6 @@
 package io.lockstep.tools.config;
 
+import io.lockstep.core.Shell;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -28,5 +29,11 @@ public record MountSettings(
   public MountSettings {
     masters = List.copyOf(masters);
     options = List.copyOf(options);
+  }
+
+  /** Internal. Those of {@code lockstep mount} that mount the same again, quoted for a shell. */
+  public String arguments() {
+    String flags = options.isEmpty() ? "" : " -o " + Shell.quote(String.join(",", options));
+    return Shell.quote(source.text()) + " " + Shell.quote(directory) + flags;
   }
 }

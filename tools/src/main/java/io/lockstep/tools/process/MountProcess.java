@@ -5,7 +5,6 @@ import io.lockstep.core.AgentThread;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
-import io.lockstep.core.Shell;
 import io.lockstep.core.SystemClock;
 import io.lockstep.core.Times;
 import io.lockstep.fs.behind.BehindRules;
@@ -33,6 +32,7 @@ import io.lockstep.tools.metrics.MountSampler;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.ProcessIdentity;
 import io.lockstep.tools.records.ReadyFile;
+import io.lockstep.tools.records.StoppedMount;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.GetVolume;
@@ -173,6 +173,11 @@ public final class MountProcess {
     MetricsPort.open(flags.metrics(), lifetime)
         .watch(new MountSampler(settings.source().volume(), vfs, files, agent, client::waiting));
     lifetime.closes(SlowOperations.watch(vfs, agent::deliver, client::waiting, Fatal.INSTANCE));
+    Optional<StoppedMount> stopped = StoppedMount.on(state, settings.directory());
+    if (inherited == null && stopped.isPresent()) {
+      // Only now, since programs can write to the bare directory again.
+      stopped.get().forget(state);
+    }
     mount(vfs, lifetime);
     if (isPatient()) {
       threads.starter().accept("first-look", () -> lookAtTop(vfs));
@@ -189,7 +194,7 @@ public final class MountProcess {
             Ready.uptimeMs(),
             mounted,
             keeper(),
-            arguments(),
+            settings.arguments(),
             mount.connection());
     Ready.write(ready, MountRecord.own(state));
     ready.write(readyFile(inherited == null));
@@ -248,17 +253,6 @@ public final class MountProcess {
         new AgentThread("certificate", SystemClock.INSTANCE, INBOX_MAX, Fatal.INSTANCE).start();
     CertificateRenewal.start(
         lifetime.closes(agent), master, settings.secretFile(), current, transport::renew);
-  }
-
-  private String arguments() {
-    String options =
-        settings.options().isEmpty()
-            ? ""
-            : " -o " + Shell.quote(String.join(",", settings.options()));
-    return Shell.quote(settings.source().text())
-        + " "
-        + Shell.quote(settings.directory())
-        + options;
   }
 
   private @Nullable Handover handover(MasterSession session) throws IOException, Outcome {

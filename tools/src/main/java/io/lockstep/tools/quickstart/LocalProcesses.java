@@ -197,7 +197,7 @@ public final class LocalProcesses {
     Set<Path> directories = new LinkedHashSet<>(directory.records().mounts());
     Set<ProcessIdentity> mounts = new LinkedHashSet<>();
     cluster.live(ClusterDirectory.MOUNT).ifPresent(mounts::add);
-    for (ReadyFile mount : MountRecord.ofCluster(ClusterDirectory.state(), clusterId())) {
+    for (ReadyFile mount : mounts()) {
       directories.add(Path.of(mount.address()));
       mounts.add(mount.process());
       mount.liveKeeper().ifPresent(mounts::add);
@@ -212,6 +212,11 @@ public final class LocalProcesses {
     for (Path each : directories) {
       new MountPoint(each).clearIfDead(ClusterDirectory.state());
     }
+  }
+
+  /** Internal. The mounts of this cluster and user on this machine. */
+  public List<ReadyFile> mounts() throws IOException {
+    return MountRecord.ofCluster(ClusterDirectory.state(), clusterId());
   }
 
   /** The cluster's id; 0 if it cannot be read. Then only the mount of the quickstart is known. */

@@ -3,11 +3,13 @@ package io.lockstep.tools.records;
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonProcessingException;
+import io.lockstep.core.Shell;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -57,6 +59,12 @@ public record ReadyFile(
   /** The keeper of a mount that outlives its process, if it lives. */
   public Optional<ProcessIdentity> liveKeeper() {
     return Optional.ofNullable(keeper).filter(ProcessIdentity::isAlive);
+  }
+
+  /** Internal. The {@code arguments}, also of a mount whose version has noted none. */
+  public String mountArguments() {
+    return Objects.requireNonNullElseGet(
+        arguments, () -> mount.volume() + " " + Shell.quote(address));
   }
 
   /** The same process with another keeper. */

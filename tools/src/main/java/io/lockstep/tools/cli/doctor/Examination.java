@@ -93,6 +93,7 @@ public final class Examination {
       LocalDiagnosis.lostMaster(local.get(), view == null ? null : view.masters())
           .ifPresent(found::add);
       LocalDiagnosis.processes(local.get(), view, connection, probe).forEach(this::add);
+      LocalDiagnosis.stoppedMounts(local.get()).forEach(this::add);
     }
     if (status != null) {
 

@@ -19,6 +19,7 @@ import io.lockstep.tools.quickstart.LocalCluster;
 import io.lockstep.tools.quickstart.LocalProcesses;
 import io.lockstep.tools.records.ProcessState;
 import io.lockstep.tools.records.ReadyFile;
+import io.lockstep.tools.records.StoppedMount;
 import io.lockstep.wire.message.DownReason;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -238,6 +239,25 @@ public final class LocalDiagnosis {
       open.readFully(bytes);
       return new String(bytes, StandardCharsets.UTF_8).lines().toList();
     }
+  }
+
+  /** What {@code cluster stop} has unmounted, and no start has mounted again. */
+  static List<Finding> stoppedMounts(ClusterDirectory directory) throws IOException {
+    List<Finding> found = new ArrayList<>();
+    for (StoppedMount mount : StoppedMount.of(ClusterDirectory.state(), directory.top())) {
+      if (mount.isBare()) {
+        found.add(
+            new Finding(
+                "the mount on " + mount.directory(),
+                "is missing",
+                "cluster stop has unmounted it, so files that are saved there go to the local disk",
+                "lockstep cluster start --dir "
+                    + Shell.quote(directory.top())
+                    + "; to give it up: lockstep umount "
+                    + Shell.quote(mount.directory())));
+      }
+    }
+    return found;
   }
 
   /** Mounts with {@code -o handover} that would not outlive their process. */

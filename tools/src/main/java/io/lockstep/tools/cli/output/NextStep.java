@@ -10,7 +10,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 
 /**
@@ -88,10 +87,7 @@ public final class NextStep {
     boolean own =
         quickstart.isPresent()
             && quickstart.get().mountPoint().equals(Optional.of(Path.of(mount.address())));
-    String arguments =
-        Objects.requireNonNullElse(
-            mount.arguments(), mount.mount().volume() + " " + Shell.quote(mount.address()));
-    return of(own ? " quickstart" : " mount " + arguments, quickstart);
+    return of(own ? " quickstart" : " mount " + mount.mountArguments(), quickstart);
   }
 
   /**

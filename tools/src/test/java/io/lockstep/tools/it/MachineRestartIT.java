@@ -1,0 +1,39 @@
+package io.lockstep.tools.it;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** A restart of a machine's daemons never leaves programs on the bare mount point. */
+@Tag("long")
+class MachineRestartIT {
+  @Test
+  void mountsStayOrComeBack() throws Exception {
+    try (Machines machines = new Machines("restart", 1)) {
+      Operator operator = machines.operator(1);
+      String mount = "lockstep mount v ~/'my files' -o noexec";
+      operator.types("lockstep cluster init --listen " + Machines.address(1));
+      operator.types(
+          "lockstep volume create v --replicas 1 && mkdir -m 775 ~/'my files' && " + mount);
+      operator.types(
+          "exec 3>~/'my files'/log && echo a >&3 && lockstep cluster restart 3>&- && echo b >&3");
+
+      assertThat(operator.types("lockstep cluster stop").err()).contains("my files is unmounted");
+      assertThat(operator.types("stat -c %a ~/'my files'").out()).isEqualTo("555\n");
+      assertThat(operator.tries("touch ~/'my files'/stray; lockstep cluster start").err())
+          .contains("my files is not mounted again", "not empty");
+      assertThat(operator.tries("lockstep doctor").out()).contains("my files is missing");
+
+      operator.types("rm ~/'my files'/stray && lockstep cluster start");
+      assertThat(operator.types("cat ~/'my files'/log; findmnt ~/'my files'").out())
+          .startsWith("a\nb\n")
+          .contains("noexec");
+      operator.types(mount);
+
+      operator.types("lockstep cluster stop && lockstep umount ~/'my files'");
+      assertThat(operator.types("lockstep cluster run mounts; stat -c %a ~/'my files'").out())
+          .isEqualTo("775\n");
+    }
+  }
+}
