@@ -2,8 +2,12 @@ global:
   # As tools/package/image names it.
   image: localhost/lockstep:0.4.0
   imagePullSecrets: []
+  # That of the image. Pods stay away from other nodes. Empty: any node.
+  architecture: amd64
+  # Whether to make the quota without which some clusters refuse pods of a critical priority.
+  priorityQuota: true
 
-# The nodes that store data. The first three also run a master.
+# The nodes that store data. Three of them also run a master.
 selector:
   lockstep.io/storage: "true"
 tolerations: []
@@ -11,6 +15,13 @@ tolerations: []
 dir: /var/lib/lockstep
 # Where disks are mounted, the same on each node. Only a node that joins takes them; later ones need `lockstep storage add`.
 disks: []
+
+# Each storage node saves the metadata every so many hours, and keeps the newest backups. With `keep: 0`, it makes none.
+metadataBackups:
+  hours: 6
+  keep: 4
+  # A directory that each node has, such as an NFS mount. A node uses a subdirectory of its name. Empty: metadata-backups in `dir`.
+  dir: ""
 
 # Whether to install the chart lockstep-csi, too, and its values.
 driver: true

@@ -1,30 +1,28 @@
+{{- include "lockstep.checkSelector" . }}
+{{- $backups := .Values.metadataBackups | default dict }}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
   name: lockstep
 spec:
-  # A pod is ready while its replicas are in step, so an update takes one machine at a time.
-  updateStrategy:
-    rollingUpdate: {maxUnavailable: 1}
+  # The steward deletes each pod when the cluster can spare it. A rolling update would delete all unready pods at once.
+  updateStrategy: {type: OnDelete}
   selector:
     matchLabels: {app.kubernetes.io/name: lockstep}
   template:
     metadata:
       labels: {app.kubernetes.io/name: lockstep}
+      # Unlike those of version 0.3, this pod starts a master when the steward asks for one.
+      annotations: {lockstep.io/takes-master: "true"}
     spec:
-      hostNetwork: true
+      {{- include "lockstep.pod" . | nindent 6 }}
       serviceAccountName: lockstep
-      priorityClassName: system-node-critical
       terminationGracePeriodSeconds: 120
-      imagePullSecrets: {{ toJson .Values.global.imagePullSecrets }}
-      nodeSelector: {{ toJson .Values.selector }}
-      tolerations: {{ toJson .Values.tolerations }}
       volumes:
-        - name: machine
-          hostPath: {path: {{ quote .Values.dir }}, type: DirectoryOrCreate}
-        {{- range $index, $path := .Values.disks }}
-        - name: disk-{{ $index }}
-          hostPath: {path: {{ quote $path }}, type: Directory}
+        {{- include "lockstep.volumes" . | nindent 8 }}
+        {{- with $backups.dir }}
+        - name: backups
+          hostPath: {path: {{ quote . }}, type: Directory}
         {{- end }}
       containers:
         - name: machine
@@ -34,6 +32,9 @@ spec:
             {{- range .Values.disks }}
             - {{ print "--disk=" . | quote }}
             {{- end }}
+            - {{ print "--backup-dir=" (empty $backups.dir | ternary (print .Values.dir "/metadata-backups") (print $backups.dir "/$(NODE)")) | quote }}
+            - --backup-hours={{ dig "hours" 6 $backups }}
+            - --backup-keep={{ dig "keep" 4 $backups }}
           env:
             - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - {name: ADDRESS, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
@@ -45,9 +46,12 @@ spec:
             {{- range $index, $path := .Values.disks }}
             - {name: disk-{{ $index }}, mountPath: {{ quote $path }}}
             {{- end }}
+            {{- with $backups.dir }}
+            - {name: backups, mountPath: {{ quote . }}}
+            {{- end }}
           readinessProbe:
             exec: {command: [test, -e, /run/lockstep-ready]}
             periodSeconds: 5
             timeoutSeconds: 10
           resources:
-            requests: {cpu: 250m, memory: 600Mi}
+            requests: {cpu: 250m, memory: 750Mi}

@@ -42,6 +42,7 @@ import picocli.CommandLine.Mixin;
     subcommands = {
       ClusterCommand.Status.class,
       RepairCommand.Settings.class,
+      SpareCommand.class,
       UpgradeCommand.class,
       MachineCommands.Init.class,
       MachineCommands.Invitation.class,

@@ -69,6 +69,7 @@ public final class Main implements Callable<Integer> {
     COMMANDS.put("events", EventsCommand.class);
     COMMANDS.put("console", ConsoleCommand.class);
     COMMANDS.put("csi", CsiCommand.class);
+    COMMANDS.put("kubernetes", KubernetesCommand.class);
     COMMANDS.put("top", TopCommand.class);
     COMMANDS.put("heal", HealCommand.class);
     COMMANDS.put("repair", RepairCommand.class);

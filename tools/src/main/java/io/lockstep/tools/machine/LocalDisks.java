@@ -26,6 +26,14 @@ record LocalDisks(ClusterDirectory directory, Consumer<String> progress) {
 
   /** The disks of a new machine; none = its own directory. */
   void begin(List<Path> given) throws IOException, UserError {
+    for (Path disk : given) {
+      refuseIfUsed(data(disk));
+    }
+    beginOrResume(given);
+  }
+
+  /** The same, but a disk may have the data of a former daemon. */
+  void beginOrResume(List<Path> given) throws IOException, UserError {
     Map<String, Path> disks = new LinkedHashMap<>();
     for (Path disk : given) {
       Path data = data(disk);
@@ -54,6 +62,9 @@ record LocalDisks(ClusterDirectory directory, Consumer<String> progress) {
     Map<String, Path> disks = directory.disks().read();
     Optional<String> known =
         disks.keySet().stream().filter(role -> disks.get(role).equals(data)).findFirst();
+    if (known.isEmpty()) {
+      refuseIfUsed(data);
+    }
     String role = known.isPresent() ? known.get() : admit(data, disks);
     make(data);
     disks.put(role, data);
@@ -88,12 +99,15 @@ record LocalDisks(ClusterDirectory directory, Consumer<String> progress) {
     return real.resolve(DATA);
   }
 
-  /** Checks a new disk against the others, and returns its role. */
-  private String admit(Path data, Map<String, Path> others) throws IOException, UserError {
+  private static void refuseIfUsed(Path data) throws IOException, UserError {
     if (Files.exists(data, LinkOption.NOFOLLOW_LINKS) && !isEmptyDirectory(data)) {
       throw UserError.failed(
           "%s is in use or has old data; choose another disk, or move that away", data);
     }
+  }
+
+  /** Checks a new disk against the others, and returns its role. */
+  private String admit(Path data, Map<String, Path> others) throws IOException, UserError {
     int number = 1;
     for (Map.Entry<String, Path> each : others.entrySet()) {
       Path other = directory.top().resolve(each.getValue());

@@ -110,6 +110,20 @@ public final class Machine {
     finishJoining();
   }
 
+  /**
+   * Joins a machine that may have been reinstalled. A disk that still has the directory of a
+   * storage daemon keeps it, with its replicas. The masters refuse one of another cluster.
+   */
+  public void joinKeepingDisks(JoinToken token, MachineFile self, int masters, List<Path> disks)
+      throws IOException, UserError, Outcome {
+    refuseIfMember();
+    new LocalDisks(directory, progress).beginOrResume(disks);
+    describe(self, token.getMastersList());
+    known.want(masters);
+    Enrolment.join(token, self.name(), directory);
+    finishJoining();
+  }
+
   private boolean isInClusterOf(JoinToken token) throws UserError {
     return directory.hasJoined()
         && Arrays.equals(
@@ -193,13 +207,21 @@ public final class Machine {
 
   private void prepare(MachineFile self, List<String> masters, List<Path> disks)
       throws IOException, UserError {
+    refuseIfMember();
+    new LocalDisks(directory, progress).begin(disks);
+    describe(self, masters);
+  }
+
+  private void refuseIfMember() throws UserError {
     if (directory.exists()) {
       throw UserError.failed(
           "this machine belongs to a cluster already (%s); start it with lockstep cluster start, or"
               + " leave that cluster first with lockstep cluster leave",
           directory.top());
     }
-    new LocalDisks(directory, progress).begin(disks);
+  }
+
+  private void describe(MachineFile self, List<String> masters) throws IOException {
     self.write(directory.machineFile());
     Files.write(directory.mastersFile(), masters);
   }
@@ -213,6 +235,16 @@ public final class Machine {
     startAsBefore();
     if (isJoining()) {
       finishJoining();
+    }
+  }
+
+  /** Starts the processes that have a directory and do not run. Waits for none of them. */
+  public void launch() throws IOException, UserError {
+    startStorages();
+    if (Files.exists(known.own()) && cluster.live(ClusterDirectory.MASTER).isEmpty()) {
+      progress.accept("starting the master");
+      cluster.start(
+          ClusterDirectory.MASTER, masterWords(MachineFile.read(directory.machineFile()), 0));
     }
   }
 

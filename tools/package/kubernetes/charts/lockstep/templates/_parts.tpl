@@ -1,0 +1,39 @@
+{{/* `helm upgrade --reuse-values` brings no new defaults, so values that version 0.3 lacks get theirs in the templates. */}}
+{{- define "lockstep.selector" -}}
+{{- $selector := deepCopy (.Values.selector | default dict) }}
+{{- with .Values.global.architecture }}{{ $selector = merge $selector (dict "kubernetes.io/arch" .) }}{{ end }}
+{{- toJson $selector }}
+{{- end }}
+
+{{/* What the pods of machines and stewards share. */}}
+{{- define "lockstep.pod" -}}
+hostNetwork: true
+priorityClassName: system-node-critical
+# Where SELinux enforces, other types may not use the node's directories.
+securityContext: {seLinuxOptions: {type: spc_t}}
+imagePullSecrets: {{ toJson .Values.global.imagePullSecrets }}
+nodeSelector: {{ include "lockstep.selector" . }}
+tolerations: {{ toJson .Values.tolerations }}
+{{- end }}
+
+{{- define "lockstep.volumes" -}}
+- name: machine
+  hostPath: {path: {{ quote .Values.dir }}, type: DirectoryOrCreate}
+{{- range $index, $path := .Values.disks }}
+- name: disk-{{ $index }}
+  hostPath: {path: {{ quote $path }}, type: Directory}
+{{- end }}
+{{- end }}
+
+{{/* Kubernetes deletes the pods that a new selector leaves out, all at once and whatever the update strategy. */}}
+{{- define "lockstep.checkSelector" -}}
+{{- range $pod := (lookup "v1" "Pod" .Release.Namespace "").items }}
+{{- if and (eq (dig "labels" "app.kubernetes.io/name" "" $pod.metadata) "lockstep") (not $pod.metadata.deletionTimestamp) }}
+{{- range $container := $pod.status.containerStatuses }}
+{{- if $container.state.running }}
+{{- with $node := lookup "v1" "Node" "" $pod.spec.nodeName }}
+{{- range $key, $value := include "lockstep.selector" $ | fromJson }}
+{{- if ne (get $node.metadata.labels $key) (toString $value) }}
+{{- fail (printf "the storage node %s lacks the label %s=%v, so its machine would be stopped: correct selector or global.architecture" $pod.spec.nodeName $key $value) }}
+{{- end }}{{ end }}{{ end }}{{ end }}{{ end }}{{ end }}{{ end }}
+{{- end }}

@@ -1,0 +1,165 @@
+package io.lockstep.tools.kubernetes;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import io.lockstep.tools.turn.StorageNode;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.StringJoiner;
+import java.util.TreeMap;
+import java.util.function.Function;
+
+/**
+ * The objects of the storage nodes, as Kubernetes had them at one moment. Immutable.
+ *
+ * @param revision the hash of the machines' template; empty = no pod counts as outdated
+ * @param nodes by name
+ * @param pods those of the machines, by node
+ * @param guards by node
+ * @param budgets by node
+ */
+record NodeObjects(
+    String revision,
+    Map<String, JsonNode> nodes,
+    Map<String, JsonNode> pods,
+    Map<String, JsonNode> guards,
+    Map<String, JsonNode> budgets) {
+  static final String APP = "app.kubernetes.io/name";
+  static final String GUARD = "lockstep-guard";
+  static final String ZONE = "topology.kubernetes.io/zone";
+  private static final String MACHINES = APP + "=lockstep";
+  private static final String HASH = "controller-revision-hash";
+
+  static NodeObjects read(KubernetesApi api) throws IOException {
+    // Budgets come before guards: a guard that is seen under its budget was not evicted before it.
+    Map<String, JsonNode> budgets =
+        index(
+            api.list(api.path("policy", "poddisruptionbudgets"), APP + "=" + GUARD),
+            NodeObjects::guarded);
+    Map<String, JsonNode> guards =
+        index(api.list(api.path("pods"), APP + "=" + GUARD), NodeObjects::guarded);
+    // Pods come before the template, so that none is newer than it.
+    Map<String, JsonNode> pods = index(api.list(api.path("pods"), MACHINES), NodeObjects::nodeOf);
+    JsonNode set = api.get(api.path("apps", "daemonsets/lockstep"));
+    if (set.isMissingNode()) {
+      throw new IOException("the DaemonSet lockstep is gone");
+    }
+    String revision = revision(set, api.list(api.path("apps", "controllerrevisions"), MACHINES));
+    StringJoiner selector = new StringJoiner(",");
+    set.at("/spec/template/spec/nodeSelector")
+        .properties()
+        .forEach(each -> selector.add(each.getKey() + "=" + each.getValue().asText()));
+    return new NodeObjects(
+        revision,
+        index(api.list("/api/v1/nodes", selector.toString()), KubernetesApi::name),
+        pods,
+        guards,
+        budgets);
+  }
+
+  private static Map<String, JsonNode> index(JsonNode items, Function<JsonNode, String> key) {
+    Map<String, JsonNode> found = new TreeMap<>();
+    items.forEach(
+        item -> found.merge(key.apply(item), item, (one, other) -> isDeleted(one) ? one : other));
+    return found;
+  }
+
+  private static String guarded(JsonNode object) {
+    return KubernetesApi.name(object).replaceFirst(GUARD + "-", "");
+  }
+
+  /** Until it is scheduled, the pod of a DaemonSet names its node only in its affinity. */
+  private static String nodeOf(JsonNode pod) {
+    String bound = pod.at("/spec/nodeName").asText();
+    return bound.isEmpty()
+        ? pod.at("/spec/affinity").findPath("matchFields").at("/0/values/0").asText()
+        : bound;
+  }
+
+  /** Kubernetes gives the present template the highest revision, also after a rollback. */
+  static String revision(JsonNode set, JsonNode history) {
+    if (!set.at("/spec/updateStrategy/type").asText().equals("OnDelete")
+        || set.at("/status/observedGeneration").asLong()
+            != set.at("/metadata/generation").asLong()) {
+      return "";
+    }
+    JsonNode newest = MissingNode.getInstance();
+    for (JsonNode each : history) {
+      if (each.at("/metadata/ownerReferences/0/uid").equals(set.at("/metadata/uid"))
+          && each.path("revision").asLong() > newest.path("revision").asLong()) {
+        newest = each;
+      }
+    }
+    return KubernetesApi.label(newest, HASH);
+  }
+
+  /**
+   * A node that has only the label is left out: a taint may keep the chart's pods away from it.
+   *
+   * @param machines the known ones
+   */
+  List<StorageNode> storageNodes(Set<String> machines) {
+    return nodes.keySet().stream()
+        .map(this::storageNode)
+        .filter(node -> pods.containsKey(node.name()) || machines.stream().anyMatch(node::hosts))
+        .toList();
+  }
+
+  private StorageNode storageNode(String name) {
+    JsonNode node = nodes.get(name);
+    JsonNode pod = pod(name);
+    return new StorageNode(
+        name,
+        KubernetesApi.label(node, ZONE),
+        node.at("/spec/unschedulable").asBoolean(),
+        state(pod),
+        !revision.isEmpty() && !KubernetesApi.label(pod, HASH).equals(revision),
+        pod.at("/metadata/annotations").has("lockstep.io/takes-master"),
+        guardState(name));
+  }
+
+  JsonNode pod(String node) {
+    return pods.getOrDefault(node, MissingNode.getInstance());
+  }
+
+  JsonNode guard(String node) {
+    return guards.getOrDefault(node, MissingNode.getInstance());
+  }
+
+  private static StorageNode.Pod state(JsonNode pod) {
+    if (pod.isMissingNode() || isDeleted(pod)) {
+      return StorageNode.Pod.ABSENT;
+    }
+    if (phase(pod).equals("Pending")
+        || pod.at("/status/containerStatuses/0/state/waiting/reason")
+            .asText()
+            .equals("CrashLoopBackOff")) {
+      return StorageNode.Pod.DEAD;
+    }
+    for (JsonNode condition : pod.at("/status/conditions")) {
+      if (condition.path("type").asText().equals("Ready")
+          && condition.path("status").asText().equals("True")) {
+        return StorageNode.Pod.READY;
+      }
+    }
+    return StorageNode.Pod.UNREADY;
+  }
+
+  /** An eviction ignores the budget of a pod that is pending or has ended. */
+  private StorageNode.Guard guardState(String node) {
+    if (!phase(guard(node)).equals("Running") || isDeleted(guard(node))) {
+      return StorageNode.Guard.GONE;
+    }
+    return budgets.containsKey(node) ? StorageNode.Guard.CLOSED : StorageNode.Guard.OPEN;
+  }
+
+  static String phase(JsonNode pod) {
+    return pod.at("/status/phase").asText();
+  }
+
+  static boolean isDeleted(JsonNode object) {
+    return object.path("metadata").has("deletionTimestamp");
+  }
+}

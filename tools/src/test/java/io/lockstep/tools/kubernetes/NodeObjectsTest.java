@@ -1,0 +1,49 @@
+package io.lockstep.tools.kubernetes;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.lockstep.tools.turn.StorageNode;
+import java.io.IOException;
+import java.util.Map;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+class NodeObjectsTest {
+  private static JsonNode json(String text) throws IOException {
+    return KubernetesApi.JSON.readTree(text.replaceAll("[A-Za-z][\\w-]*", "\"$0\""));
+  }
+
+  @Test
+  void revisionCountsOnlyOnceKubernetesHasSeenTheTemplate() throws IOException {
+    String set =
+        "{metadata: {uid: u, generation: 3}, status: {observedGeneration: 3}, spec: {updateStrategy: {type: OnDelete}}}";
+    JsonNode history =
+        json(
+            """
+        [{revision: 3, metadata: {ownerReferences: [{uid: u}], labels: {controller-revision-hash: back}}},
+         {revision: 2, metadata: {ownerReferences: [{uid: u}], labels: {controller-revision-hash: bad}}},
+         {revision: 9, metadata: {ownerReferences: [{uid: x}], labels: {controller-revision-hash: foreign}}}]
+        """);
+    assertThat(NodeObjects.revision(json(set), history)).isEqualTo("back");
+    assertThat(NodeObjects.revision(json(set.replace("generation: 3", "generation: 4")), history))
+        .isEmpty();
+    assertThat(NodeObjects.revision(json(set.replace("OnDelete", "RollingUpdate")), history))
+        .isEmpty();
+  }
+
+  @Test
+  void endingPodIsAbsentAndPendingGuardHoldsNothingBack() throws IOException {
+    Map<String, JsonNode> any = Map.of("a", json("{}"), "tainted", json("{}"));
+    JsonNode pod =
+        json(
+            "{metadata: {deletionTimestamp: t}, status: {conditions: [{type: Ready, status: True}]}}");
+    NodeObjects seen =
+        new NodeObjects(
+            "", any, Map.of("a", pod), Map.of("a", json("{status: {phase: Pending}}")), any);
+    assertThat(seen.storageNodes(Set.of()))
+        .containsExactly(
+            new StorageNode(
+                "a", "", false, StorageNode.Pod.ABSENT, false, false, StorageNode.Guard.GONE));
+  }
+}
