@@ -78,6 +78,16 @@ public record MasterMove(String from, String to) {
     if (!calm) {
       return NONE;
     }
+    if (fleet.cluster().masters().size() == MASTERS + 1) {
+      // Machines have joined at the same time, or a move was given up too late.
+      return fleet.cluster().masters().stream()
+          .filter(fleet.known()::contains)
+          .min(
+              Comparator.comparingLong((String each) -> -neighbours(fleet, each, each))
+                  .thenComparing(fleet.cluster()::votes))
+          .map(surplus -> new MasterMove(surplus, ""))
+          .orElse(NONE);
+    }
     return fleet.cluster().masters().stream()
         .sorted(Comparator.comparing(fleet.cluster()::leads))
         .flatMap(master -> best(fleet, emptied, master).stream())

@@ -180,6 +180,10 @@ public final class Redundancy {
     return masters.stream().anyMatch(row -> row.getLeads() && row.getMaster().equals(machine));
   }
 
+  boolean votes(String machine) {
+    return masters.stream().anyMatch(row -> row.getVotes() && row.getMaster().equals(machine));
+  }
+
   boolean isWellMaster(String machine) {
     return wellMasters.contains(machine);
   }

@@ -91,6 +91,13 @@ class SuccessionTest {
   }
 
   @Test
+  void fourthMasterIsRemoved() {
+    pool.masters.add("d");
+    settle();
+    assertThat(pool.masters).containsExactly("a", "b", "c");
+  }
+
+  @Test
   void restoredMasterGetsTwoMore() {
     pool.masters.retainAll(List.of("a"));
     settle();
