@@ -59,12 +59,12 @@ final class ClientGate implements RequestHandler {
             || kind == BodyCase.OPEN_SESSION
             || kind == BodyCase.RENEW_CERTIFICATE;
     if (free) {
-      next.onRequest(request, payload, responder);
+      next.onRequest(withoutForeignSession(request, peer), payload, responder);
       return;
     }
     String owner = sessions.client(request.getSession());
     if (kind == BodyCase.GET_VOLUME) {
-      next.onRequest(request, payload, new OwnVolumes(responder));
+      next.onRequest(withoutForeignSession(request, peer), payload, new OwnVolumes(responder));
     } else if (owner == null) {
       payload.release();
       noSession.accept(request, responder);
@@ -75,6 +75,25 @@ final class ClientGate implements RequestHandler {
     } else {
       confine(request, payload, responder);
     }
+  }
+
+  /**
+   * For a request that needs no session: lockd sends a session's recalls over the last connection
+   * that has named it.
+   */
+  private Request withoutForeignSession(Request request, PeerIdentity peer) {
+    boolean confined =
+        peer.role() == Role.GUEST
+            || (peer.role() == Role.CLIENT && !peer.holder().name().isEmpty());
+    String owner = confined ? sessions.client(request.getSession()) : null;
+    if (owner == null) {
+      return request;
+    }
+    String volume = Long.toUnsignedString(sessions.volume(request.getSession()));
+    boolean own =
+        owner.equals(peer.holder().name())
+            && Grant.allowVolume(peer.holder().grants(), Role.CLIENT, volume, true);
+    return own ? request : request.toBuilder().clearSession().build();
   }
 
   private void confine(Request request, Payload payload, Responder responder) {

@@ -425,7 +425,8 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
    */
   public RequestHandler confining(RequestHandler all) {
     RequestHandler owning =
-        new ProvisionerGate(all, () -> leading ? lasting.context() : null, this::refuseSession);
+        new ProvisionerGate(
+            all, agent::execute, () -> leading ? lasting.context() : null, this::refuseSession);
     return new ClientGate(
         owning, sessions, new ObjectVolumes(raft, namespace), threads, this::refuseSession);
   }

@@ -13,6 +13,7 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.UUID;
 import java.util.function.BiConsumer;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -20,11 +21,13 @@ import org.jspecify.annotations.Nullable;
  * Keeps each provisioner inside the volumes that it owns. It must own every volume that it names or
  * makes, and sees no others in a list. Requests of other roles pass. Immutable.
  *
+ * @param inbox runs a task on the master agent, unless its inbox is full
  * @param leader gives the context of this master while it leads, else null
  * @param notLeading answers in that case
  */
 record ProvisionerGate(
     RequestHandler next,
+    Predicate<Runnable> inbox,
     Supplier<@Nullable MasterContext> leader,
     BiConsumer<Request, Responder> notLeading)
     implements RequestHandler {
@@ -41,7 +44,7 @@ record ProvisionerGate(
       return;
     }
     String owner = responder.peer().holder().name();
-    context.enter(
+    Runnable check =
         () -> {
           Reply checked =
               context.catalogue(catalogue -> new Ownership(catalogue, owner).check(request));
@@ -52,7 +55,10 @@ record ProvisionerGate(
           } else {
             responder.reply(checked);
           }
-        });
+        };
+    if (!inbox.test(check)) {
+      responder.fail(ErrorCode.BUSY, "the master has too much to do");
+    }
   }
 
   private record OwnRows(Responder responder, String owner) implements Responder {

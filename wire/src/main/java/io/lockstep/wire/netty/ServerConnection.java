@@ -211,7 +211,8 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
       return;
     }
     identity = peer;
-    SharedLoad.Place place = context.load.enter(peer.holder().name(), peer.session());
+    String scope = context.scope(peer.holder());
+    SharedLoad.Place place = context.load.enter(peer.holder().name() + scope, peer.session());
     work = new ConnectionLoad(context.options.limits(), place);
     state = State.QUEUED;
     if (place.hasTooManyConnections(context.options.limits().connectionsMax())) {
@@ -219,7 +220,7 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
       refuse(Handshakes.refusal(ErrorCode.BUSY, "the client has too many connections"));
     } else if (peer.session() == 0) {
       welcome();
-    } else if (context.lines(peer.holder()).enter(peer.session(), peer.connection(), this)) {
+    } else if (context.lines(peer.holder()).enter(scope, peer.session(), peer.connection(), this)) {
       inLines = true;
     } else {
       refuse(
@@ -476,7 +477,9 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
     }
     if (inLines) {
       inLines = false;
-      context.lines(identity.holder()).finished(identity.session(), this);
+      context
+          .lines(identity.holder())
+          .finished(context.scope(identity.holder()), identity.session(), this);
     }
     if (!isExecuting()
         && state == State.RETIRED

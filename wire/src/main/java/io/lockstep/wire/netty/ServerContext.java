@@ -3,6 +3,7 @@ package io.lockstep.wire.netty;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.wire.RequestHandler;
+import io.lockstep.wire.identity.Grant;
 import io.lockstep.wire.identity.Holder;
 import io.netty.channel.Channel;
 import io.netty.handler.ssl.SslContext;
@@ -12,6 +13,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Collectors;
 
 /** The objects that the connections of one server share. Guarded by its own atomics. */
 final class ServerContext {
@@ -24,6 +26,7 @@ final class ServerContext {
   final Strangers strangers;
   final AtomicLong cluster;
   private final Map<String, SessionConnectionTable> lines = new ConcurrentHashMap<>();
+  private final Map<String, String> firstVolumes = new ConcurrentHashMap<>();
   private final SecureRandom random = new SecureRandom();
 
   /** What new connections use. Replaced as a whole when the certificate is renewed. */
@@ -76,6 +79,20 @@ final class ServerContext {
           "the certificate of the client (" + holder.name() + ") has been revoked");
     }
     return holder;
+  }
+
+  /**
+   * Tells apart the mounts of a provisioner, which share its name and generation 0, by their
+   * volumes. Any other name has only the empty scope. So its connections stay in order (P11) even
+   * if a later generation is for other volumes.
+   */
+  String scope(Holder holder) {
+    String volumes =
+        holder.grants().stream().map(Grant::volume).distinct().collect(Collectors.joining("/"));
+    return holder.generation() > 0
+            || firstVolumes.computeIfAbsent(holder.name(), name -> volumes).equals(volumes)
+        ? ""
+        : "/" + volumes;
   }
 
   /**

@@ -37,6 +37,8 @@ public class SessionConnectionTable {
     void admitted();
   }
 
+  private record Key(String scope, long session) {}
+
   private static final class Session {
     long newest;
     Line newestLine;
@@ -47,23 +49,29 @@ public class SessionConnectionTable {
   private final ReentrantLock lock = new ReentrantLock();
 
   @GuardedBy("lock")
-  private final Map<Long, Session> sessions = new LinkedHashMap<>();
+  private final Map<Key, Session> sessions = new LinkedHashMap<>();
 
   /**
    * Registers a connection and admits it, at once or later, through {@link Line#admitted}. Returns
    * false if a connection with the same or a higher number was registered before.
    */
   public boolean enter(long session, long number, Line line) {
+    return enter("", session, number, line);
+  }
+
+  /** The same among the connections of one scope, which those of other scopes do not affect. */
+  boolean enter(String scope, long session, long number, Line line) {
+    Key key = new Key(scope, session);
     List<Line> older;
     lock.lock();
     try {
-      Session entry = sessions.remove(session);
+      Session entry = sessions.remove(key);
       boolean isOld = entry != null && Long.compareUnsigned(number, entry.newest) <= 0;
       if (entry == null) {
         entry = new Session();
         dropIdle();
       }
-      sessions.put(session, entry); // last in the order of being seen
+      sessions.put(key, entry); // last in the order of being seen
       if (isOld) {
         return false;
       }
@@ -99,10 +107,14 @@ public class SessionConnectionTable {
 
   /** {@code line} executes no more requests and takes no new ones. */
   public void finished(long session, Line line) {
+    finished("", session, line);
+  }
+
+  void finished(String scope, long session, Line line) {
     Line next = null;
     lock.lock();
     try {
-      Session entry = sessions.get(session);
+      Session entry = sessions.get(new Key(scope, session));
       if (entry != null && entry.lines.remove(line)) {
         if (entry.newestLine == line) {
           entry.newestLine = null;

@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
 import io.lockstep.wire.Calls;
 import io.lockstep.wire.HostPort;
 import io.lockstep.wire.Payload;
@@ -14,6 +15,9 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.identity.Authority;
 import io.lockstep.wire.identity.CertifiedKey;
+import io.lockstep.wire.identity.Grant;
+import io.lockstep.wire.identity.Holder;
+import io.lockstep.wire.identity.KeyRequest;
 import io.lockstep.wire.identity.Permissions;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.identity.TestAuthority;
@@ -128,6 +132,41 @@ class TlsTest {
       assertThat(seen.get().role()).isEqualTo(role);
       assertThat(seen.get().holder().name()).isEqualTo(role == Role.GUEST ? "" : "alpha");
     }
+  }
+
+  private NettyPeers mountOfSession7(String volume, int generation) throws Outcome {
+    KeyRequest key = KeyRequest.create();
+    Holder holder = new Holder("kube", List.of(new Grant(Role.CLIENT, volume, false)), generation);
+    Authority authority = CLUSTER.authority();
+    CertifiedKey signed =
+        key.with(
+            authority.sign(
+                key.encoded(), holder, Validity.startingAt(Instant.now(), holder.grants())),
+            authority.certificate());
+    return net.client(
+        new ClientOptions(
+            Identity.of(Role.CLIENT),
+            certificate(signed),
+            () -> 7,
+            PushHandler.NONE,
+            (loop, failure) -> net.failures.add(failure)));
+  }
+
+  @Test
+  void mountOfAnotherVolumeDisplacesNoConnection() throws Exception {
+    NettyServer server = server(MASTER, Role.MASTER, Transport.NATIVE);
+    Request request = request(BodyCase.GET_VOLUME);
+    NettyPeers first = mountOfSession7("1", 0);
+    assertThat(Replies.code(ask(first, server, request))).isEqualTo(ErrorCode.OK);
+    PeerIdentity connection = seen.get();
+
+    assertThat(Replies.code(ask(mountOfSession7("2", 0), server, request))).isEqualTo(ErrorCode.OK);
+    assertThat(Replies.code(ask(first, server, request))).isEqualTo(ErrorCode.OK);
+    assertThat(seen.get()).isSameAs(connection);
+
+    // The next certificate of an ordinary client stays in line with its former one.
+    assertThat(ask(mountOfSession7("3", 1), server, request).getMessage())
+        .contains("is older than");
   }
 
   @Test
