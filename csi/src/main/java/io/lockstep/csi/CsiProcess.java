@@ -1,17 +1,21 @@
 package io.lockstep.csi;
 
 import io.lockstep.csi.cluster.ClusterLogin;
+import io.lockstep.csi.cluster.NodeTokenFile;
 import io.lockstep.csi.cluster.OperatorLogin;
 import io.lockstep.csi.cluster.TokenLogin;
+import io.lockstep.csi.controller.AbandonedClones;
 import io.lockstep.csi.controller.ControllerService;
 import io.lockstep.csi.node.NodeService;
 import io.lockstep.csi.rpc.RpcService;
+import io.lockstep.csi.rpc.Turns;
 import io.lockstep.csi.rpc.UnixServer;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.CsiCommand;
 import io.lockstep.tools.process.Lifetime;
 import io.lockstep.tools.process.Version;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.slf4j.Logger;
@@ -20,6 +24,7 @@ import org.slf4j.LoggerFactory;
 /** Assembles the driver. Confined to the main thread. */
 public final class CsiProcess implements CsiCommand.Driver {
   private static final Logger LOG = LoggerFactory.getLogger(CsiProcess.class);
+  private static final Duration NODE_TOKEN_PAUSE = Duration.ofSeconds(30);
 
   @Override
   public void start(CsiCommand.Settings settings, Lifetime lifetime) throws UserError, IOException {
@@ -30,7 +35,7 @@ public final class CsiProcess implements CsiCommand.Driver {
             : new TokenLogin(settings.tokenFile());
     List<RpcService> services = new ArrayList<>(List.of(IdentityService.of()));
     if (settings.controller()) {
-      services.add(ControllerService.of(login));
+      services.add(controller(settings, login, lifetime.closes(new Upkeep())));
     }
     CsiCommand.Node node = settings.node();
     if (node != null) {
@@ -43,5 +48,19 @@ public final class CsiProcess implements CsiCommand.Driver {
       lifetime.closes(UnixServer.start(node.registration(), List.of(registration)));
     }
     LOG.info("{} {} serves {}", IdentityService.NAME, Version.TEXT, settings.endpoint());
+  }
+
+  private static RpcService controller(
+      CsiCommand.Settings settings, ClusterLogin login, Upkeep upkeep) {
+    if (settings.nodeTokenFile() != null && login instanceof TokenLogin token) {
+      upkeep.repeat(
+          "writing the nodes' token",
+          NODE_TOKEN_PAUSE,
+          new NodeTokenFile(token, settings.nodeTokenFile())::refresh);
+    }
+    Turns turns = new Turns();
+    AbandonedClones abandoned = new AbandonedClones(login, turns);
+    upkeep.repeat("the search for abandoned clones", AbandonedClones.PAUSE, abandoned::sweep);
+    return ControllerService.of(login, turns, abandoned);
   }
 }

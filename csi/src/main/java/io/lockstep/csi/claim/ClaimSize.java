@@ -5,6 +5,8 @@ import static io.lockstep.csi.rpc.Refusals.refusal;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.lockstep.csi.message.CapacityRange;
+import io.lockstep.wire.message.SnapshotRow;
+import io.lockstep.wire.message.VolumeRow;
 
 /**
  * The sizes that a claim accepts as its quota. Immutable.
@@ -35,6 +37,19 @@ public record ClaimSize(long leastBytes, long mostBytes) {
           size.quotaBytes());
     }
     return size;
+  }
+
+  /**
+   * The least size of a claim that is made from this snapshot; 0 = unknown. The size of its volume
+   * is always enough, and stands in if the master has noted nothing.
+   */
+  public static long toRestore(VolumeRow volume, SnapshotRow snapshot) {
+    long quotaBytes = volume.getOptions().getQuotaBytes();
+    if (!snapshot.hasChargedBytes()) {
+      return quotaBytes;
+    }
+    long heldBytes = snapshot.getChargedBytes();
+    return Math.max(BYTES_MIN, quotaBytes == 0 ? heldBytes : Math.min(heldBytes, quotaBytes));
   }
 
   /** For a new volume; 0 = none. */

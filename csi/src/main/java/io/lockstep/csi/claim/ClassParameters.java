@@ -19,11 +19,14 @@ import java.util.Map;
  * @param minReplicas as many as writes need
  * @param shared whether the claim has several access modes, of which the kubelet names only the
  *     first
+ * @param groupAcl whether a default ACL opens new files to the fsGroup, whatever the umask
  */
-public record ClassParameters(int replicas, int minReplicas, boolean handover, boolean shared) {
+public record ClassParameters(
+    int replicas, int minReplicas, boolean handover, boolean shared, boolean groupAcl) {
   private static final String SHARED = "csi.lockstep.io/shared";
   private static final int USUAL_REPLICAS = 3;
-  private static final List<String> KEYS = List.of("replicas", "minReplicas", "handover");
+  private static final List<String> KEYS =
+      List.of("replicas", "minReplicas", "handover", "groupAcl");
 
   public static ClassParameters of(Map<String, String> given) throws StatusException {
     refuseUnknown(given, KEYS);
@@ -32,8 +35,9 @@ public record ClassParameters(int replicas, int minReplicas, boolean handover, b
     return new ClassParameters(
         replicas,
         number(given, "minReplicas", majority, replicas),
-        handover(given),
-        given.containsKey(SHARED));
+        flag(given, "handover", true),
+        given.containsKey(SHARED),
+        flag(given, "groupAcl", false));
   }
 
   /** Keys with a domain, such as {@code csi.storage.k8s.io/pv/name}, are those of Kubernetes. */
@@ -61,16 +65,15 @@ public record ClassParameters(int replicas, int minReplicas, boolean handover, b
     return number;
   }
 
-  private static boolean handover(Map<String, String> given) throws StatusException {
-    String text = given.getOrDefault("handover", "true");
+  private static boolean flag(Map<String, String> given, String key, boolean usual)
+      throws StatusException {
+    String text = given.getOrDefault(key, Boolean.toString(usual));
     return switch (text.strip().toLowerCase(Locale.ROOT)) {
       case "true", "yes", "on" -> true;
       case "false", "no", "off" -> false;
       default ->
           throw refusal(
-              Status.INVALID_ARGUMENT,
-              "parameter handover is \"%s\", expected true or false",
-              text);
+              Status.INVALID_ARGUMENT, "parameter %s is \"%s\", expected true or false", key, text);
     };
   }
 
@@ -79,6 +82,9 @@ public record ClassParameters(int replicas, int minReplicas, boolean handover, b
     Map<String, String> context = new HashMap<>(Map.of("handover", Boolean.toString(handover)));
     if (capabilities.stream().map(VolumeCapability::getAccessMode).distinct().count() > 1) {
       context.put(SHARED, "true");
+    }
+    if (groupAcl) {
+      context.put("groupAcl", "true");
     }
     return context;
   }

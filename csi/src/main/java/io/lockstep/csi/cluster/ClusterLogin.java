@@ -1,6 +1,7 @@
 package io.lockstep.csi.cluster;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.csi.claim.VolumeHandle;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterAddress;
 import java.io.IOException;
@@ -10,6 +11,13 @@ import java.nio.file.Path;
 public interface ClusterLogin {
   /** For one call. */
   VolumeClient connect() throws UserError, Outcome, IOException;
+
+  /** The id of a volume that exists, and that the driver may mount. */
+  default long idOf(VolumeHandle volume) throws UserError, Outcome, IOException {
+    try (VolumeClient cluster = connect()) {
+      return cluster.get(volume).getVolume();
+    }
+  }
 
   /**
    * What a mount of this volume needs.

@@ -1,9 +1,12 @@
 package io.lockstep.csi.cluster;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
+import io.lockstep.csi.claim.VolumeHandle;
+import io.lockstep.metadata.catalogue.VolumeOperations;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
@@ -38,12 +41,15 @@ public final class TokenLogin implements ClusterLogin {
   private final Path file;
   private volatile @Nullable Issued own;
 
+  /** The latest certificate of any kind, for its list of masters. */
+  private volatile @Nullable Issued latest;
+
   public TokenLogin(Path file) throws UserError {
     this.file = file;
     token();
   }
 
-  private JoinToken token() throws UserError {
+  JoinToken token() throws UserError {
     String problem;
     try {
       JoinToken token = TokenText.parse(TextFile.read(file));
@@ -67,7 +73,7 @@ public final class TokenLogin implements ClusterLogin {
     if (issued == null
         || !issued.token.equals(token)
         || issued.at.plus(KEEP).isBefore(Instant.now())) {
-      issued = enrol(token, 0);
+      issued = enrol(token, Enrol.newBuilder());
       own = issued;
     }
     return new VolumeClient(
@@ -79,23 +85,55 @@ public final class TokenLogin implements ClusterLogin {
   @Override
   public ClusterAddress forMount(long volume, Path certificate)
       throws UserError, Outcome, IOException {
-    Issued issued = enrol(token(), volume);
+    Issued issued = enrol(token(), Enrol.newBuilder().setVolume(volume));
     SecretFile.write(certificate, issued.key);
     return new ClusterAddress(issued.masters, certificate);
   }
 
-  private Issued enrol(JoinToken token, long volume) throws Outcome, UserError, IOException {
-    Issued last = own;
+  /** A node's token cannot look at volumes, but the certificate of a mount has the id. */
+  @Override
+  public long idOf(VolumeHandle volume) throws UserError, Outcome, IOException {
+    JoinToken token = token();
+    if (!token.getMountsOnly()) {
+      return ClusterLogin.super.idOf(volume);
+    }
+    if (VolumeOperations.badName(volume.name()) != null) {
+      throw new Outcome(ErrorCode.NOT_FOUND, "there is no volume '" + volume + "'");
+    }
+    Issued issued =
+        enrol(token, Enrol.newBuilder().setVolumeName(volume.name()).setVolume(volume.id()));
+    return Long.parseUnsignedLong(issued.key.holder().grants().get(0).volume());
+  }
+
+  /** Whether the leading master knows this token, whatever it allows. */
+  boolean isKnown(JoinToken token) throws UserError, Outcome, IOException {
+    try {
+      enrol(token, Enrol.newBuilder());
+      return true;
+    } catch (Outcome e) {
+      return switch (e.code()) {
+        case ACCESS_DENIED -> true;
+        case UNAUTHENTICATED -> false;
+        default -> throw e;
+      };
+    }
+  }
+
+  private Issued enrol(JoinToken token, Enrol.Builder enrol)
+      throws Outcome, UserError, IOException {
+    Issued last = latest;
     List<String> masters =
         withListed(
-            last != null && last.token.equals(token) ? last.masters : token.getMastersList());
+            last != null
+                    && last.token.getId() == token.getId()
+                    && last.token.getMastersList().equals(token.getMastersList())
+                ? last.masters
+                : token.getMastersList());
     KeyRequest key = KeyRequest.create();
-    Enrol.Builder enrol =
-        Enrol.newBuilder()
-            .setToken(token.getId())
-            .setSecret(token.getSecret())
-            .setRequest(ByteString.copyFrom(key.encoded()))
-            .setVolume(volume);
+    enrol
+        .setToken(token.getId())
+        .setSecret(token.getSecret())
+        .setRequest(ByteString.copyFrom(key.encoded()));
     try (AdminConnection guest =
         AdminConnection.ofGuest(
             masters, new Credentials.Guest(token.getAuthority().toByteArray(), 0))) {
@@ -107,7 +145,9 @@ public final class TokenLogin implements ClusterLogin {
           key.with(
               CertifiedKey.certificate(reply.getCertificate().toByteArray()),
               CertifiedKey.certificate(reply.getAuthority().toByteArray()));
-      return new Issued(token, certified, reply.getMastersList(), Instant.now());
+      Issued issued = new Issued(token, certified, reply.getMastersList(), Instant.now());
+      latest = issued;
+      return issued;
     }
   }
 

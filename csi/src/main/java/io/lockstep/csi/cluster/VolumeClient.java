@@ -12,6 +12,7 @@ import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.DeleteSnapshot;
+import io.lockstep.wire.message.DeleteVolume;
 import io.lockstep.wire.message.GetVolume;
 import io.lockstep.wire.message.ListSnapshots;
 import io.lockstep.wire.message.ListSnapshotsReply;
@@ -88,8 +89,26 @@ public final class VolumeClient implements AutoCloseable {
                     "there is no volume '" + handle + "': see lockstep volume list"));
   }
 
+  /** Also with its files and snapshots. */
+  public void delete(VolumeRow volume) throws Outcome {
+    ask(
+        Request.newBuilder()
+            .setDeleteVolume(
+                DeleteVolume.newBuilder()
+                    .setName(volume.getName())
+                    .setVolume(volume.getVolume())
+                    .setForce(true)));
+  }
+
   public List<VolumeRow> ownVolumes() throws Outcome {
-    return ask(Request.newBuilder().setListVolumes(ListVolumes.getDefaultInstance()))
+    return ownVolumesThatMayHave("");
+  }
+
+  /** Those with a snapshot whose name begins so. A master of version 0.3 adds all others. */
+  public List<VolumeRow> ownVolumesThatMayHave(String snapshotPrefix) throws Outcome {
+    return ask(
+            Request.newBuilder()
+                .setListVolumes(ListVolumes.newBuilder().setSnapshotPrefix(snapshotPrefix)))
         .getListVolumes()
         .getVolumesList()
         .stream()

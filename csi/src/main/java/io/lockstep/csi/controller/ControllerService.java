@@ -32,21 +32,23 @@ import java.io.IOException;
  */
 public final class ControllerService {
   private interface Call<T> {
-    Message run(VolumeClient cluster, T request) throws StatusException, Outcome;
+    Message run(VolumeClient cluster, T request)
+        throws StatusException, Outcome, UserError, IOException;
   }
 
   private final ClusterLogin login;
-  private final Turns turns = new Turns();
+  private final Turns turns;
 
-  private ControllerService(ClusterLogin login) {
+  private ControllerService(ClusterLogin login, Turns turns) {
     this.login = login;
+    this.turns = turns;
   }
 
-  public static RpcService of(ClusterLogin login) {
-    return new ControllerService(login).routes();
+  public static RpcService of(ClusterLogin login, Turns turns, AbandonedClones abandoned) {
+    return new ControllerService(login, turns).routes(abandoned);
   }
 
-  private RpcService routes() {
+  private RpcService routes(AbandonedClones abandoned) {
     return new RpcService(Csi.getDescriptor().findServiceByName("Controller"))
         .answer(ControllerGetCapabilitiesRequest.getDefaultInstance(), capabilities())
         .serve(
@@ -54,7 +56,11 @@ public final class ControllerService {
             request -> inTurn(ClaimNames.volume(request.getName()), NewVolume::create, request))
         .serve(
             DeleteVolumeRequest.getDefaultInstance(),
-            request -> inTurn(volume(request.getVolumeId()), VolumeCalls::delete, request))
+            request ->
+                inTurn(
+                    volume(request.getVolumeId()),
+                    (cluster, asked) -> VolumeCalls.delete(cluster, asked, abandoned),
+                    request))
         .serve(
             ControllerExpandVolumeRequest.getDefaultInstance(),
             request -> inTurn(volume(request.getVolumeId()), VolumeCalls::expand, request))

@@ -17,12 +17,14 @@ import io.lockstep.csi.message.CreateVolumeResponse;
 import io.lockstep.csi.message.Volume;
 import io.lockstep.csi.message.VolumeContentSource;
 import io.lockstep.csi.rpc.Patience;
+import io.lockstep.csi.rpc.Refusals;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.CloneSnapshot;
 import io.lockstep.wire.message.CreateVolume;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SnapshotRow;
 import io.lockstep.wire.message.VolumeOptions;
 import io.lockstep.wire.message.VolumeRow;
 import java.util.List;
@@ -33,7 +35,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * One {@code CreateVolume}. A single log entry begins the volume with its owner, quota and source,
  * and the master finishes it. So a repeated call only has to compare, and to wait. A claim is
- * cloned through a snapshot, the <i>bridge</i>, which the last call deletes.
+ * cloned through a snapshot, the <i>bridge</i>, which the last call deletes. If that call never
+ * comes, {@link AbandonedClones} cleans up.
  *
  * <p>Confined to the thread of the call.
  */
@@ -93,6 +96,7 @@ final class NewVolume {
     VolumeRow made = awaitLive(patience);
     if (source != null) {
       finishClone(made);
+      removeBridge();
     }
     return made;
   }
@@ -144,17 +148,23 @@ final class NewVolume {
 
   private void beginClone() throws StatusException, Outcome {
     VolumeRow origin = cluster.get(source.volume());
+    long heldBytes =
+        content.hasVolume()
+            ? Math.min(origin.getChargedBytes(), origin.getOptions().getQuotaBytes())
+            : cluster
+                .snapshot(source)
+                .filter(SnapshotRow::hasChargedBytes)
+                .map(row -> ClaimSize.toRestore(origin, row))
+                .orElse(0L);
+    if (size.quotaBytes() != 0 && size.quotaBytes() < heldBytes) {
+      removeBridge();
+      throw refusal(
+          Status.OUT_OF_RANGE,
+          "the size is %d bytes, and the source holds %d: ask for more",
+          size.quotaBytes(),
+          heldBytes);
+    }
     if (content.hasVolume()) {
-      if (size.quotaBytes() != 0
-          && size.quotaBytes()
-              < Math.min(origin.getChargedBytes(), origin.getOptions().getQuotaBytes())) {
-        removeBridge();
-        throw refusal(
-            Status.OUT_OF_RANGE,
-            "the size is %d bytes, and the source holds %d: ask for more",
-            size.quotaBytes(),
-            origin.getChargedBytes());
-      }
       cluster.ensureSnapshot(source);
     }
     CloneSnapshot.Builder clone =
@@ -167,7 +177,10 @@ final class NewVolume {
     try {
       cluster.ask(Request.newBuilder().setCloneSnapshot(clone));
     } catch (Outcome e) {
-      removeBridge();
+      // The clone may have begun all the same, and then its bridge marks it as unfinished.
+      if (Refusals.isFinal(e)) {
+        removeBridge();
+      }
       throw e;
     }
   }
@@ -196,7 +209,6 @@ final class NewVolume {
 
   /** A clone begins with the replicas of its origin. */
   private void finishClone(VolumeRow made) throws StatusException {
-    removeBridge();
     if (!hasItsReplicas(made)) {
       try {
         cluster.ask(

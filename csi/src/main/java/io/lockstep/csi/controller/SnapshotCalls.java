@@ -7,6 +7,7 @@ import io.grpc.Status;
 import io.grpc.StatusException;
 import io.lockstep.core.Outcome;
 import io.lockstep.csi.claim.ClaimNames;
+import io.lockstep.csi.claim.ClaimSize;
 import io.lockstep.csi.claim.ClassParameters;
 import io.lockstep.csi.claim.SnapshotHandle;
 import io.lockstep.csi.claim.VolumeHandle;
@@ -26,6 +27,9 @@ import java.util.List;
 
 /** The calls about snapshots. Immutable. */
 final class SnapshotCalls {
+  /** A volume, and how the caller names it. */
+  private record Source(VolumeHandle handle, VolumeRow row) {}
+
   private SnapshotCalls() {}
 
   static CreateSnapshotResponse create(VolumeClient cluster, CreateSnapshotRequest request)
@@ -35,9 +39,9 @@ final class SnapshotCalls {
             VolumeHandle.parse(request.getSourceVolumeId()),
             ClaimNames.snapshot(request.getName()));
     ClassParameters.refuseUnknown(request.getParametersMap(), List.of());
-    cluster.get(wanted.volume());
+    VolumeRow volume = cluster.get(wanted.volume());
     // In CSI, all volumes share the names of snapshots.
-    for (VolumeRow other : cluster.ownVolumes()) {
+    for (VolumeRow other : cluster.ownVolumesThatMayHave(wanted.name())) {
       if (!wanted.volume().names(other)
           && cluster
               .snapshot(new SnapshotHandle(VolumeHandle.of(other), wanted.name()))
@@ -50,7 +54,7 @@ final class SnapshotCalls {
       }
     }
     return CreateSnapshotResponse.newBuilder()
-        .setSnapshot(describe(wanted.volume(), cluster.ensureSnapshot(wanted)))
+        .setSnapshot(describe(new Source(wanted.volume(), volume), cluster.ensureSnapshot(wanted)))
         .build();
   }
 
@@ -63,8 +67,8 @@ final class SnapshotCalls {
   static ListSnapshotsResponse list(VolumeClient cluster, ListSnapshotsRequest request)
       throws StatusException, Outcome {
     List<Snapshot> found = new ArrayList<>();
-    for (VolumeHandle volume : volumes(cluster, request)) {
-      cluster.snapshots(volume).stream()
+    for (Source volume : volumes(cluster, request)) {
+      cluster.snapshots(volume.handle).stream()
           .map(row -> describe(volume, row))
           .filter(
               each ->
@@ -88,23 +92,26 @@ final class SnapshotCalls {
     return wanted.isEmpty() || wanted.equals(found);
   }
 
-  private static List<VolumeHandle> volumes(VolumeClient cluster, ListSnapshotsRequest request)
+  private static List<Source> volumes(VolumeClient cluster, ListSnapshotsRequest request)
       throws StatusException, Outcome {
     if (request.getSnapshotId().isEmpty() && request.getSourceVolumeId().isEmpty()) {
-      return cluster.ownVolumes().stream().map(VolumeHandle::of).toList();
+      return cluster.ownVolumes().stream()
+          .map(row -> new Source(VolumeHandle.of(row), row))
+          .toList();
     }
     VolumeHandle named =
         request.getSnapshotId().isEmpty()
             ? VolumeHandle.parse(request.getSourceVolumeId())
             : SnapshotHandle.parse(request.getSnapshotId()).volume();
-    return cluster.find(named).isPresent() ? List.of(named) : List.of();
+    return cluster.find(named).map(row -> new Source(named, row)).stream().toList();
   }
 
-  private static Snapshot describe(VolumeHandle volume, SnapshotRow row) {
+  private static Snapshot describe(Source volume, SnapshotRow row) {
     Instant created = Instant.ofEpochMilli(row.getCreatedMs());
     return Snapshot.newBuilder()
-        .setSnapshotId(new SnapshotHandle(volume, row.getName()).toString())
-        .setSourceVolumeId(volume.toString())
+        .setSnapshotId(new SnapshotHandle(volume.handle, row.getName()).toString())
+        .setSourceVolumeId(volume.handle.toString())
+        .setSizeBytes(ClaimSize.toRestore(volume.row, row))
         .setCreationTime(
             Timestamp.newBuilder().setSeconds(created.getEpochSecond()).setNanos(created.getNano()))
         .setReadyToUse(VolumeClient.isReady(row))

@@ -27,8 +27,8 @@ import io.lockstep.csi.message.ValidateVolumeCapabilitiesResponse;
 import io.lockstep.csi.message.Volume;
 import io.lockstep.csi.message.VolumeCapability;
 import io.lockstep.csi.message.VolumeCondition;
+import io.lockstep.tools.UserError;
 import io.lockstep.wire.message.ConfigureVolume;
-import io.lockstep.wire.message.DeleteVolume;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetConfigMessage;
@@ -36,6 +36,7 @@ import io.lockstep.wire.message.SnapshotRow;
 import io.lockstep.wire.message.StatFilesystem;
 import io.lockstep.wire.message.VolumeOptions;
 import io.lockstep.wire.message.VolumeRow;
+import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 
@@ -58,8 +59,9 @@ final class VolumeCalls {
   }
 
   /** The master refuses while the volume is mounted, or being cloned. */
-  static DeleteVolumeResponse delete(VolumeClient cluster, DeleteVolumeRequest request)
-      throws StatusException, Outcome {
+  static DeleteVolumeResponse delete(
+      VolumeClient cluster, DeleteVolumeRequest request, AbandonedClones abandoned)
+      throws StatusException, Outcome, UserError, IOException {
     VolumeHandle handle = VolumeHandle.parse(request.getVolumeId());
     Optional<VolumeRow> found = cluster.find(handle);
     if (found.isEmpty()) {
@@ -83,13 +85,8 @@ final class VolumeCalls {
           handle,
           snapshots);
     }
-    cluster.ask(
-        Request.newBuilder()
-            .setDeleteVolume(
-                DeleteVolume.newBuilder()
-                    .setName(handle.name())
-                    .setVolume(handle.id())
-                    .setForce(true)));
+    abandoned.deleteAllOf(cluster, found.get());
+    cluster.delete(found.get());
     return DeleteVolumeResponse.getDefaultInstance();
   }
 

@@ -125,9 +125,8 @@ public final class NodeService implements AutoCloseable {
   private NodePublishVolumeResponse publish(NodePublishVolumeRequest request)
       throws StatusException, Outcome, UserError, IOException {
     Path target = path("target_path", request.getTargetPath());
-    MountAccess access =
-        MountAccess.of(
-            request.getVolumeCapability(), ClassParameters.of(request.getVolumeContextMap()));
+    ClassParameters parameters = ClassParameters.of(request.getVolumeContextMap());
+    MountAccess access = MountAccess.of(request.getVolumeCapability(), parameters);
     if (request.getStagingTargetPath().isEmpty()) {
       throw refusal(
           Status.FAILED_PRECONDITION, "staging_target_path is missing: call NodeStageVolume first");
@@ -137,7 +136,7 @@ public final class NodeService implements AutoCloseable {
     staging.ensure(request.getVolumeId(), point, access);
     boolean readOnly = request.getReadonly() || access.readOnly();
     if (access.group().isPresent() && !readOnly) {
-      FsGroup.admit(point, access.group().getAsLong());
+      FsGroup.admit(point, access.group().getAsLong(), parameters.groupAcl());
     }
     Publishing.ensure(point, target, readOnly);
     return NodePublishVolumeResponse.getDefaultInstance();

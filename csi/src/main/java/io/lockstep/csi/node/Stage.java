@@ -21,6 +21,16 @@ record Stage(
     return new Stage(FORMAT, handle, volume, point, options, Version.TEXT);
   }
 
+  /** Damaged JSON may lack any field. */
+  boolean hasAllFields() {
+    return handle != null
+        && volume != 0
+        && point != null
+        && point.indexOf('\0') < 0
+        && options != null
+        && version != null;
+  }
+
   Stage upgraded() {
     return of(handle, volume, point, options);
   }

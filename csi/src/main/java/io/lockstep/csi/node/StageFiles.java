@@ -1,5 +1,6 @@
 package io.lockstep.csi.node;
 
+import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.lockstep.core.DurableFiles;
 import java.io.IOException;
@@ -42,10 +43,19 @@ record StageFiles(Path directory) {
                 + Stage.FORMAT
                 + "\": use the driver that wrote it");
       }
+      if (!stage.hasAllFields()) {
+        throw damaged();
+      }
       return Optional.of(stage);
+    } catch (JsonProcessingException e) {
+      throw damaged();
     } catch (NoSuchFileException e) {
       return Optional.empty();
     }
+  }
+
+  private IOException damaged() {
+    return new IOException(record() + " is damaged: delete this node's pods that use the volume");
   }
 
   void write(Stage stage) throws IOException {

@@ -11,14 +11,16 @@ import io.lockstep.csi.claim.ClaimNames;
 import io.lockstep.csi.claim.MountAccess;
 import io.lockstep.csi.claim.VolumeHandle;
 import io.lockstep.csi.cluster.ClusterLogin;
-import io.lockstep.csi.cluster.VolumeClient;
+import io.lockstep.csi.rpc.Patience;
 import io.lockstep.fs.fuse.Liveness;
 import io.lockstep.fs.fuse.MountTable;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.process.MountPoint;
+import io.lockstep.tools.process.MountServer;
 import io.lockstep.tools.process.PrivateDirectory;
-import io.lockstep.wire.message.VolumeRow;
+import io.lockstep.tools.records.MountRecord;
+import io.lockstep.tools.records.ReadyFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,7 +28,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,11 +43,13 @@ final class Staging {
   private static final Duration CERTIFICATE_AGE_MAX = Duration.ofDays(30);
 
   private final Path stages;
+  private final Path records;
   private final MountCommands commands;
   private final ClusterLogin login;
 
   Staging(Path state, @Nullable Path holder, ClusterLogin login) throws IOException {
     this.stages = state.resolve("stages");
+    this.records = MountRecord.stateIn(state);
     this.commands = new MountCommands(state, holder);
     this.login = login;
     PrivateDirectory.make(stages);
@@ -109,13 +112,11 @@ final class Staging {
 
   private Stage mount(String handle, Path point, MountAccess access, StageFiles files)
       throws StatusException, Outcome, UserError, IOException {
-    VolumeRow volume;
-    try (VolumeClient cluster = login.connect()) {
-      volume = cluster.get(VolumeHandle.parse(handle));
-    }
+    VolumeHandle named = VolumeHandle.parse(handle);
+    long volume = login.idOf(named);
     Files.createDirectories(files.directory());
-    ClusterAddress address = login.forMount(volume.getVolume(), files.certificate());
-    Stage stage = Stage.of(handle, volume.getVolume(), point.toString(), access.options());
+    ClusterAddress address = login.forMount(volume, files.certificate());
+    Stage stage = Stage.of(handle, volume, point.toString(), access.options());
     files.write(stage);
     commands.run(
         files,
@@ -126,21 +127,19 @@ final class Staging {
         "-o",
         String.join(",", stage.options()),
         "--",
-        volume.getName(),
+        named.name(),
         stage.point());
     LOG.info("{} is mounted, and logs to {}", handle, files.log());
     return stage;
   }
 
   /**
-   * Waits for the replicas as {@code lockstep umount} does, and fails once if they may lack a
-   * write. If another container has a copy of the mount, that ends when the kubelet removes the
-   * directory.
+   * Succeeds only when the mount's process has sent all writes to the replicas and ended, however
+   * many calls that takes. Fails once if they may lack a write.
    */
-  void remove(String handle, Path point) throws UserError, IOException {
+  void remove(String handle, Path point) throws StatusException, UserError, IOException {
     StageFiles files = filesOf(point);
-    Optional<Stage> stage = files.read();
-    if (stage.isPresent() && !stage.get().handle().equals(handle)) {
+    if (isOfAnother(files, handle)) {
       return;
     }
     if (MountTable.read().ofLockstepOn(point).isPresent()) {
@@ -156,7 +155,46 @@ final class Staging {
         throw e;
       }
     }
+    awaitEnd(handle, point);
     files.delete();
+  }
+
+  private List<ReadyFile> processesOf(Path point) throws IOException {
+    return MountRecord.live(records).stream()
+        .filter(each -> each.address().equals(point.toString()))
+        .toList();
+  }
+
+  /**
+   * A process outlives its unmounting during an outage, or if a container has a copy of the mount.
+   */
+  private void awaitEnd(String handle, Path point) throws StatusException, UserError, IOException {
+    List<ReadyFile> left = processesOf(point);
+    if (!left.isEmpty() && Files.deleteIfExists(point)) {
+      // That has detached the copies in other mount namespaces.
+      Files.createDirectory(point);
+    }
+    Patience patience = new Patience();
+    for (ReadyFile each : left) {
+      MountServer server = new MountServer(records, each);
+      while (!server.processes().isEmpty()) {
+        patience.pause(
+            "process %d still has writes of %s for the replicas, or serves a bind mount"
+                .formatted(each.process().pid(), handle));
+      }
+      if (server.takeLoss()) {
+        throw UserError.failed("%s is unmounted, but its last changes may be lost", handle);
+      }
+    }
+  }
+
+  private static boolean isOfAnother(StageFiles files, String handle) {
+    try {
+      return files.read().filter(stage -> !stage.handle().equals(handle)).isPresent();
+    } catch (IOException e) {
+      // Unstaging is the way to get rid of a damaged record.
+      return false;
+    }
   }
 
   /**
@@ -172,7 +210,9 @@ final class Staging {
     }
     if (stage == null || MountTable.read().ofLockstepOn(point).isEmpty()) {
       // The node has restarted, or a call was cut off. The next call begins anew.
-      files.delete();
+      if (processesOf(point).isEmpty()) {
+        files.delete();
+      }
       return false;
     }
     if (Files.exists(files.certificate())

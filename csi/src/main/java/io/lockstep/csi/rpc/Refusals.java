@@ -36,6 +36,12 @@ public final class Refusals {
     return value;
   }
 
+  /** Whether Kubernetes would take this to mean that the call has had no effect. */
+  public static boolean isFinal(Outcome outcome) {
+    Status.Code code = code(outcome.code()).getCode();
+    return code != Status.Code.ABORTED && code != Status.Code.UNAVAILABLE;
+  }
+
   static StatusException of(Exception failure) {
     if (failure instanceof Outcome outcome) {
       return refusal(code(outcome.code()), "%s", outcome.getMessage());

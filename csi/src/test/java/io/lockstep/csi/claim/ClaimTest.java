@@ -25,6 +25,7 @@ class ClaimTest {
     "replicas, 99999999999",
     "minReplicas, 4",
     "handover, maybe",
+    "groupAcl, 2",
     "numberOfReplicas, 2"
   })
   void wrongParameterIsNamed(String key, String value) {
@@ -37,7 +38,7 @@ class ClaimTest {
     assertThat(
             ClassParameters.of(
                 Map.of("replicas", " 5\n", "handover", "False", "csi.storage.k8s.io/pv/name", "x")))
-        .isEqualTo(new ClassParameters(5, 3, false, false));
+        .isEqualTo(new ClassParameters(5, 3, false, false, false));
   }
 
   @ParameterizedTest
@@ -54,6 +55,13 @@ class ClaimTest {
       })
   void wrongCapabilityIsExplained(String capability, String words) {
     assertThatThrownBy(() -> access(capability)).hasMessageContainingAll("INVALID_ARGUMENT", words);
+  }
+
+  @Test
+  void nodesHearOfGroupAclOnlyIfItIsOn() throws Exception {
+    assertThat(ClassParameters.of(Map.of()).context(List.of())).containsOnlyKeys("handover");
+    assertThat(ClassParameters.of(Map.of("groupAcl", "yes")).context(List.of()))
+        .containsEntry("groupAcl", "true");
   }
 
   @Test

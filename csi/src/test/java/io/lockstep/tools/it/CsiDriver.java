@@ -82,6 +82,7 @@ final class CsiDriver implements Closeable {
             "--endpoint=unix://" + socket,
             "--node-id=oak",
             "--token-file=" + cluster.top().resolve("token"),
+            "--write-node-token=" + cluster.top().resolve("node-token"),
             "--state=" + state(),
             "--holder=" + holderSocket,
             "--stop-with-stdin");

@@ -8,9 +8,13 @@ import com.google.protobuf.TextFormat;
 import io.grpc.Status;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.Times;
+import io.lockstep.csi.claim.ClaimNames;
+import io.lockstep.csi.claim.SnapshotHandle;
 import io.lockstep.csi.claim.VolumeHandle;
+import io.lockstep.csi.cluster.NodeTokenFile;
 import io.lockstep.csi.cluster.TokenLogin;
 import io.lockstep.csi.cluster.VolumeClient;
+import io.lockstep.csi.controller.AbandonedClones;
 import io.lockstep.csi.message.ControllerGetVolumeResponse;
 import io.lockstep.csi.message.CreateSnapshotResponse;
 import io.lockstep.csi.message.CreateVolumeResponse;
@@ -19,17 +23,21 @@ import io.lockstep.csi.message.ListSnapshotsResponse;
 import io.lockstep.csi.message.ListVolumesResponse;
 import io.lockstep.csi.message.NodeGetVolumeStatsResponse;
 import io.lockstep.csi.message.Snapshot;
+import io.lockstep.csi.rpc.Turns;
 import io.lockstep.fs.fuse.MountTable;
+import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.cluster.TokenText;
 import io.lockstep.tools.config.SecretFile;
+import io.lockstep.tools.config.TextFile;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.ProcessIdentity;
 import io.lockstep.tools.records.ReadyFile;
 import io.lockstep.wire.identity.Grant;
 import io.lockstep.wire.identity.KeyRequest;
 import io.lockstep.wire.identity.Role;
+import io.lockstep.wire.message.CloneSnapshot;
 import io.lockstep.wire.message.CreateToken;
 import io.lockstep.wire.message.DeleteVolume;
 import io.lockstep.wire.message.GetAttributes;
@@ -40,12 +48,14 @@ import io.lockstep.wire.message.RenewCertificate;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionReply;
+import io.lockstep.wire.message.SnapshotRow;
 import io.lockstep.wire.message.VolumeRow;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Map;
@@ -78,6 +88,10 @@ class CsiIT extends ClusterCase {
     Files.writeString(cluster.top().resolve("token"), newToken());
     driver = new CsiDriver(cluster);
     cluster.closes(driver);
+  }
+
+  private static TokenLogin login() throws UserError {
+    return new TokenLogin(cluster.top().resolve("token"));
   }
 
   private static String newToken() {
@@ -179,7 +193,10 @@ class CsiIT extends ClusterCase {
     Path one = place("pod-ü;1");
     Path two = place("pod-2");
     Path reader = place("reader");
-    driver.twice("NodePublishVolume", staged.publish(one, "2001"));
+    driver.twice(
+        "NodePublishVolume",
+        staged.publish(one, "2001") + "volume_context {key: 'groupAcl' value: 'true'}");
+    // The root is now as version 0.3 left it, so the next group needs no parameter.
     driver.twice("NodePublishVolume", staged.publish(two, "2002"));
     driver.twice("NodePublishVolume", staged.publish(reader, "") + "readonly: true");
     driver.refuses(
@@ -234,7 +251,7 @@ class CsiIT extends ClusterCase {
         "the mount has the new size",
         10,
         () -> staged.statistics(pod).getUsage(0).getTotal() == 4 * SIZE);
-    script(pod, fill + "; rm large");
+    script(pod, fill + "; rm large; head -c 3M /dev/urandom >filled");
     assertThat(staged.statistics(pod).getVolumeCondition().getAbnormal()).isFalse();
   }
 
@@ -245,6 +262,12 @@ class CsiIT extends ClusterCase {
             .getSnapshot();
     assertThat(snapshot.getReadyToUse()).isTrue();
     String snapshotId = field("snapshot_id", snapshot.getSnapshotId());
+    assertThat(snapshot.getSizeBytes()).isBetween(3L << 20, 4L << 20);
+    driver.refuses(
+        "CreateVolume",
+        claim("small", 2 << 20) + "volume_content_source {snapshot {" + snapshotId + "}}",
+        Status.OUT_OF_RANGE,
+        "ask for more");
     String restored =
         create(claim("restored", SIZE) + "volume_content_source {snapshot {" + snapshotId + "}}");
     String cloned =
@@ -252,6 +275,11 @@ class CsiIT extends ClusterCase {
     assertThat(((ListSnapshotsResponse) driver.twice("ListSnapshots", "")).getEntriesList())
         .map(ListSnapshotsResponse.Entry::getSnapshot)
         .containsExactly(snapshot);
+    try (VolumeClient client = login().connect()) {
+      assertThat(client.ownVolumesThatMayHave("csi.s"))
+          .map(VolumeHandle::of)
+          .containsExactly(VolumeHandle.parse(handle));
+    }
     driver.refuses(
         "CreateVolume", claim("restored", SIZE), Status.ALREADY_EXISTS, "another source");
     driver.refuses(
@@ -319,6 +347,130 @@ class CsiIT extends ClusterCase {
   }
 
   @Test
+  void nodeMountsWithItsOwnTokenAndKeepsTheUmask() throws Exception {
+    String handle = create(claim("keys", SIZE));
+    Path token = cluster.top().resolve("token");
+    Path ofNodes = cluster.top().resolve("for-nodes");
+    String full = TextFile.read(token);
+    cluster.eventually(
+        "the controller writes a token",
+        30,
+        () -> Files.exists(cluster.top().resolve("node-token")));
+    // Another test may just have replaced the token.
+    new NodeTokenFile(login(), ofNodes).refresh();
+    Files.move(ofNodes, token, StandardCopyOption.ATOMIC_MOVE);
+    try {
+      driver.refuses(
+          "DeleteVolume", id(handle), Status.PERMISSION_DENIED, "only certificates for mounts");
+      driver.refuses(
+          "NodeStageVolume",
+          Staged.at("none", "keys:999", MANY).request(""),
+          Status.NOT_FOUND,
+          "no volume");
+      Staged staged = Staged.at("keys", handle, MANY);
+      Path pod = place("pod-keys");
+      driver.once("NodePublishVolume", staged.publish(pod, "2001"));
+      script(
+          pod,
+          "setpriv --reuid 1001 --regid 1001 --groups 2001 sh -c 'umask 077; echo >key; mkdir .ssh'");
+      driver.once("NodePublishVolume", staged.publish(pod, "2002"));
+      script(
+          pod,
+          "setpriv --reuid 1002 --regid 1002 --groups 2002 sh -c 'umask 027; echo >other'; chmod 700 .");
+      driver.once("NodePublishVolume", staged.publish(pod, "2001"));
+      assertThat(script(pod, "stat -c %a:%g key .ssh other .").lines())
+          .containsExactly("600:2001", "2700:2001", "640:2001", "2700:2001");
+      endsThoughAContainerHasACopy(staged, pod);
+    } finally {
+      Files.writeString(token, full);
+    }
+    driver.once("DeleteVolume", id(handle));
+  }
+
+  private static void endsThoughAContainerHasACopy(Staged staged, Path pod) throws Exception {
+    ProcessIdentity mount = onlyMount().process();
+    // It must not hold the mounts of other tests.
+    String keepsOne =
+        "findmnt -lnt fuse.lockstep -o TARGET | grep -vxF \"$0\" | xargs -rd '\\n' umount -icl; echo; read _";
+    Process container =
+        new ProcessBuilder(
+                "unshare",
+                "--mount",
+                "--propagation=private",
+                "sh",
+                "-c",
+                keepsOne,
+                staged.point.toString())
+            .start();
+    try {
+      assertThat(container.getInputStream().read()).isEqualTo('\n');
+      staged.remove(pod);
+      assertThat(mount.isAlive()).isFalse();
+    } finally {
+      container.destroyForcibly().waitFor();
+    }
+  }
+
+  @Test
+  void forgottenClonesAreDeletedAndNoOthers() throws Exception {
+    String origin = create(claim("origin", SIZE));
+    String source = "volume_content_source {volume {" + id(origin) + "}}";
+    AbandonedClones abandoned = new AbandonedClones(login(), new Turns());
+    try (VolumeClient client = login().connect()) {
+      String used = create(claim("used", SIZE) + source);
+      cluster.eventually(
+          "its bridge is gone", 30, () -> client.ownVolumesThatMayHave("csi-clone.").isEmpty());
+      bridge(client, origin, "used");
+      bridge(client, origin, "never-begun");
+      cloneWithoutAnswer(client, origin, "forgotten");
+      cloneWithoutAnswer(client, origin, "resumed");
+      abandoned.sweep();
+      String resumed = create(claim("resumed", SIZE) + source);
+      cloneWithoutAnswer(client, origin, "recent");
+      abandoned.sweep();
+
+      assertThat(client.ownVolumes())
+          .map(VolumeRow::getName)
+          .containsExactlyInAnyOrder("origin", "used", "resumed", "recent");
+      assertThat(client.snapshots(VolumeHandle.parse(origin)))
+          .map(SnapshotRow::getName)
+          .containsExactly("csi-clone.recent");
+      // The recent one goes with its origin.
+      for (String handle : List.of(origin, used, resumed)) {
+        driver.once("DeleteVolume", id(handle));
+      }
+    }
+  }
+
+  private static SnapshotHandle bridge(VolumeClient client, String origin, String name)
+      throws Exception {
+    SnapshotHandle bridge =
+        new SnapshotHandle(VolumeHandle.parse(origin), ClaimNames.bridgeTo(name));
+    client.ensureSnapshot(bridge);
+    return bridge;
+  }
+
+  /** What a controller leaves if it ends during a clone. */
+  private static void cloneWithoutAnswer(VolumeClient client, String origin, String name)
+      throws Exception {
+    SnapshotHandle bridge = bridge(client, origin, name);
+    CloneSnapshot.Builder clone =
+        CloneSnapshot.newBuilder()
+            .setVolume(bridge.volume().name())
+            .setName(bridge.name())
+            .setNewVolume(name)
+            .setRequestId(AdminConnection.newRequestId());
+    clone
+        .getOptionsBuilder()
+        .setOwner(client.owner())
+        .setQuotaBytes(SIZE)
+        .setSource(bridge.toString());
+    client.ask(Request.newBuilder().setCloneSnapshot(clone));
+    cluster.eventually(
+        "the clone is made", 30, () -> client.find(new VolumeHandle(name, 0)).isPresent());
+  }
+
+  @Test
   void wrongClaimsGetTheirCodes() throws Exception {
     String handle = create(claim("twice", SIZE));
     driver.refuses(
@@ -378,7 +530,7 @@ class CsiIT extends ClusterCase {
     long volume =
         cluster.ask("volume", "info", "private", "--output=json").json().path("volume").asLong();
     Path certificate = cluster.top().resolve("certificate");
-    TokenLogin login = new TokenLogin(cluster.top().resolve("token"));
+    TokenLogin login = login();
     assertThatThrownBy(() -> login.forMount(volume, certificate))
         .hasMessageContaining("may not mount");
     try (VolumeClient client = login.connect()) {

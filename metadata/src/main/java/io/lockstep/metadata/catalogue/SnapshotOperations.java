@@ -1,6 +1,7 @@
 package io.lockstep.metadata.catalogue;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Shell;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
@@ -177,8 +178,12 @@ public final class SnapshotOperations {
     }
     Delegations.forgetInVolume(state, cut.getVolume());
     int slot = nextSlot(all);
+    SnapshotRecord.Builder sized = SnapshotRecord.newBuilder();
+    if (!volume.getOptions().getOwner().isEmpty() && catalogue.level() >= FeatureLevel.FOURTH) {
+      sized.setChargedBytes(namespace.charged(state, volume.getVolume()).bytes());
+    }
     SnapshotRecord snapshot =
-        SnapshotRecord.newBuilder()
+        sized
             .setSnapshot(namespace.nextInode(state))
             .setName(cut.getName())
             .setSlot(slot)
@@ -328,8 +333,11 @@ public final class SnapshotOperations {
 
   /** Describes a snapshot for people and mounts. */
   public static SnapshotRow row(SnapshotRecord snapshot) {
-    return SnapshotRow.newBuilder()
-        .setName(snapshot.getName())
+    SnapshotRow.Builder row = SnapshotRow.newBuilder();
+    if (snapshot.hasChargedBytes()) {
+      row.setChargedBytes(snapshot.getChargedBytes());
+    }
+    return row.setName(snapshot.getName())
         .setSlot(snapshot.getSlot())
         .setState(snapshot.getRestored() ? "RESTORED" : snapshot.getState().name())
         .setCreatedMs(snapshot.getCreatedNs() / 1_000_000)

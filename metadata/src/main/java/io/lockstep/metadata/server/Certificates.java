@@ -17,6 +17,7 @@ import io.lockstep.wire.identity.Authority;
 import io.lockstep.wire.identity.Grant;
 import io.lockstep.wire.identity.Holder;
 import io.lockstep.wire.identity.Role;
+import io.lockstep.wire.identity.TokenSecrets;
 import io.lockstep.wire.identity.Validity;
 import io.lockstep.wire.message.AuthorityRecord;
 import io.lockstep.wire.message.CertificateReply;
@@ -35,8 +36,6 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
 import io.lockstep.wire.message.TokenRecord;
 import io.lockstep.wire.message.VolumeRecord;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.security.SecureRandom;
 import java.security.cert.CertificateEncodingException;
 import java.security.cert.X509Certificate;
@@ -153,7 +152,7 @@ final class Certificates {
     TokenRecord record =
         TokenRecord.newBuilder()
             .setId(random.nextLong())
-            .setSecretHash(hash(secret))
+            .setSecretHash(TokenSecrets.hash(ByteString.copyFrom(secret)))
             .setExpiresNs(
                 provisions ? Long.MAX_VALUE : ports.wallTimeNs() + asked.getLifeS() * SECOND_NS)
             .setUsesLeft(asked.getUses())
@@ -238,14 +237,19 @@ final class Certificates {
 
   private void enrol(Enrol asked, Responder responder) throws Outcome {
     byte[] request = asked.getRequest().toByteArray();
-    String wanted =
-        asked.getName().isEmpty()
-            ? read(state -> nameOf(new Identities(state).token(asked.getToken())))
-            : asked.getName();
+    TokenRecord token =
+        read(
+            state ->
+                Objects.requireNonNullElse(
+                    new Identities(state).token(asked.getToken()),
+                    TokenRecord.getDefaultInstance()));
+    String wanted = asked.getName().isEmpty() ? token.getName() : asked.getName();
+    boolean provisions = Ownership.provisions(token.getGrantsList());
+    boolean ofNode = provisions && TokenSecrets.isOfNodes(asked.getSecret(), token);
     EnrolIdentity operation =
         EnrolIdentity.newBuilder()
             .setToken(asked.getToken())
-            .setSecretHash(hash(asked.getSecret().toByteArray()))
+            .setSecretHash(ofNode ? token.getSecretHash() : TokenSecrets.hash(asked.getSecret()))
             .setName(wanted)
             .setKeyHash(ByteString.copyFrom(Authority.keyHash(request)))
             .build();
@@ -257,6 +261,11 @@ final class Certificates {
       return;
     }
     checkName(wanted);
+    long volume = provisions ? volumeToMount(asked, wanted) : 0;
+    if (ofNode && volume == 0) {
+      throw new Outcome(
+          ErrorCode.ACCESS_DENIED, "the token of a node gets only certificates for mounts");
+    }
     then(
         LogOperation.newBuilder().setEnrolIdentity(operation),
         responder,
@@ -264,24 +273,41 @@ final class Certificates {
           IdentityRecord identity = read(state -> new Identities(state).identity(wanted));
           LOG.info("'{}' at {} joins with token {}", wanted, address, asked.getToken());
           responder.reply(
-              certificate(
-                  request, narrowed(identity, asked.getVolume()), identity.getGeneration()));
+              certificate(request, narrowed(identity, volume), identity.getGeneration()));
         });
   }
 
-  /** A provisioner mounts under its own name, as a client of one volume. */
-  private IdentityRecord narrowed(IdentityRecord identity, long volume) throws Outcome {
-    if (volume == 0 || !Ownership.provisions(identity.getGrantsList())) {
-      return identity;
+  /** The id of the provisioner's own volume that it names; 0 if it names none. */
+  private long volumeToMount(Enrol asked, String owner) throws Outcome {
+    long id = asked.getVolume();
+    String named = asked.getVolumeName();
+    if (named.isEmpty()) {
+      if (id != 0) {
+        Replies.orThrow(read(state -> new Ownership(new Catalogue(state), owner).checkMount(id)));
+      }
+      return id;
     }
-    Replies.orThrow(
-        read(state -> new Ownership(new Catalogue(state), identity.getName()).checkMount(volume)));
-    Grant mount = new Grant(Role.CLIENT, Long.toUnsignedString(volume), /* readOnly= */ false);
-    return identity.toBuilder().clearGrants().addGrants(mount.message()).build();
+    long found = volume(named);
+    if (id != 0 && id != found) {
+      throw new Outcome(ErrorCode.NOT_FOUND, "there is no volume '" + named + ":" + id + "'");
+    }
+    Reply owned = read(state -> new Ownership(new Catalogue(state), owner).checkMount(found));
+    if (!Replies.isOk(owned)) {
+      throw new Outcome(
+          ErrorCode.ACCESS_DENIED,
+          "%s; to allow that: lockstep volume set %s --owner %s"
+              .formatted(owned.getMessage(), named, owner));
+    }
+    return found;
   }
 
-  private static String nameOf(TokenRecord token) {
-    return token == null ? "" : token.getName();
+  /** A provisioner mounts under its own name, as a client of one volume. */
+  private static IdentityRecord narrowed(IdentityRecord identity, long volume) {
+    if (volume == 0) {
+      return identity;
+    }
+    Grant mount = new Grant(Role.CLIENT, Long.toUnsignedString(volume), /* readOnly= */ false);
+    return identity.toBuilder().clearGrants().addGrants(mount.message()).build();
   }
 
   /** Signs the new key of a process that has a certificate. */
@@ -352,14 +378,6 @@ final class Certificates {
       return ByteString.copyFrom(certificate.getEncoded());
     } catch (CertificateEncodingException e) {
       throw new IllegalStateException("a certificate cannot be encoded", e);
-    }
-  }
-
-  private static ByteString hash(byte[] secret) {
-    try {
-      return ByteString.copyFrom(MessageDigest.getInstance("SHA-256").digest(secret));
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("this JVM has no SHA-256", e);
     }
   }
 

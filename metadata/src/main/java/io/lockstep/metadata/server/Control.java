@@ -104,7 +104,8 @@ final class Control {
           context.log(LogOperation.newBuilder().setCloneSnapshot(request.getCloneSnapshot()), then);
       case LIST_EVENTS -> then.accept(Historian.list(context, request.getListEvents()));
       case NOTE_ACTION -> then.accept(Replies.OK); // The ChangeRecorder does the rest.
-      case LIST_VOLUMES -> then.accept(lead.status.volumes());
+      case LIST_VOLUMES ->
+          then.accept(lead.status.volumes(request.getListVolumes().getSnapshotPrefix()));
       case GET_VOLUME -> then.accept(lead.status.volume(request.getGetVolume().getName()));
       case CLUSTER_STATUS ->
           then.accept(

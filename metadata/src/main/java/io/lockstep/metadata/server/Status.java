@@ -115,12 +115,14 @@ final class Status {
         .build();
   }
 
-  Reply volumes() {
+  Reply volumes(String snapshotPrefix) {
     Reply reply =
         ports.read(
             state ->
                 Reply.newBuilder()
-                    .setListVolumes(ListVolumesReply.newBuilder().addAllVolumes(volumes.all(state)))
+                    .setListVolumes(
+                        ListVolumesReply.newBuilder()
+                            .addAllVolumes(volumes.withSnapshot(state, snapshotPrefix)))
                     .build());
     return reply == null ? CLOSED : reply;
   }

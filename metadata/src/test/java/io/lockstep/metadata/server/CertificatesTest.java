@@ -8,14 +8,17 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.identity.Authority;
 import io.lockstep.wire.identity.CertifiedKey;
 import io.lockstep.wire.identity.Grant;
 import io.lockstep.wire.identity.Holder;
 import io.lockstep.wire.identity.KeyRequest;
 import io.lockstep.wire.identity.Role;
+import io.lockstep.wire.identity.TokenSecrets;
 import io.lockstep.wire.message.AcquireLease;
 import io.lockstep.wire.message.CertificateReply;
+import io.lockstep.wire.message.ConfigureVolume;
 import io.lockstep.wire.message.CreateToken;
 import io.lockstep.wire.message.Enrol;
 import io.lockstep.wire.message.GetAttributes;
@@ -32,9 +35,11 @@ import io.lockstep.wire.message.RevokeIdentity;
 import io.lockstep.wire.message.RoleMessage;
 import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SetLock;
+import io.lockstep.wire.message.VolumeOptions;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -227,6 +232,68 @@ class CertificatesTest {
 
     Request create = master.create(own.getSession(), own.getRoot(), "f", false);
     assertThat(Replies.isOk(as(laptop, create))).isTrue();
+  }
+
+  @Test
+  void tokenOfNodesGetsOnlyCertificatesForMounts() throws Exception {
+    master.createVolume("a", 1);
+    master.createVolume("b", 1);
+    master.ok(
+        Request.newBuilder()
+            .setConfigureVolume(
+                ConfigureVolume.newBuilder()
+                    .setName("a")
+                    .setOptions(VolumeOptions.newBuilder().setOwner("kube")))
+            .build());
+    GrantMessage provisioner = Grant.of(Role.PROVISIONER).message();
+    JoinToken ofNodes = TokenSecrets.forNodes(token("kube", provisioner));
+
+    Holder mount = holder(enrolFor(ofNodes, "a", 0).getCertificate());
+    SessionReply session = mount(mount, "a", false).getSession();
+    long volume = session.getVolume();
+    assertThat(mount.grants()).containsExactly(new Grant(Role.CLIENT, "" + volume, false));
+    assertThat(holder(enrolFor(ofNodes, "", volume).getCertificate())).isEqualTo(mount);
+    assertThat(Replies.code(enrolFor(ofNodes, "", 0))).isEqualTo(ErrorCode.ACCESS_DENIED);
+    assertThat(Replies.code(enrolFor(ofNodes, "b", 0))).isEqualTo(ErrorCode.ACCESS_DENIED);
+    assertThat(Replies.code(enrolFor(ofNodes, "b", volume))).isEqualTo(ErrorCode.NOT_FOUND);
+    onlyItsMountGetsTheRecallsOf(session.getSession(), mount);
+
+    token("kube", provisioner);
+    for (JoinToken wrong :
+        List.of(ofNodes, TokenSecrets.forNodes(token("laptop", client("", false))))) {
+      assertThat(Replies.code(enrolFor(wrong, "a", 0))).isEqualTo(ErrorCode.UNAUTHENTICATED);
+    }
+  }
+
+  private Reply enrolFor(JoinToken token, String volume, long id) {
+    Request.Builder request = enrol(token, "", KeyRequest.create()).toBuilder();
+    request.getEnrolBuilder().setVolumeName(volume).setVolume(id);
+    return master.call(request.build());
+  }
+
+  private void onlyItsMountGetsTheRecallsOf(long session, Holder mount) {
+    List<Long> named = new ArrayList<>();
+    RequestHandler gate =
+        master.server.confining(
+            (request, payload, responder) -> {
+              named.add(request.getSession());
+              responder.ok();
+            });
+    PeerIdentity neighbour =
+        peer(new Holder(mount.name(), List.of(new Grant(Role.CLIENT, "999", false))), Role.CLIENT);
+    Request.Builder asked =
+        Request.newBuilder().setSession(session).setGetVolume(GetVolume.getDefaultInstance());
+    MasterFixture.send(gate, asked.build(), peer(mount, Role.CLIENT)).join();
+    MasterFixture.send(gate, asked.build(), neighbour).join();
+    MasterFixture.send(
+            gate, asked.setOpenSession(OpenSession.getDefaultInstance()).build(), neighbour)
+        .join();
+    MasterFixture.send(
+            gate,
+            asked.setEnrol(Enrol.getDefaultInstance()).build(),
+            peer(Holder.GUEST, Role.GUEST))
+        .join();
+    assertThat(named).containsExactly(session, 0L, 0L, 0L);
   }
 
   private void assertRefused(Holder holder, Request.Builder request) {

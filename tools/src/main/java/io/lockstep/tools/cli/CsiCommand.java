@@ -8,6 +8,7 @@ import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.process.Lifetime;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ServiceLoader;
 import java.util.concurrent.Callable;
@@ -32,11 +33,13 @@ public final class CsiCommand implements Callable<Integer> {
   /**
    * The checked options.
    *
+   * @param nodeTokenFile where the controller writes the token for nodes; null = nowhere
    * @param node null if it serves only as the controller
    */
   public record Settings(
       ClusterOptions cluster,
       @Nullable Path tokenFile,
+      @Nullable Path nodeTokenFile,
       Path endpoint,
       boolean controller,
       @Nullable Node node) {}
@@ -76,6 +79,12 @@ public final class CsiCommand implements Callable<Integer> {
   private Path tokenFile;
 
   @Option(
+      names = "--write-node-token",
+      paramLabel = "FILE",
+      description = "keep a token there for the --token-file of nodes, which can only mount")
+  private Path nodeTokenFile;
+
+  @Option(
       names = "--state",
       paramLabel = "DIR",
       description = "for the records and logs of mounts (default: ~/.lockstep/csi)")
@@ -111,10 +120,14 @@ public final class CsiCommand implements Callable<Integer> {
     if (tokenFile != null && !cluster.words().isEmpty()) {
       throw UserError.misuse("the token names the cluster: leave out%s", cluster.words());
     }
+    if (nodeTokenFile != null) {
+      checkNodeTokenFile();
+    }
     Settings settings =
         new Settings(
             cluster,
             tokenFile,
+            nodeTokenFile,
             socket("--endpoint", endpoint),
             !only.equals("node"),
             only.equals("controller") ? null : node());
@@ -125,6 +138,21 @@ public final class CsiCommand implements Callable<Integer> {
                 () -> UserError.failed("lockstep-csi.jar is missing; install Lockstep again"));
     Lifetime.run(stopWithStdin, lifetime -> driver.start(settings, lifetime));
     return 0;
+  }
+
+  private void checkNodeTokenFile() throws UserError, IOException {
+    if (tokenFile == null || only.equals("node")) {
+      throw UserError.misuse("--write-node-token is for a controller with --token-file");
+    }
+    if (Files.isDirectory(nodeTokenFile)
+        || !Files.isDirectory(nodeTokenFile.toAbsolutePath().getParent())) {
+      throw UserError.misuse(
+          "--write-node-token is %s, expected a file in a directory that exists", nodeTokenFile);
+    }
+    if (Files.exists(nodeTokenFile) && Files.isSameFile(nodeTokenFile, tokenFile)) {
+      throw UserError.misuse(
+          "--write-node-token would overwrite --token-file: choose another file");
+    }
   }
 
   private Node node() throws UserError {

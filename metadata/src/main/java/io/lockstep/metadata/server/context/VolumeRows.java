@@ -15,6 +15,21 @@ public record VolumeRows(Namespace namespace) {
     return new Catalogue(state).volumes().stream().map(volume -> row(state, volume)).toList();
   }
 
+  /** Those with a snapshot whose name begins with the prefix; all if that is empty. */
+  public List<VolumeRow> withSnapshot(KvReader state, String prefix) {
+    if (prefix.isEmpty()) {
+      return all(state);
+    }
+    Catalogue catalogue = new Catalogue(state);
+    return catalogue.volumes().stream()
+        .filter(
+            volume ->
+                catalogue.snapshots(volume.getVolume()).getSnapshotsList().stream()
+                    .anyMatch(each -> each.getName().startsWith(prefix)))
+        .map(volume -> row(state, volume))
+        .toList();
+  }
+
   public VolumeRow row(KvReader state, VolumeRecord volume) {
     Usage usage = namespace.usage(state, volume.getVolume());
     Usage charged = namespace.charged(state, volume.getVolume());
