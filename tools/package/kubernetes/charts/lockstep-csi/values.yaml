@@ -7,16 +7,26 @@ global:
   # As tools/package/image names it.
   image: localhost/lockstep:0.4.0
   imagePullSecrets: []
+  # Of the image. Pods run only on such nodes. Empty: on all.
+  architecture: amd64
+  # Whether to make the ResourceQuota that some clusters demand for pods of critical priority.
+  priorityQuota: true
 
 storageClass:
   # Empty: make none.
   name: lockstep
   default: false
   reclaimPolicy: Delete
-  # replicas, minReplicas, handover
+  # replicas, minReplicas, handover, groupAcl
   parameters:
     replicas: 3
   mountOptions: []
+
+# Its node gets the token that deletes volumes.
+controller:
+  # Empty: as node.selector.
+  selector: {}
+  tolerations: []
 
 node:
   kubeletDir: /var/lib/kubelet
@@ -24,6 +34,8 @@ node:
   stateDir: /var/lib/lockstep-csi
   # Each mount is a process of its own.
   maxVolumes: 32
+  # Each node reserves this much for each of maxVolumes. It fits an idle mount; a busy one takes up to 600.
+  memoryPerVolumeMiB: 128
   selector:
     kubernetes.io/os: linux
   tolerations:
@@ -32,6 +44,6 @@ node:
 # The Kubernetes project's own. An empty image leaves one out. The snapshotter runs only if the cluster knows VolumeSnapshots.
 sidecars:
   repository: registry.k8s.io/sig-storage
-  provisioner: csi-provisioner:v5.2.0
-  resizer: csi-resizer:v1.13.2
-  snapshotter: csi-snapshotter:v8.2.0
+  provisioner: csi-provisioner:v6.3.0
+  resizer: csi-resizer:v2.2.1
+  snapshotter: csi-snapshotter:v8.6.0

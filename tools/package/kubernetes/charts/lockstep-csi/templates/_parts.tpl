@@ -1,7 +1,12 @@
-{{- define "lockstep-csi.tokenVolume" -}}
-- name: token
-  secret:
-    secretName: {{ .Values.tokenSecret | default "lockstep-csi-token" | quote }}
+{{/* `helm upgrade --reuse-values` hides the values that an earlier chart lacked, so each template gives those a default. */}}
+
+{{/* Takes the root and a selector, and adds the image's architecture to that. */}}
+{{- define "lockstep-csi.selector" -}}
+{{- $selector := deepCopy (last . | default dict) }}
+{{- with (first .).Values.global.architecture }}
+{{- $selector = merge $selector (dict "kubernetes.io/arch" .) }}
+{{- end }}
+{{- toJson $selector }}
 {{- end }}
 
 {{/* What the plugin and the holder share. Both see the node's paths and processes as the kubelet does. */}}
@@ -11,7 +16,7 @@ hostPID: true
 automountServiceAccountToken: false
 priorityClassName: system-node-critical
 imagePullSecrets: {{ toJson .Values.global.imagePullSecrets }}
-nodeSelector: {{ toJson .Values.node.selector }}
+nodeSelector: {{ include "lockstep-csi.selector" (list . .Values.node.selector) }}
 tolerations: {{ toJson .Values.node.tolerations }}
 volumes:
   - name: kubelet

@@ -1,3 +1,4 @@
+{{- $controller := .Values.controller | default dict }}
 {{- $sidecars := list "provisioner" "resizer" }}
 {{- if .Capabilities.APIVersions.Has "snapshot.storage.k8s.io/v1" }}
 {{- $sidecars = append $sidecars "snapshotter" }}
@@ -19,20 +20,46 @@ spec:
       serviceAccountName: lockstep-csi-controller
       priorityClassName: system-cluster-critical
       imagePullSecrets: {{ toJson .Values.global.imagePullSecrets }}
-      nodeSelector: {{ toJson .Values.node.selector }}
+      nodeSelector: {{ include "lockstep-csi.selector" (list . ($controller.selector | default .Values.node.selector)) }}
+      tolerations: {{ toJson ($controller.tolerations | default list) }}
+      # Root on its node can read the token that deletes volumes. Storage nodes have the cluster's keys anyway.
+      affinity:
+        nodeAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              preference:
+                matchExpressions: [{key: lockstep.io/storage, operator: In, values: ["true"]}]
       securityContext: {runAsUser: 65534, runAsGroup: 65534}
       volumes:
         - {name: socket, emptyDir: {}}
-        {{- include "lockstep-csi.tokenVolume" . | nindent 8 }}
+        - {name: for-nodes, emptyDir: {medium: Memory}}
+        - name: token
+          secret:
+            secretName: {{ .Values.tokenSecret | default "lockstep-csi-token" | quote }}
       containers:
         - name: plugin
           image: {{ quote .Values.global.image }}
-          command: [lockstep, csi, --only=controller, "--endpoint=unix:///csi/csi.sock", --token-file=/etc/lockstep-csi/token]
+          command:
+            - lockstep
+            - csi
+            - --only=controller
+            - --endpoint=unix:///csi/csi.sock
+            - --token-file=/etc/lockstep-csi/token
+            - --write-node-token=/for-nodes/token
           volumeMounts:
             - {name: socket, mountPath: /csi}
             - {name: token, mountPath: /etc/lockstep-csi, readOnly: true}
+            - {name: for-nodes, mountPath: /for-nodes}
           resources:
             requests: {cpu: 10m, memory: 160Mi}
+        - name: upkeep
+          image: {{ quote .Values.global.image }}
+          command: [/usr/lib/lockstep/tools/package/kubernetes/upkeep, /for-nodes/token, /etc/lockstep-csi/token.masters]
+          volumeMounts:
+            - {name: token, mountPath: /etc/lockstep-csi, readOnly: true}
+            - {name: for-nodes, mountPath: /for-nodes, readOnly: true}
+          resources:
+            requests: {cpu: 10m, memory: 16Mi}
         {{- range $name := $sidecars }}
         {{- with get $.Values.sidecars $name }}
         - name: {{ $name }}

@@ -5,6 +5,25 @@ metadata:
 spec:
   attachRequired: false
   fsGroupPolicy: File
+---
+# The script upkeep fills it.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: lockstep-csi-node-token
+{{- if dig "priorityQuota" true .Values.global }}
+---
+# Some clusters, such as GKE, admit pods of critical priority only in a namespace that has a quota for them.
+apiVersion: v1
+kind: ResourceQuota
+metadata:
+  name: lockstep-csi
+spec:
+  hard: {pods: 1M}
+  scopeSelector:
+    matchExpressions:
+      - {scopeName: PriorityClass, operator: In, values: [system-node-critical, system-cluster-critical]}
+{{- end }}
 {{- if not .Values.tokenSecret }}
 ---
 apiVersion: v1

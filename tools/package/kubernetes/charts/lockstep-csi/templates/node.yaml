@@ -10,7 +10,11 @@ spec:
       labels: {app.kubernetes.io/name: lockstep-csi-node}
     spec:
       {{- include "lockstep-csi.nodePod" . | nindent 6 }}
-        {{- include "lockstep-csi.tokenVolume" . | nindent 8 }}
+        - name: token
+          secret:
+            secretName: lockstep-csi-node-token
+            # The pod waits until the Secret has these.
+            items: [{key: token, path: token}, {key: token.masters, path: token.masters}]
       containers:
         - name: plugin
           {{- include "lockstep-csi.nodeContainer" . | nindent 10 }}
@@ -32,6 +36,7 @@ spec:
             requests: {cpu: 10m, memory: 160Mi}
 ---
 # The mounts end with this pod. So no upgrade replaces it, and it has neither a probe nor a limit of memory.
+# The script upkeep marks it as up to date.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -52,4 +57,4 @@ spec:
             - /usr/lib/lockstep/tools/package/kubernetes/holder
             - {{ print .Values.node.stateDir "/holder.sock" | quote }}
           resources:
-            requests: {cpu: 250m, memory: 256Mi}
+            requests: {cpu: 250m, memory: {{ mul .Values.node.maxVolumes (.Values.node.memoryPerVolumeMiB | default 128) }}Mi}

@@ -1,4 +1,4 @@
-# What the sidecars need. The driver itself never calls Kubernetes.
+# What the sidecars and the script upkeep need. The driver itself never calls Kubernetes.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -23,7 +23,8 @@ rules:
   - {apiGroups: [""], resources: [nodes], verbs: [get, list, watch]}
   - {apiGroups: [""], resources: [events], verbs: [list, watch, create, update, patch]}
   - {apiGroups: [storage.k8s.io], resources: [storageclasses, csinodes, volumeattributesclasses], verbs: [get, list, watch]}
-  - {apiGroups: [snapshot.storage.k8s.io], resources: [volumesnapshots, volumesnapshotclasses], verbs: [get, list, watch]}
+  - {apiGroups: [snapshot.storage.k8s.io], resources: [volumesnapshots], verbs: [get, list, watch, update]}
+  - {apiGroups: [snapshot.storage.k8s.io], resources: [volumesnapshotclasses], verbs: [get, list, watch]}
   - {apiGroups: [snapshot.storage.k8s.io], resources: [volumesnapshotcontents], verbs: [get, list, watch, update, patch]}
   - {apiGroups: [snapshot.storage.k8s.io], resources: [volumesnapshotcontents/status], verbs: [update, patch]}
 ---
@@ -41,3 +42,8 @@ metadata:
   name: lockstep-csi-controller
 rules:
   - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, list, watch, create, update, delete]}
+  # For upkeep.
+  - {apiGroups: [""], resources: [secrets], resourceNames: [lockstep-csi-node-token], verbs: [patch]}
+  - {apiGroups: [apps], resources: [daemonsets], resourceNames: [lockstep-csi-holder], verbs: [get]}
+  - {apiGroups: [""], resources: [pods], verbs: [list]}
+  - {apiGroups: [""], resources: [pods/status], verbs: [patch]}

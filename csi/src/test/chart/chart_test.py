@@ -1,0 +1,137 @@
+"""Renders the chart lockstep-csi, and runs its script upkeep against a mock of the API server. Needs helm on the path."""
+
+import base64
+import http.server
+import json
+import os
+import queue
+import shutil
+import ssl
+import subprocess
+import tempfile
+import threading
+import unittest
+import urllib.parse
+from pathlib import Path
+
+import yaml
+
+HERE = Path(__file__).resolve().parent
+KUBERNETES = HERE.parents[3] / "tools/package/kubernetes"
+CHART = KUBERNETES / "charts/lockstep-csi"
+WORKLOADS = ["DaemonSet/lockstep-csi-node", "DaemonSet/lockstep-csi-holder", "Deployment/lockstep-csi-controller"]
+
+
+def render(*values, chart=CHART):
+    command = ["helm", "template", chart, "-a", "snapshot.storage.k8s.io/v1", "--set=token=t"]
+    said = subprocess.run(command + [f"--set={each}" for each in values], capture_output=True, text=True, check=False)
+    if said.returncode:
+        raise ValueError(said.stderr)
+    return {f"{each['kind']}/{each['metadata']['name']}": each for each in yaml.safe_load_all(said.stdout) if each}
+
+
+def pods(made):
+    return [made[name]["spec"]["template"]["spec"] for name in WORKLOADS]
+
+
+def holder_memory(made):
+    return pods(made)[1]["containers"][0]["resources"]["requests"]["memory"]
+
+
+class ChartTest(unittest.TestCase):
+    def test_only_the_controller_has_the_full_token(self):
+        for values, full in ([], "lockstep-csi-token"), (["tokenSecret=mine"], "mine"):
+            found = [[v["secret"]["secretName"] for v in pod["volumes"] if "secret" in v] for pod in pods(render(*values))]
+            self.assertEqual(found, [["lockstep-csi-node-token"], [], [full]])
+
+    def test_pods_are_admitted_under_quotas_and_selinux(self):
+        made = render()
+        covered = made["ResourceQuota/lockstep-csi"]["spec"]["scopeSelector"]["matchExpressions"][0]["values"]
+        for pod in pods(made):
+            self.assertIn(pod["priorityClassName"], covered)
+            if any("hostPath" in volume for volume in pod["volumes"]):
+                self.assertTrue(all(each["securityContext"]["privileged"] for each in pod["containers"]))
+        self.assertNotIn("ResourceQuota/lockstep-csi", render("global.priorityQuota=false"))
+
+    def test_pods_run_on_the_architecture_of_the_image(self):
+        for value, wanted in (
+            ("controller.selector.a=b", "amd64"),
+            ("global.architecture=arm64", "arm64"),
+            (r"node.selector.kubernetes\.io/arch=arm64", "arm64"),
+            ("global.architecture=", None),
+        ):
+            self.assertEqual({pod["nodeSelector"].get("kubernetes.io/arch") for pod in pods(render(value))}, {wanted})
+
+    def test_holder_requests_memory_for_all_its_mounts(self):
+        self.assertEqual(holder_memory(render("node.maxVolumes=5", "node.memoryPerVolumeMiB=600")), "3000Mi")
+
+    def test_provisioner_can_protect_a_snapshot_that_it_restores(self):
+        rules = render()["ClusterRole/lockstep-csi-controller"]["rules"]
+        self.assertIn("update", next(rule["verbs"] for rule in rules if "volumesnapshots" in rule["resources"]))
+
+    def test_reused_values_of_the_release_are_enough(self):
+        with tempfile.TemporaryDirectory() as work:
+            chart = shutil.copytree(CHART, Path(work, "chart"))
+            shutil.copy(HERE / "values-0.3.yaml", chart / "values.yaml")
+            self.assertRaisesRegex(ValueError, "older than this chart", render, chart=chart)
+            made = render("global.image=next", chart=chart)
+        self.assertEqual(made.keys(), render().keys())
+        self.assertEqual(holder_memory(made), holder_memory(render()))
+        self.assertEqual(made[WORKLOADS[1]]["spec"]["updateStrategy"], {"type": "OnDelete"})
+
+
+class Api(http.server.BaseHTTPRequestHandler):
+    def answer(self, body):
+        text = json.dumps(body).encode()
+        self.send_response(200)
+        self.send_header("Content-Length", str(len(text)))
+        self.end_headers()
+        self.wfile.write(text)
+
+    def do_GET(self):
+        if self.path.endswith("/daemonsets/lockstep-csi-holder"):
+            self.answer({"metadata": {"annotations": {"deprecated.daemonset.template.generation": "7"}}})
+        elif urllib.parse.unquote(self.path).endswith("=lockstep-csi-holder,pod-template-generation!=7"):
+            self.answer({"items": [{"metadata": {"name": "old"}}]})
+
+    def do_PATCH(self):
+        body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        self.answer({})
+        self.server.patches.put((self.path.removeprefix("/api/v1/namespaces/ns/"), body))
+
+    def log_message(self, *_):
+        pass
+
+
+class UpkeepTest(unittest.TestCase):
+    def test_marks_holders_and_publishes_the_token_once_it_exists(self):
+        work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (work / "namespace").write_text("ns")
+        (work / "token").write_text("account")
+        make = "openssl req -x509 -newkey ed25519 -nodes -keyout key -out ca.crt -subj /CN=api -addext subjectAltName=IP:127.0.0.1"
+        subprocess.run(make.split(), cwd=work, capture_output=True, check=True)
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(work / "ca.crt", work / "key")
+        api = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Api))
+        api.socket = tls.wrap_socket(api.socket, server_side=True)
+        api.patches = queue.Queue()
+        threading.Thread(target=api.serve_forever).start()
+        self.addCleanup(api.shutdown)
+        environment = {
+            "PATH": os.environ["PATH"],
+            "SERVICE_ACCOUNT_DIR": work,
+            "KUBERNETES_SERVICE_HOST": "127.0.0.1",
+            "KUBERNETES_SERVICE_PORT": str(api.server_port),
+        }
+        upkeep = self.enterContext(subprocess.Popen([KUBERNETES / "upkeep", "nodes", "masters"], cwd=work, env=environment))
+        self.addCleanup(upkeep.terminate)
+
+        mark = ("pods/old/status", {"metadata": {"labels": {"pod-template-generation": "7"}}})
+        self.assertEqual(api.patches.get(timeout=30), mark)
+        (work / "nodes").write_text("narrow")
+        data = {"token": base64.b64encode(b"narrow").decode(), "token.masters": ""}
+        self.assertIn(("secrets/lockstep-csi-node-token", {"data": data}), (api.patches.get(timeout=30) for _ in range(5)))
+
+
+if __name__ == "__main__":
+    unittest.main()
