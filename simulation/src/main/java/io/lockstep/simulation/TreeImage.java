@@ -5,6 +5,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.wire.message.Attributes;
@@ -42,6 +43,11 @@ record TreeImage(Map<String, String> byPath, Map<Long, String> byInode) {
   }
 
   private static TreeImage read(Cluster cluster, String volume, boolean completes, String... path) {
+    // Killed mounts hold a call up for a grace period, which may be longer than its deadline.
+    cluster.await(
+        "the sessions of killed mounts to end",
+        20,
+        () -> cluster.masters().catalogue(Catalogue::sessions).isEmpty());
     MountNode mount = cluster.mounts().get(0);
     mount.start(volume);
     cluster.await("a mount of " + volume, 60, mount::isMounted);
@@ -68,7 +74,8 @@ record TreeImage(Map<String, String> byPath, Map<Long, String> byInode) {
       addDirectory(vfs, top, "", completes);
     } catch (Outcome e) {
       throw new AssertionError(
-          "/" + String.join("/", path) + " cannot be read, though nothing is wrong any more", e);
+          "/" + String.join("/", path) + " cannot be read, though nothing is wrong any more: " + e,
+          e);
     }
   }
 
