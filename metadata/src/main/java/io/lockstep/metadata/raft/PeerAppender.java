@@ -194,12 +194,15 @@ final class PeerAppender extends LogAppenderBase {
   /**
    * Keeps a new master "initializing" until it has a vote. Otherwise Ratis starts its election
    * timer: when the leader is silent, it finds that it has no vote, takes itself for removed, and
-   * stops.
+   * stops. And no longer than that: Ratis would leave the last of two masters so, which then never
+   * leads.
    */
   private AppendEntriesRequestProto asFollowerNeedsIt(AppendEntriesRequestProto request) {
     boolean votes =
         getServer().getRaftConf().getPeer(getFollowerId(), RaftPeerRole.FOLLOWER) != null;
-    return votes ? request : request.toBuilder().setInitializing(true).build();
+    return request.getInitializing() == votes
+        ? request.toBuilder().setInitializing(!votes).build()
+        : request;
   }
 
   /**

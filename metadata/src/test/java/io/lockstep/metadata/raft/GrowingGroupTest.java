@@ -192,6 +192,16 @@ class GrowingGroupTest {
   }
 
   @Test
+  void masterWithoutAVoteLeadsOnceItsLeaderHasLeft() throws Exception {
+    Request leave =
+        Request.newBuilder().setRemoveMaster(RemoveMaster.newBuilder().setMaster("m1")).build();
+
+    await().atMost(SOON).until(() -> Replies.isOk(ask(leave).get()));
+
+    await().atMost(SOON).until(masters.get("m2:1")::leads);
+  }
+
+  @Test
   void followerDoesNotNameALeaderThatItDoesNotHear() {
     // Without a vote it never stands for election, so Ratis keeps naming the leader.
     MasterRaft second = masters.get("m2:1");

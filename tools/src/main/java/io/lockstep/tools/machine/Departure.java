@@ -186,7 +186,7 @@ final class Departure {
         if (row.getLeads() && masters.size() > 2) {
           ask(Request.newBuilder().setTransferLead(TransferLead.newBuilder().setFrom(machine)));
         }
-        ask(Request.newBuilder().setRemoveMaster(RemoveMaster.newBuilder().setMaster(machine)));
+        removeMaster();
       }
     }
     try {
@@ -198,6 +198,17 @@ final class Departure {
       if (e.code() != ErrorCode.NOT_FOUND
           && e.code() != ErrorCode.UNAUTHENTICATED
           && e.code() != ErrorCode.TIMED_OUT) {
+        throw e;
+      }
+    }
+  }
+
+  private void removeMaster() throws Outcome {
+    try {
+      ask(Request.newBuilder().setRemoveMaster(RemoveMaster.newBuilder().setMaster(machine)));
+    } catch (Outcome e) {
+      // A repeated request finds it gone.
+      if (e.code() != ErrorCode.NOT_FOUND) {
         throw e;
       }
     }
