@@ -33,6 +33,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -141,13 +142,13 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     this.clock = new ClusterClock(threads.clock());
     this.threads = new Threads(clock, threads.waits(), threads.starter());
     this.random = random;
-    this.current = newClient();
+    this.current = newClient(masters);
   }
 
-  private MasterClient newClient() {
+  private MasterClient newClient(List<String> addresses) {
     return wired(
         new MasterClient(
-            masters,
+            addresses,
             clock.listeningTo(peers),
             agent,
             Times.DEFAULT,
@@ -161,6 +162,13 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     client.addListener(new Events(client));
     client.setWaits(threads.waits()::awaitCluster);
     return client;
+  }
+
+  /** Internal. Where masters may be. Those that have joined since the start come first. */
+  public List<String> masters() {
+    return Stream.concat(
+            current.masters().stream().filter(each -> !masters.contains(each)), masters.stream())
+        .toList();
   }
 
   MasterClient client() {
@@ -355,7 +363,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   }
 
   private void reopen() {
-    MasterClient next = hasTenure() ? wired(current.next()) : newClient();
+    MasterClient next = hasTenure() ? wired(current.next()) : newClient(masters());
     user.reportThrough(next);
     OpenSession again = request.toBuilder().setFormerSession(current.session()).build();
     while (!closed) {

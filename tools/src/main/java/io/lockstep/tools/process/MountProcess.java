@@ -147,8 +147,14 @@ public final class MountProcess {
     Agent agent = transport.newAgent(SystemClock.INSTANCE, INBOX_MAX);
     PeerDirectory peers = parts.peers(transport, agent);
     Threads threads = isPatient() ? Threads.REAL.patient() : Threads.REAL;
+    MountMasters known = new MountMasters(state, settings);
     MasterSession session =
-        new MasterSession(settings.masters(), peers, agent, threads, new Random());
+        new MasterSession(
+            inherited == null ? settings.masters() : known.forSuccessor(),
+            peers,
+            agent,
+            threads,
+            new Random());
     master = session;
     handover = handover(session);
     SessionReply opened = openSession(session);
@@ -169,7 +175,15 @@ public final class MountProcess {
     VfsOptions options =
         client.options(root, flags.mount().relatime()).withReadOnly(flags.mount().readOnly());
     Vfs vfs = handover == null ? client.serve(options) : client.serve(options, handover);
-    renewCertificate(secret, transport, lifetime);
+    // A thread of its own, because both wait for the disk.
+    AgentThread disk =
+        lifetime.closes(
+            new AgentThread("certificate", SystemClock.INSTANCE, INBOX_MAX, Fatal.INSTANCE)
+                .start());
+    CertificateRenewal.start(disk, session, settings.secretFile(), secret, transport::renew);
+    if (handover != null) {
+      known.follow(disk, session::masters);
+    }
     MetricsPort.open(flags.metrics(), lifetime)
         .watch(new MountSampler(settings.source().volume(), vfs, files, agent, client::waiting));
     lifetime.closes(SlowOperations.watch(vfs, agent::deliver, client::waiting, Fatal.INSTANCE));
@@ -245,14 +259,6 @@ public final class MountProcess {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-  }
-
-  /** On a thread of its own, because it waits for the disk. */
-  private void renewCertificate(Credentials current, NettyPeers transport, Lifetime lifetime) {
-    AgentThread agent =
-        new AgentThread("certificate", SystemClock.INSTANCE, INBOX_MAX, Fatal.INSTANCE).start();
-    CertificateRenewal.start(
-        lifetime.closes(agent), master, settings.secretFile(), current, transport::renew);
   }
 
   private @Nullable Handover handover(MasterSession session) throws IOException, Outcome {

@@ -5,9 +5,31 @@ import static org.assertj.core.api.Assertions.assertThat;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** A restart of a machine's daemons never leaves programs on the bare mount point. */
+/** Programs keep their mounts while machines restart or leave. */
 @Tag("long")
 class MachineRestartIT {
+  @Test
+  @Tag("soak")
+  void mountIsUpgradedAfterTheMasterOfItsStartHasLeft() throws Exception {
+    try (Machines machines = new Machines("new-masters", 2)) {
+      Operator old = machines.operator(1);
+      Operator next = machines.operator(2);
+      next.types(old.types("lockstep cluster init --listen " + Machines.address(1)).out());
+      next.types(
+          "lockstep volume create v --replicas 1 && mkdir ~/m && lockstep mount "
+              + Machines.address(1)
+              + ":v ~/m -o handover --secret-file ~/.lockstep/machine/secret && echo kept >~/m/file");
+
+      old.types("lockstep cluster leave");
+
+      assertThat(
+              next.types(
+                      "lockstep mount upgrade ~/m && cat ~/m/file || ! tail -n 30 ~/.lockstep/mounts/*.log* >&2")
+                  .out())
+          .endsWith("kept\n");
+    }
+  }
+
   @Test
   void mountsStayOrComeBack() throws Exception {
     try (Machines machines = new Machines("restart", 1)) {

@@ -54,6 +54,12 @@ public final class Leader {
     }
   }
 
+  List<String> addresses() {
+    synchronized (lock) {
+      return addresses;
+    }
+  }
+
   public String current() {
     synchronized (lock) {
       return current;

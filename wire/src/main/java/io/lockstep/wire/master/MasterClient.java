@@ -119,6 +119,11 @@ public final class MasterClient implements Peer, AutoCloseable {
     this.sequences = sequences;
   }
 
+  /** Internal. The addresses of all masters, as the leader has last told them. */
+  public List<String> masters() {
+    return way.leader().addresses();
+  }
+
   /** Internal. A client for the next session, which goes on with the sequence numbers (P32). */
   public MasterClient next() {
     return new MasterClient(way, times, sequences);
