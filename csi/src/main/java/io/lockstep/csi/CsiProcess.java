@@ -35,7 +35,7 @@ public final class CsiProcess implements CsiCommand.Driver {
             : new TokenLogin(settings.tokenFile());
     List<RpcService> services = new ArrayList<>(List.of(IdentityService.of()));
     if (settings.controller()) {
-      services.add(controller(settings, login, lifetime.closes(new Upkeep())));
+      services.add(controller(settings, login, lifetime.closes(new ControllerTasks())));
     }
     CsiCommand.Node node = settings.node();
     if (node != null) {
@@ -51,7 +51,7 @@ public final class CsiProcess implements CsiCommand.Driver {
   }
 
   private static RpcService controller(
-      CsiCommand.Settings settings, ClusterLogin login, Upkeep upkeep) {
+      CsiCommand.Settings settings, ClusterLogin login, ControllerTasks upkeep) {
     if (settings.nodeTokenFile() != null && login instanceof TokenLogin token) {
       upkeep.repeat(
           "writing the nodes' token",

@@ -13,8 +13,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Repeats the controller's own tasks on one thread. Guarded by its executor. */
-final class Upkeep implements AutoCloseable {
-  private static final Logger LOG = LoggerFactory.getLogger(Upkeep.class);
+final class ControllerTasks implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(ControllerTasks.class);
 
   interface Task {
     void run() throws StatusException, Outcome, UserError, IOException;
