@@ -4,8 +4,8 @@ import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cluster.AdminConnection;
-import io.lockstep.tools.cluster.Survey;
-import io.lockstep.tools.turn.Redundancy;
+import io.lockstep.tools.cluster.ClusterSurvey;
+import io.lockstep.tools.turn.SafetyMargin;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
@@ -34,7 +34,7 @@ final class SpareCommand implements Callable<Integer> {
   @Override
   public Integer call() throws UserError, Outcome {
     try (AdminConnection connection = cluster.connect()) {
-      Redundancy found = Survey.of(connection);
+      SafetyMargin found = ClusterSurvey.of(connection);
       if (!found.machines().contains(machine)) {
         throw UserError.failed(
             "there is no machine '%s'; those of this cluster are %s",

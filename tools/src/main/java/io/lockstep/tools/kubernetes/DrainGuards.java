@@ -2,7 +2,7 @@ package io.lockstep.tools.kubernetes;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.lockstep.tools.turn.StorageNode;
+import io.lockstep.tools.turn.PoolNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
@@ -54,13 +54,13 @@ final class DrainGuards {
   }
 
   /** A cordoned node gets no new guard: some tools drain until they find no pod. */
-  void post(StorageNode node) throws IOException {
+  void post(PoolNode node) throws IOException {
     JsonNode guard = seen.guard(node.name());
     if (node.cordoned() || NodeObjects.isDeleted(guard)) {
       return;
     }
     // The image of a ready pod is known to work on this node. The template's may be a bad one.
-    boolean proven = node.pod() == StorageNode.Pod.READY;
+    boolean proven = node.pod() == PoolNode.Pod.READY;
     JsonNode image = seen.pod(node.name()).at("/spec/containers/0/image");
     if (guard.isMissingNode()) {
       JsonNode template = template();

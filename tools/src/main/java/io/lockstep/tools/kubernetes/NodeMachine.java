@@ -5,14 +5,14 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
-import io.lockstep.tools.cluster.Survey;
+import io.lockstep.tools.cluster.ClusterSurvey;
 import io.lockstep.tools.config.ZoneName;
 import io.lockstep.tools.machine.Machine;
 import io.lockstep.tools.machine.MachineFile;
 import io.lockstep.tools.process.PrivateDirectory;
 import io.lockstep.tools.quickstart.LocalCluster;
 import io.lockstep.tools.turn.MasterMove;
-import io.lockstep.tools.turn.StorageNode;
+import io.lockstep.tools.turn.PoolNode;
 import io.lockstep.wire.HostPort;
 import io.lockstep.wire.message.JoinToken;
 import io.lockstep.wire.message.ListMastersReply;
@@ -93,7 +93,7 @@ public final class NodeMachine {
     MachineFile self = MachineFile.read(directory.machineFile());
     ListMastersReply leader;
     try {
-      leader = Survey.masters(connection.get());
+      leader = ClusterSurvey.masters(connection.get());
     } catch (Outcome e) {
       chores.say("no master leads");
       chores.attempt(() -> findMasters(self));
@@ -115,7 +115,9 @@ public final class NodeMachine {
       PrivateDirectory.make(directory.data(ClusterDirectory.MASTER));
     }
     chores.attempt(this::keepRunning);
-    if (Files.notExists(READY) && allRun() && Survey.of(connection.get()).isInStep(self.name())) {
+    if (Files.notExists(READY)
+        && allRun()
+        && ClusterSurvey.of(connection.get()).isInStep(self.name())) {
       Files.createFile(READY);
       chores.say("machine " + self.name() + " is in step");
     }
@@ -129,7 +131,7 @@ public final class NodeMachine {
     Optional<JoinToken> token = meeting.enter();
     for (int life = 1; ; life++) {
       MachineFile self =
-          MachineFile.of(StorageNode.machineName(node, life), address, HostPort.MASTER_PORT)
+          MachineFile.of(PoolNode.machineName(node, life), address, HostPort.MASTER_PORT)
               .inZone(zone);
       if (token.isEmpty()) {
         machine.init(self, disks);

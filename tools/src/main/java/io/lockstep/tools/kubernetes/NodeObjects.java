@@ -2,7 +2,7 @@ package io.lockstep.tools.kubernetes;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
-import io.lockstep.tools.turn.StorageNode;
+import io.lockstep.tools.turn.PoolNode;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -44,7 +44,7 @@ record NodeObjects(
     Map<String, JsonNode> pods = index(api.list(api.path("pods"), MACHINES), NodeObjects::nodeOf);
     JsonNode set = api.get(api.path("apps", "daemonsets/lockstep"));
     if (set.isMissingNode()) {
-      throw new IOException("the DaemonSet lockstep is gone");
+      throw new IOException("the DaemonSet of the machines is gone");
     }
     String revision = revision(set, api.list(api.path("apps", "controllerrevisions"), MACHINES));
     StringJoiner selector = new StringJoiner(",");
@@ -100,17 +100,17 @@ record NodeObjects(
    *
    * @param machines the known ones
    */
-  List<StorageNode> storageNodes(Set<String> machines) {
+  List<PoolNode> storageNodes(Set<String> machines) {
     return nodes.keySet().stream()
         .map(this::storageNode)
         .filter(node -> pods.containsKey(node.name()) || machines.stream().anyMatch(node::hosts))
         .toList();
   }
 
-  private StorageNode storageNode(String name) {
+  private PoolNode storageNode(String name) {
     JsonNode node = nodes.get(name);
     JsonNode pod = pod(name);
-    return new StorageNode(
+    return new PoolNode(
         name,
         KubernetesApi.label(node, ZONE),
         node.at("/spec/unschedulable").asBoolean(),
@@ -128,31 +128,31 @@ record NodeObjects(
     return guards.getOrDefault(node, MissingNode.getInstance());
   }
 
-  private static StorageNode.Pod state(JsonNode pod) {
+  private static PoolNode.Pod state(JsonNode pod) {
     if (pod.isMissingNode() || isDeleted(pod)) {
-      return StorageNode.Pod.ABSENT;
+      return PoolNode.Pod.ABSENT;
     }
     if (phase(pod).equals("Pending")
         || pod.at("/status/containerStatuses/0/state/waiting/reason")
             .asText()
             .equals("CrashLoopBackOff")) {
-      return StorageNode.Pod.DEAD;
+      return PoolNode.Pod.DEAD;
     }
     for (JsonNode condition : pod.at("/status/conditions")) {
       if (condition.path("type").asText().equals("Ready")
           && condition.path("status").asText().equals("True")) {
-        return StorageNode.Pod.READY;
+        return PoolNode.Pod.READY;
       }
     }
-    return StorageNode.Pod.UNREADY;
+    return PoolNode.Pod.UNREADY;
   }
 
   /** An eviction ignores the budget of a pod that is pending or has ended. */
-  private StorageNode.Guard guardState(String node) {
+  private PoolNode.Guard guardState(String node) {
     if (!phase(guard(node)).equals("Running") || isDeleted(guard(node))) {
-      return StorageNode.Guard.GONE;
+      return PoolNode.Guard.GONE;
     }
-    return budgets.containsKey(node) ? StorageNode.Guard.CLOSED : StorageNode.Guard.OPEN;
+    return budgets.containsKey(node) ? PoolNode.Guard.CLOSED : PoolNode.Guard.OPEN;
   }
 
   static String phase(JsonNode pod) {

@@ -4,13 +4,13 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.cluster.ClusterSurvey;
 import io.lockstep.tools.cluster.Rebuild;
-import io.lockstep.tools.cluster.Survey;
 import io.lockstep.tools.turn.Evacuation;
 import io.lockstep.tools.turn.Fleet;
 import io.lockstep.tools.turn.MasterMove;
-import io.lockstep.tools.turn.Redundancy;
-import io.lockstep.tools.turn.StorageNode;
+import io.lockstep.tools.turn.PoolNode;
+import io.lockstep.tools.turn.SafetyMargin;
 import io.lockstep.tools.turn.Turn;
 import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.ForgetDaemon;
@@ -91,9 +91,9 @@ public final class Steward {
     JsonNode before = record.path("data");
     // Kubernetes is read first: the cluster then shows what a ready pod's restart has done to it.
     NodeObjects seen = NodeObjects.read(api);
-    Optional<Redundancy> cluster = survey();
-    List<StorageNode> nodes =
-        seen.storageNodes(cluster.map(Redundancy::machines).orElse(words(before, "machines")));
+    Optional<SafetyMargin> cluster = survey();
+    List<PoolNode> nodes =
+        seen.storageNodes(cluster.map(SafetyMargin::machines).orElse(words(before, "machines")));
     if (cluster.isEmpty()) {
       Turn turn = Turn.ofNobody(nodes, NO_LEADER);
       if (tryRecord(turn, Map.of("health", NO_LEADER))) {
@@ -147,9 +147,9 @@ public final class Steward {
         || (record.at("/data/health").asText().equals(NO_LEADER) && survey().isPresent());
   }
 
-  private Optional<Redundancy> survey() {
+  private Optional<SafetyMargin> survey() {
     try {
-      return Optional.of(Survey.of(connection.get()));
+      return Optional.of(ClusterSurvey.of(connection.get()));
     } catch (IOException | UncheckedIOException | UserError | Outcome e) {
       chores.say(String.valueOf(e.getMessage()));
       return Optional.empty();
@@ -182,13 +182,13 @@ public final class Steward {
     }
   }
 
-  private void give(Turn turn, List<StorageNode> nodes, NodeObjects seen) {
+  private void give(Turn turn, List<PoolNode> nodes, NodeObjects seen) {
     DrainGuards guards = new DrainGuards(api, seen);
-    for (StorageNode node : nodes) {
+    for (PoolNode node : nodes) {
       if (!node.name().equals(turn.open())) {
         chores.attempt(() -> guards.close(node.name()));
         chores.attempt(() -> guards.post(node));
-      } else if (node.guard() == StorageNode.Guard.CLOSED) {
+      } else if (node.guard() == PoolNode.Guard.CLOSED) {
         lastOpen = node.name();
         openedNs = System.nanoTime();
         act(node.name() + " may be drained", () -> guards.open(node.name()));
@@ -197,8 +197,8 @@ public final class Steward {
     for (String node : turn.replace()) {
       act("replacing the pod on " + node, () -> api.delete(api.path("pods"), seen.pod(node)));
     }
-    chores.attempt(() -> guards.keepOnly(nodes.stream().map(StorageNode::name).toList()));
-    for (StorageNode node : nodes) {
+    chores.attempt(() -> guards.keepOnly(nodes.stream().map(PoolNode::name).toList()));
+    for (PoolNode node : nodes) {
       String why = turn.waiting().get(node.name());
       if (why != null && !why.equals(explained.get(node.name()))) {
         chores.say(node.name() + " waits: " + why);
@@ -211,7 +211,7 @@ public final class Steward {
   }
 
   /** A leader first hands over, and is removed in the next round. Of two masters, it need not. */
-  private void removeMaster(Redundancy cluster, String master)
+  private void removeMaster(SafetyMargin cluster, String master)
       throws IOException, UserError, Outcome {
     ask(
         cluster.leads(master) && cluster.masters().size() > 2

@@ -28,14 +28,14 @@ public record Evacuation(
     List<DaemonRow> keep,
     List<DaemonRow> forget) {
   public static Evacuation decide(Fleet fleet, Set<String> orderedBefore) {
-    Redundancy cluster = fleet.cluster();
+    SafetyMargin cluster = fleet.cluster();
     Set<String> machines = machines(fleet, orderedBefore);
     Set<String> ordered = new TreeSet<>();
     List<DaemonRow> drain = new ArrayList<>();
     List<DaemonRow> keep = new ArrayList<>();
     List<DaemonRow> forget = new ArrayList<>();
     for (DaemonRow daemon : cluster.daemons()) {
-      String machine = Redundancy.machineOf(daemon);
+      String machine = SafetyMargin.machineOf(daemon);
       if (fleet.lost().contains(machine) && !daemon.getAlive() && !cluster.hasReplicas(daemon)) {
         forget.add(daemon);
       } else if (machines.contains(machine) && !daemon.getRetiring()) {
@@ -53,7 +53,7 @@ public record Evacuation(
   }
 
   private static Set<String> machines(Fleet fleet, Set<String> ordered) {
-    Redundancy cluster = fleet.cluster();
+    SafetyMargin cluster = fleet.cluster();
     long staying =
         cluster.machines().stream()
             .filter(
@@ -64,7 +64,7 @@ public record Evacuation(
             .count();
     // Some tools drain a whole pool before they delete any of its nodes.
     boolean poolLeaves =
-        fleet.nodes().stream().filter(StorageNode::cordoned).count() > 1
+        fleet.nodes().stream().filter(PoolNode::cordoned).count() > 1
             && staying >= cluster.machinesNeeded();
     Set<String> machines = new TreeSet<>(fleet.lost());
     for (String machine : fleet.known()) {

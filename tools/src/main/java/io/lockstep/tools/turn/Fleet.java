@@ -11,16 +11,16 @@ import java.util.stream.Collectors;
 
 /** Relates the machines of a cluster to the storage nodes of Kubernetes. Immutable. */
 public final class Fleet {
-  private final Redundancy cluster;
-  private final List<StorageNode> nodes;
-  private final Map<String, StorageNode> hosts = new TreeMap<>();
+  private final SafetyMargin cluster;
+  private final List<PoolNode> nodes;
+  private final Map<String, PoolNode> hosts = new TreeMap<>();
   private final Set<String> known = new TreeSet<>();
   private final Set<String> lost = new TreeSet<>();
 
   /**
    * @param knownBefore the last result of {@link #known}
    */
-  public Fleet(Redundancy cluster, List<StorageNode> nodes, Set<String> knownBefore) {
+  public Fleet(SafetyMargin cluster, List<PoolNode> nodes, Set<String> knownBefore) {
     this.cluster = cluster;
     this.nodes = List.copyOf(nodes);
     for (String machine : cluster.machines()) {
@@ -30,7 +30,7 @@ public final class Fleet {
       }
     }
     for (String machine : known) {
-      StorageNode node = hosts.get(machine);
+      PoolNode node = hosts.get(machine);
       if (node == null
           || (!cluster.isAlive(machine) && machinesOn(node).stream().anyMatch(cluster::isAlive))) {
         lost.add(machine);
@@ -57,23 +57,23 @@ public final class Fleet {
     return "the lost machine " + machine + " is not replaced yet";
   }
 
-  Redundancy cluster() {
+  SafetyMargin cluster() {
     return cluster;
   }
 
-  List<StorageNode> nodes() {
+  List<PoolNode> nodes() {
     return nodes;
   }
 
-  Optional<StorageNode> nodeOf(String machine) {
+  Optional<PoolNode> nodeOf(String machine) {
     return Optional.ofNullable(hosts.get(machine));
   }
 
   boolean isCordoned(String machine) {
-    return nodeOf(machine).filter(StorageNode::cordoned).isPresent();
+    return nodeOf(machine).filter(PoolNode::cordoned).isPresent();
   }
 
-  Set<String> machinesOn(StorageNode node) {
+  Set<String> machinesOn(PoolNode node) {
     return hosts.keySet().stream()
         .filter(machine -> hosts.get(machine).equals(node))
         .collect(Collectors.toSet());

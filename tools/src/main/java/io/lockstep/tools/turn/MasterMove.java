@@ -21,7 +21,7 @@ public record MasterMove(String from, String to) {
 
   /** This move while it is unfinished and possible, or else the next one. */
   public MasterMove next(Fleet fleet, Set<String> emptied) {
-    Redundancy cluster = fleet.cluster();
+    SafetyMargin cluster = fleet.cluster();
     List<String> masters = cluster.masters();
     boolean unfinished =
         from.isEmpty() ? masters.size() < MASTERS && !masters.contains(to) : masters.contains(from);
@@ -49,7 +49,7 @@ public record MasterMove(String from, String to) {
 
   /** Whether the master on {@code from} is to be removed now. */
   public boolean isDue(Fleet fleet) {
-    Redundancy cluster = fleet.cluster();
+    SafetyMargin cluster = fleet.cluster();
     if (from.isEmpty() || (!to.isEmpty() && !cluster.isWellMaster(to))) {
       return false;
     }
@@ -61,9 +61,7 @@ public record MasterMove(String from, String to) {
     return well == rest.size()
         && fleet.nodeOf(to).stream()
             .allMatch(
-                node ->
-                    node.guard() == StorageNode.Guard.CLOSED
-                        && node.pod() != StorageNode.Pod.ABSENT);
+                node -> node.guard() == PoolNode.Guard.CLOSED && node.pod() != PoolNode.Pod.ABSENT);
   }
 
   private static MasterMove spread(Fleet fleet, Set<String> emptied) {
@@ -72,9 +70,7 @@ public record MasterMove(String from, String to) {
             && fleet.nodes().stream()
                 .allMatch(
                     node ->
-                        node.pod() == StorageNode.Pod.READY
-                            && !node.outdated()
-                            && !node.cordoned());
+                        node.pod() == PoolNode.Pod.READY && !node.outdated() && !node.cordoned());
     if (!calm) {
       return NONE;
     }
@@ -115,7 +111,7 @@ public record MasterMove(String from, String to) {
 
   private static boolean canTake(Fleet fleet, String machine) {
     return fleet.cluster().isAlive(machine)
-        && fleet.nodeOf(machine).filter(StorageNode::takesMaster).isPresent();
+        && fleet.nodeOf(machine).filter(PoolNode::takesMaster).isPresent();
   }
 
   /** How many masters are in the zone of the machine, without the one that leaves. */
@@ -127,6 +123,6 @@ public record MasterMove(String from, String to) {
   }
 
   private static String zone(Fleet fleet, String machine) {
-    return fleet.nodeOf(machine).map(StorageNode::zone).orElse("");
+    return fleet.nodeOf(machine).map(PoolNode::zone).orElse("");
   }
 }

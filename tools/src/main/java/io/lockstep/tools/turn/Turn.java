@@ -21,7 +21,7 @@ import java.util.stream.Stream;
  */
 public record Turn(List<String> replace, String open, Map<String, String> waiting) {
   /** While no master answers, or one is being removed, nothing that runs can be spared. */
-  public static Turn ofNobody(List<StorageNode> nodes, String reason) {
+  public static Turn ofNobody(List<PoolNode> nodes, String reason) {
     Map<String, String> waiting = new TreeMap<>();
     nodes.stream()
         .filter(node -> wantsUpgrade(node) || wantsDrain(node))
@@ -38,9 +38,9 @@ public record Turn(List<String> replace, String open, Map<String, String> waitin
    */
   public static Turn decide(Fleet fleet, String lastOpen, boolean expired) {
     Map<String, String> waiting = new TreeMap<>();
-    List<StorageNode> upgrades = new ArrayList<>();
-    List<StorageNode> drains = new ArrayList<>();
-    for (StorageNode node : fleet.nodes()) {
+    List<PoolNode> upgrades = new ArrayList<>();
+    List<PoolNode> drains = new ArrayList<>();
+    for (PoolNode node : fleet.nodes()) {
       if (wantsUpgrade(node)) {
         againstUpgrade(fleet, node)
             .ifPresentOrElse(why -> waiting.put(node.name(), why), () -> upgrades.add(node));
@@ -56,21 +56,21 @@ public record Turn(List<String> replace, String open, Map<String, String> waitin
     }
     // A rollback mends the broken pod first. The leader is last, which saves elections.
     upgrades.sort(
-        Comparator.comparing((StorageNode node) -> node.pod() == StorageNode.Pod.READY)
+        Comparator.comparing((PoolNode node) -> node.pod() == PoolNode.Pod.READY)
             .thenComparing(
                 node -> fleet.machinesOn(node).stream().anyMatch(fleet.cluster()::leads)));
     if (!upgrades.isEmpty()) {
       return new Turn(List.of(upgrades.get(0).name()), "", waiting);
     }
-    for (StorageNode node : drains) {
-      if (node.guard() == StorageNode.Guard.OPEN) {
+    for (PoolNode node : drains) {
+      if (node.guard() == PoolNode.Guard.OPEN) {
         boolean yields = expired && waiting.size() + drains.size() > 1;
         return new Turn(List.of(), yields ? "" : node.name(), waiting);
       }
     }
     String next =
         drains.stream()
-            .map(StorageNode::name)
+            .map(PoolNode::name)
             .min(
                 Comparator.comparing((String name) -> name.compareTo(lastOpen) <= 0)
                     .thenComparing(Comparator.naturalOrder()))
@@ -79,24 +79,24 @@ public record Turn(List<String> replace, String open, Map<String, String> waitin
   }
 
   /** An outdated pod that serves nothing needs no turn. */
-  private static List<String> dead(List<StorageNode> nodes) {
+  private static List<String> dead(List<PoolNode> nodes) {
     return nodes.stream()
-        .filter(node -> node.outdated() && node.pod() == StorageNode.Pod.DEAD)
-        .map(StorageNode::name)
+        .filter(node -> node.outdated() && node.pod() == PoolNode.Pod.DEAD)
+        .map(PoolNode::name)
         .toList();
   }
 
-  private static boolean wantsUpgrade(StorageNode node) {
+  private static boolean wantsUpgrade(PoolNode node) {
     return node.outdated()
-        && (node.pod() == StorageNode.Pod.READY || node.pod() == StorageNode.Pod.UNREADY);
+        && (node.pod() == PoolNode.Pod.READY || node.pod() == PoolNode.Pod.UNREADY);
   }
 
-  private static boolean wantsDrain(StorageNode node) {
-    return node.cordoned() && node.guard() != StorageNode.Guard.GONE;
+  private static boolean wantsDrain(PoolNode node) {
+    return node.cordoned() && node.guard() != PoolNode.Guard.GONE;
   }
 
   /** A volume with one replica waits through the restart: otherwise it could never be upgraded. */
-  private static Optional<String> againstUpgrade(Fleet fleet, StorageNode node) {
+  private static Optional<String> againstUpgrade(Fleet fleet, PoolNode node) {
     // A new pod that fails stops the upgrade even if its machine holds nothing.
     return others(fleet, node)
         .flatMap(other -> restarting(other).stream())
@@ -105,13 +105,13 @@ public record Turn(List<String> replace, String open, Map<String, String> waitin
         .or(() -> fleet.cluster().faultBeside(fleet.machinesOn(node)));
   }
 
-  private static Optional<String> againstDrain(Fleet fleet, StorageNode node) {
+  private static Optional<String> againstDrain(Fleet fleet, PoolNode node) {
     return holder(fleet, node).or(() -> fleet.cluster().objectionToLosing(fleet.machinesOn(node)));
   }
 
   /** Says who else has the turn. */
-  private static Optional<String> holder(Fleet fleet, StorageNode node) {
-    Redundancy cluster = fleet.cluster();
+  private static Optional<String> holder(Fleet fleet, PoolNode node) {
+    SafetyMargin cluster = fleet.cluster();
     return Stream.concat(
             fleet.lost().stream()
                 .filter(machine -> !cluster.isRetired(machine))
@@ -122,18 +122,18 @@ public record Turn(List<String> replace, String open, Map<String, String> waitin
         .findFirst();
   }
 
-  private static Stream<StorageNode> others(Fleet fleet, StorageNode node) {
+  private static Stream<PoolNode> others(Fleet fleet, PoolNode node) {
     return fleet.nodes().stream().filter(other -> !other.equals(node));
   }
 
   /** Outdated pods that run do not count, or two unready ones would wait for each other. */
-  private static Optional<String> restarting(StorageNode node) {
-    return node.pod() == StorageNode.Pod.READY || wantsUpgrade(node)
+  private static Optional<String> restarting(PoolNode node) {
+    return node.pod() == PoolNode.Pod.READY || wantsUpgrade(node)
         ? Optional.empty()
         : Optional.of("the pod on " + node.name() + " is not ready");
   }
 
-  private static Optional<String> unguarded(StorageNode node) {
+  private static Optional<String> unguarded(PoolNode node) {
     return switch (node.guard()) {
       case CLOSED -> Optional.empty();
       case OPEN -> Optional.of(node.name() + " has the turn to be drained");

@@ -3,7 +3,7 @@ package io.lockstep.tools.kubernetes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.lockstep.tools.turn.StorageNode;
+import io.lockstep.tools.turn.PoolNode;
 import java.io.IOException;
 import java.util.Map;
 import java.util.Set;
@@ -43,7 +43,6 @@ class NodeObjectsTest {
             "", any, Map.of("a", pod), Map.of("a", json("{status: {phase: Pending}}")), any);
     assertThat(seen.storageNodes(Set.of()))
         .containsExactly(
-            new StorageNode(
-                "a", "", false, StorageNode.Pod.ABSENT, false, false, StorageNode.Guard.GONE));
+            new PoolNode("a", "", false, PoolNode.Pod.ABSENT, false, false, PoolNode.Guard.GONE));
   }
 }

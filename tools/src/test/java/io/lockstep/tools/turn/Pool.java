@@ -1,8 +1,8 @@
 package io.lockstep.tools.turn;
 
 import io.lockstep.core.MemberMode;
-import io.lockstep.tools.turn.StorageNode.Guard;
-import io.lockstep.tools.turn.StorageNode.Pod;
+import io.lockstep.tools.turn.PoolNode.Guard;
+import io.lockstep.tools.turn.PoolNode.Pod;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
@@ -74,7 +74,7 @@ final class Pool {
     nodes.values().forEach(node -> node.outdated = true);
   }
 
-  Redundancy cluster() {
+  SafetyMargin cluster() {
     SetConfigMessage.Builder set = SetConfigMessage.newBuilder().setSet(1).setOpen(true);
     members.forEach(
         each ->
@@ -101,16 +101,15 @@ final class Pool {
     }
     Set<String> well = new HashSet<>(masters);
     well.removeAll(illMasters);
-    return new Redundancy(status.build(), rows, well);
+    return new SafetyMargin(status.build(), rows, well);
   }
 
   Fleet fleet() {
-    List<StorageNode> all = new ArrayList<>();
+    List<PoolNode> all = new ArrayList<>();
     nodes.forEach(
         (name, n) ->
             all.add(
-                new StorageNode(
-                    name, n.zone, n.cordoned, n.pod, n.outdated, n.takesMaster, n.guard)));
+                new PoolNode(name, n.zone, n.cordoned, n.pod, n.outdated, n.takesMaster, n.guard)));
     return new Fleet(cluster(), all, known);
   }
 

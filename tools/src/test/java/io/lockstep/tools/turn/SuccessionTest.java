@@ -153,13 +153,13 @@ class SuccessionTest {
   void runningMasterIsNotGivenUpForOneThatMayBeDestroyed() {
     pool.masters.add("d");
     assertThat(new MasterMove("b", "d").isDue(pool.fleet())).isTrue();
-    pool.node("d").guard = StorageNode.Guard.GONE;
+    pool.node("d").guard = PoolNode.Guard.GONE;
     assertThat(new MasterMove("b", "d").isDue(pool.fleet())).isFalse();
   }
 
   @Test
   void longNamesAreCutAsInVersion03() {
-    assertThat(StorageNode.machineName("n".repeat(70), 1)).isEqualTo("n".repeat(55) + "-47c6c0d6");
-    assertThat(StorageNode.machineName("n".repeat(70), 12)).hasSize(64).endsWith("-47c6c0d6_12");
+    assertThat(PoolNode.machineName("n".repeat(70), 1)).isEqualTo("n".repeat(55) + "-47c6c0d6");
+    assertThat(PoolNode.machineName("n".repeat(70), 12)).hasSize(64).endsWith("-47c6c0d6_12");
   }
 }

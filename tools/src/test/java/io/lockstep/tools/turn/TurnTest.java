@@ -2,8 +2,8 @@ package io.lockstep.tools.turn;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.lockstep.tools.turn.StorageNode.Guard;
-import io.lockstep.tools.turn.StorageNode.Pod;
+import io.lockstep.tools.turn.PoolNode.Guard;
+import io.lockstep.tools.turn.PoolNode.Pod;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;

@@ -15,7 +15,7 @@ import java.util.HexFormat;
  * @param outdated whether that pod differs from the template of its DaemonSet
  * @param takesMaster whether that pod starts a master on request; those of version 0.3 do not
  */
-public record StorageNode(
+public record PoolNode(
     String name,
     String zone,
     boolean cordoned,

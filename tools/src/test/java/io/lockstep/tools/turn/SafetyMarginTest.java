@@ -8,11 +8,11 @@ import java.util.Set;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
-class RedundancyTest {
+class SafetyMarginTest {
   private final Pool pool = new Pool();
 
   private static List<String> spare(Pool pool) {
-    Redundancy cluster = pool.cluster();
+    SafetyMargin cluster = pool.cluster();
     return cluster.machines().stream()
         .filter(each -> cluster.objectionToLosing(Set.of(each)).isEmpty())
         .toList();

@@ -2,7 +2,7 @@ package io.lockstep.tools.cluster;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
-import io.lockstep.tools.turn.Redundancy;
+import io.lockstep.tools.turn.SafetyMargin;
 import io.lockstep.wire.Calls;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DownReason;
@@ -16,18 +16,18 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
-/** Asks a cluster for what {@link Redundancy} judges. Immutable. */
-public final class Survey {
+/** Asks a cluster for what {@link SafetyMargin} judges. Immutable. */
+public final class ClusterSurvey {
   private static final long ASK_NS = TimeUnit.SECONDS.toNanos(5);
   private static final long CATCH_UP_NS = TimeUnit.SECONDS.toNanos(1);
   private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(200);
   private static final Request LIST =
       Request.newBuilder().setListMasters(ListMasters.getDefaultInstance()).build();
 
-  private Survey() {}
+  private ClusterSurvey() {}
 
   /** Fails if no master leads. */
-  public static Redundancy of(AdminConnection connection) throws Outcome {
+  public static SafetyMargin of(AdminConnection connection) throws Outcome {
     ClusterStatusReply status = connection.status(ASK_NS);
     ListMastersReply leader = fromLeader(connection, status.getLeader());
     Set<String> well = new HashSet<>();
@@ -42,7 +42,7 @@ public final class Survey {
       }
       behind = behind.stream().filter(row -> !well.contains(row.getMaster())).toList();
       if (behind.isEmpty() || System.nanoTime() - deadlineNs >= 0) {
-        return new Redundancy(status, leader.getMastersList(), well);
+        return new SafetyMargin(status, leader.getMastersList(), well);
       }
       // A follower learns of a commit only with the leader's next message.
       LockSupport.parkNanos(POLL_NS);

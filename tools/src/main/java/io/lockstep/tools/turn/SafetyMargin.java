@@ -25,7 +25,7 @@ import java.util.stream.Stream;
  * The masters and replicas of a cluster at one moment, and whether it can spare a machine. It can
  * if everything on the other machines is well, so that this machine is the only loss. Immutable.
  */
-public final class Redundancy {
+public final class SafetyMargin {
   private final ClusterStatusReply status;
   private final List<MasterRow> masters;
   private final Set<String> wellMasters;
@@ -39,7 +39,7 @@ public final class Redundancy {
    * @param masters as the leader lists them; a master has the name of its machine
    * @param wellMasters those that answer, and have caught up
    */
-  public Redundancy(ClusterStatusReply status, List<MasterRow> masters, Set<String> wellMasters) {
+  public SafetyMargin(ClusterStatusReply status, List<MasterRow> masters, Set<String> wellMasters) {
     this.status = status;
     this.masters = List.copyOf(masters);
     this.wellMasters = Set.copyOf(wellMasters);
@@ -50,7 +50,7 @@ public final class Redundancy {
       sound.put(
           daemon.getDaemon(),
           daemon.getReplicasList().stream()
-              .filter(Redundancy::isSound)
+              .filter(SafetyMargin::isSound)
               .map(ReplicaRow::getSet)
               .collect(Collectors.toSet()));
     }
