@@ -202,6 +202,25 @@ class GrowingGroupTest {
   }
 
   @Test
+  @Tag("soak")
+  void fourthMasterVotesInThePlaceOfALostOne() throws Exception {
+    start("m3");
+    await().atMost(SOON).until(() -> Replies.isOk(join("m3").get()));
+    logEntries();
+    masters.remove("m3:1").close();
+    start("m4", "m3:1", List.of());
+    await().atMost(SOON).until(() -> Replies.isOk(join("m4", "m3:1").get()));
+    logEntries();
+    Request remove =
+        Request.newBuilder().setRemoveMaster(RemoveMaster.newBuilder().setMaster("m3")).build();
+    await().atMost(SOON).until(() -> Replies.isOk(ask(remove).get()));
+    logEntries();
+    await().atMost(SOON).until(() -> allExecuteEntriesAfter(first.appliedIndex() - 1));
+    masters.remove("m1:1").close();
+    await().atMost(SOON).until(() -> masters.values().stream().anyMatch(MasterRaft::leads));
+  }
+
+  @Test
   void followerDoesNotNameALeaderThatItDoesNotHear() {
     // Without a vote it never stands for election, so Ratis keeps naming the leader.
     MasterRaft second = masters.get("m2:1");

@@ -129,9 +129,7 @@ public final class Steward {
     if (tryRecord(turn, facts)) {
       give(turn, nodes, seen);
       if (move.isDue(fleet)) {
-        act(
-            "removing the master on " + move.from(),
-            () -> removeMaster(cluster.get(), move.from()));
+        act("removing the master on " + move.from(), () -> removeMaster(fleet, move.from()));
       }
       evacuate(evacuation);
     }
@@ -210,13 +208,12 @@ public final class Steward {
     explained = turn.waiting();
   }
 
-  /** A leader first hands over, and is removed in the next round. Of two masters, it need not. */
-  private void removeMaster(SafetyMargin cluster, String master)
-      throws IOException, UserError, Outcome {
-    ask(
-        cluster.leads(master) && cluster.masters().size() > 2
-            ? Request.newBuilder().setTransferLead(TransferLead.newBuilder().setFrom(master))
-            : Request.newBuilder().setRemoveMaster(RemoveMaster.newBuilder().setMaster(master)));
+  private void removeMaster(Fleet fleet, String master) throws IOException, UserError, Outcome {
+    Optional<String> leader = MasterMove.leaderToChange(fleet, master);
+    if (leader.isPresent()) {
+      ask(Request.newBuilder().setTransferLead(TransferLead.newBuilder().setFrom(leader.get())));
+    }
+    ask(Request.newBuilder().setRemoveMaster(RemoveMaster.newBuilder().setMaster(master)));
   }
 
   private void evacuate(Evacuation evacuation) {

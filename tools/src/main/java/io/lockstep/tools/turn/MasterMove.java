@@ -64,6 +64,21 @@ public record MasterMove(String from, String to) {
                 node -> node.guard() == PoolNode.Guard.CLOSED && node.pod() != PoolNode.Pod.ABSENT);
   }
 
+  /**
+   * The leader, if it must hand over before this master is removed. A leader cannot remove itself,
+   * except from two masters. And if one of version 0.3 both adds the successor and gives it its
+   * vote, the successor refuses all elections.
+   */
+  public static Optional<String> leaderToChange(Fleet fleet, String removed) {
+    List<String> masters = fleet.cluster().masters();
+    return masters.stream()
+        .filter(each -> masters.size() > 2 && fleet.cluster().leads(each))
+        .filter(
+            each ->
+                each.equals(removed) || fleet.nodeOf(each).filter(PoolNode::takesMaster).isEmpty())
+        .findFirst();
+  }
+
   private static MasterMove spread(Fleet fleet, Set<String> emptied) {
     boolean calm =
         fleet.fault().isEmpty()

@@ -98,6 +98,14 @@ class SuccessionTest {
   }
 
   @Test
+  void leaderHandsOverIfItLeavesOrIsOld() {
+    assertThat(MasterMove.leaderToChange(pool.fleet(), "a")).contains("a");
+    assertThat(MasterMove.leaderToChange(pool.fleet(), "b")).isEmpty();
+    pool.node("a").takesMaster = false;
+    assertThat(MasterMove.leaderToChange(pool.fleet(), "b")).contains("a");
+  }
+
+  @Test
   void restoredMasterGetsTwoMore() {
     pool.masters.retainAll(List.of("a"));
     settle();
