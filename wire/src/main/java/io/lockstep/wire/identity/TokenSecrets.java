@@ -14,7 +14,7 @@ import java.security.NoSuchAlgorithmException;
  * node cannot compute the provisioner's secret. Immutable.
  */
 public final class TokenSecrets {
-  private static final ByteString PURPOSE = ByteString.copyFromUtf8("lockstep mounts only");
+  private static final ByteString PURPOSE = ByteString.copyFromUtf8("mounts only");
 
   private TokenSecrets() {}
 
