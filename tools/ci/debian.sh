@@ -3,17 +3,22 @@
 # make_debian ROOT PACKAGE,...: makes it unless it is there, and mounts what programs in it need. Sets `root`.
 make_debian() {
   root=$1
-  local mirror suite=${DEBIAN_SUITE:-bookworm}
-  mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Codename: bookworm' 2>/dev/null | grep -m1 /debian/ || echo http://deb.debian.org/debian)
+  local mirror own suite=${DEBIAN_SUITE:-bookworm}
+  own=$(source /etc/os-release && echo "${VERSION_CODENAME:-sid}")
+  mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Origin: Debian' "Codename: $own" 2>/dev/null | grep -m1 /debian/ || echo http://deb.debian.org/debian)
   if [[ ! -e $root/etc/debian_version ]]; then
     say "making a Debian $suite in $root from $mirror"
     debootstrap --variant=minbase --include="$2" "$suite" "$root" "$mirror" >"$root.log" 2>&1 ||
       { tail -5 "$root.log" >&2; die "debootstrap failed"; }
     rm -f "$root.log"
   fi
-  [[ ! -e /etc/apt/sources.list.d/debian.sources ]] ||
-    sed "s/bookworm/$suite/g" /etc/apt/sources.list.d/debian.sources >"$root/etc/apt/sources.list.d/debian.sources"
-  [[ ! -e /etc/apt/sources.list.d/debian.sources ]] || : >"$root/etc/apt/sources.list"
+  if [[ -e /etc/apt/sources.list.d/debian.sources ]]; then
+    # The name of the keyring differs between releases, and apt finds Debian's keys without it.
+    sed "s/$own/$suite/g; /^Signed-By: .*debian-archive-keyring/d" /etc/apt/sources.list.d/debian.sources >"$root/etc/apt/sources.list.d/debian.sources"
+    : >"$root/etc/apt/sources.list"
+  else
+    echo "deb http://deb.debian.org/debian-security $suite-security main" >"$root/etc/apt/sources.list.d/security.list"
+  fi
   # A root that is no mount point has no line in the mount table, and Java asks that for the disk of a directory.
   mount --bind "$root" "$root"
   cp /etc/resolv.conf "$root/etc/resolv.conf"
