@@ -55,7 +55,7 @@ class ChartTest(unittest.TestCase):
 
     def test_pods_run_on_the_architecture_of_the_image(self):
         for value, wanted in (
-            ("controller.selector.a=b", "amd64"),
+            ("controller.selector.a=b", None),
             ("global.architecture=arm64", "arm64"),
             (r"node.selector.kubernetes\.io/arch=arm64", "arm64"),
             ("global.architecture=", None),

@@ -8,7 +8,7 @@ global:
   image: localhost/lockstep:0.4.0
   imagePullSecrets: []
   # Of the image. Pods run only on such nodes. Empty: on all.
-  architecture: amd64
+  architecture: ""
   # Whether to make the ResourceQuota that some clusters demand for pods of critical priority.
   priorityQuota: true
 

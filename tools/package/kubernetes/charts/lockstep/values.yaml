@@ -3,7 +3,7 @@ global:
   image: localhost/lockstep:0.4.0
   imagePullSecrets: []
   # That of the image. Pods stay away from other nodes. Empty: any node.
-  architecture: amd64
+  architecture: ""
   # Whether to make the quota without which some clusters refuse pods of a critical priority.
   priorityQuota: true
 
