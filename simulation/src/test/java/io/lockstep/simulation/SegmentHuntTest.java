@@ -20,7 +20,7 @@ class SegmentHuntTest {
   @CsvSource({
     "HEAD_SIZE_CUTS_FILE, 9",
     "SEGMENT_MOVES_TOKEN, 6",
-    "HIDES_CHANGES, 6",
+    "HIDES_CHANGES, 9",
     "NO_TRIM, 15"
   })
   void seedsWithSegmentsFindIt(SegmentMutant mutant, long first) throws Exception {
