@@ -187,8 +187,9 @@ public final class MountProcess {
     MetricsPort.open(flags.metrics(), lifetime)
         .watch(new MountSampler(settings.source().volume(), vfs, files, agent, client::waiting));
     lifetime.closes(SlowOperations.watch(vfs, agent::deliver, client::waiting, Fatal.INSTANCE));
-    Optional<StoppedMount> stopped = StoppedMount.on(state, settings.directory());
-    if (inherited == null && stopped.isPresent()) {
+    Optional<StoppedMount> stopped =
+        inherited == null ? StoppedMount.on(state, settings.directory()) : Optional.empty();
+    if (stopped.isPresent()) {
       // Only now, since programs can write to the bare directory again.
       stopped.get().forget(state);
     }
