@@ -140,7 +140,7 @@ class HandoverIT extends ClusterCase {
   @Order(2)
   @Tag("long")
   void scriptThatHasLostItsLockStaysFencedThroughAnUpgrade() throws Exception {
-    String script = "exec 9>lock; flock 9; echo locked; read; mkdir early; exec 9>&-; mkdir late";
+    String script = "exec 9>lock; flock 9; echo locked; read; mkdir fenced; exec 9>&-; mkdir free";
     Process shell = new ProcessBuilder("bash", "-c", script).directory(here.toFile()).start();
     try {
       assertThat(shell.inputReader().readLine()).isEqualTo("locked");
@@ -156,8 +156,8 @@ class HandoverIT extends ClusterCase {
     } finally {
       shell.destroy();
     }
-    assertThat(there.resolve("early")).doesNotExist();
-    assertThat(there.resolve("late")).exists();
+    assertThat(there.resolve("fenced")).doesNotExist();
+    assertThat(there.resolve("free")).exists();
   }
 
   private static int fileLocks() throws IOException {
