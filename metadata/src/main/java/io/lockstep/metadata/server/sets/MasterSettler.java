@@ -373,8 +373,20 @@ public final class MasterSettler {
       }
       awaited.addAll(sets);
       timer = ports.after(timeoutNs, () -> sets.forEach(set -> end(set, false)));
-      sets.forEach(this::list);
+            sets.forEach(this::begin);
     }
+
+    /** A dead mount's machine often has a member, too. Its timeout would add to the session's. */
+    private void begin(long set) {
+      SetConfig config = board.config(set);
+      Member silent = config == null ? null : board.spareSilentMember(config);
+      if (silent == null) {
+        list(set);
+      } else {
+        blame(config, silent, ErrorCode.TIMED_OUT, reply -> ports.enter(() -> list(set)));
+      }
+    }
+
 
     private void list(long set) {
       SetConfig config = board.config(set);
