@@ -72,6 +72,8 @@ final class ObjectBacking {
   /** The size when the last sync began. */
   private long syncedSize;
 
+  private long writtenBytes;
+
   /**
    * @param map null for a plain object
    */
@@ -173,6 +175,16 @@ final class ObjectBacking {
     changes++;
   }
 
+  /** The same for a write. */
+  void onWritten(long bytes) {
+    onChanged();
+    writtenBytes += bytes;
+  }
+
+  long writtenBytes() {
+    return writtenBytes;
+  }
+
   /** Assumes that an earlier run has left changes that are not durable. */
   void assumeUnsynced() {
     changes = 1;
@@ -195,6 +207,8 @@ final class ObjectBacking {
   @Nullable ObjectSync beginSync(boolean times) throws Outcome {
     checkUsable();
     syncedSize = size;
+    writtenBytes = 0;
+
     if (!isUnsynced() && !(times && durableTimes < changes)) {
       return null;
     }

@@ -178,6 +178,11 @@ public final class StoredObject {
     return backing.grownBytes();
   }
 
+  /** How much was written since its last sync began. */
+  public long writtenBytes() {
+    return backing.writtenBytes();
+  }
+
   /** Releases everything that the object holds, because it leaves the memory. */
   void drop() {
     backing.drop();
@@ -261,7 +266,7 @@ public final class StoredObject {
       if (tailCut && end < backing.size() && (!headCut || (end - 1) / BLOCK != offset / BLOCK)) {
         checks.verifyBlock(open, end / BLOCK, backing.size());
       }
-      backing.onChanged();
+      backing.onWritten(end - offset);
       long at = offset;
       for (ByteBuffer buffer : buffers) {
         int count = buffer.remaining();

@@ -373,7 +373,7 @@ public final class MasterSettler {
       }
       awaited.addAll(sets);
       timer = ports.after(timeoutNs, () -> sets.forEach(set -> end(set, false)));
-            sets.forEach(this::begin);
+      sets.forEach(this::begin);
     }
 
     /** A dead mount's machine often has a member, too. Its timeout would add to the session's. */
@@ -386,7 +386,6 @@ public final class MasterSettler {
         blame(config, silent, ErrorCode.TIMED_OUT, reply -> ports.enter(() -> list(set)));
       }
     }
-
 
     private void list(long set) {
       SetConfig config = board.config(set);

@@ -274,7 +274,9 @@ public final class ReplicaSets {
     return nowNs - listeningNs > keeping.times().heardNs() && !daemons.isAlive(daemon, nowNs);
   }
 
-    /** A member that gets writes although its daemon is silent, and that the set can spare; or null. */
+  /**
+   * A member that gets writes although its daemon is silent, and that the set can spare; or null.
+   */
   Member spareSilentMember(SetConfig config) {
     return config.writers().stream()
         .filter(member -> isSilent(member.daemon()) && isHeard(config))
@@ -284,7 +286,7 @@ public final class ReplicaSets {
 
   /** Spares another set its own timeout, if it can be written without the silent daemon (P8). */
   private void maybeReport(long set, UUID silent) {
-        SetConfig config = config(set);
+    SetConfig config = config(set);
     Member member = config.memberOn(silent);
     long nowNs = ports.nowNs();
     if (member.mode() != MemberMode.ERR && isHeard(config)) {

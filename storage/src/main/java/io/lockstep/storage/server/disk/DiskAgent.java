@@ -26,6 +26,7 @@ import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.message.PieceLabel;
 import io.lockstep.wire.posix.Layouts;
 import java.io.IOException;
+import java.nio.file.FileSystems;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -47,8 +48,8 @@ import org.slf4j.LoggerFactory;
  * operations from its inbox, decides each, commits all their marks in one durable write, then
  * executes and answers them.
  *
- * <p>Syncs run on the I/O executor, one at a time per object. Their completions come back through
- * the inbox, which limits only new requests.
+ * <p>Syncs run on the I/O executor (but see {@link LoneSyncs}), one at a time per object. Their
+ * completions come back through the inbox, which limits only new requests.
  *
  * <p>Confined to its agent, but for the inbox, which is guarded by its own lock.
  */
@@ -106,11 +107,16 @@ public final class DiskAgent {
   private final ObjectTable table;
   private final Tools tools;
   private final SyncGroup group;
+  private final LoneSyncs lone;
+
   private final Map<StoredObject, SyncJob> syncs = new HashMap<>();
   private final ReentrantLock lock = new ReentrantLock();
 
   private volatile @Nullable FilesystemSync filesystem;
   private volatile CopyFinder otherCopies;
+
+  /** If not, a sync takes its simulated time in the I/O executor. */
+  private volatile boolean hasKernelFiles;
 
   @GuardedBy("lock")
   private final ArrayDeque<DiskOperation> inbox = new ArrayDeque<>();
@@ -129,12 +135,15 @@ public final class DiskAgent {
     this.table = table;
     this.tools = tools;
     this.group = new SyncGroup(agent, tools.io());
+    this.lone = new LoneSyncs(agent, () -> inboxSize() > 1);
   }
 
   /** Lets this agent sync many files with one call. Called before its first operation. */
   public void syncTogetherOn(Path directory) {
     FilesystemSync opened = FilesystemSync.tryOpen(directory);
     filesystem = opened;
+    hasKernelFiles = directory.getFileSystem() == FileSystems.getDefault();
+
     if (opened != null) {
       agent.deliver(() -> group.use(() -> syncAll(opened)));
     }
@@ -266,6 +275,15 @@ public final class DiskAgent {
   /** Whether marks name regions. If not, each mark means the whole object. */
   public boolean marksRegions() {
     return tools.data().level() >= FeatureLevel.SECOND;
+  }
+
+  private int inboxSize() {
+    lock.lock();
+    try {
+      return inbox.size();
+    } finally {
+      lock.unlock();
+    }
   }
 
   /** Null after the end. */
@@ -431,6 +449,7 @@ public final class DiskAgent {
 
   private void startSync(
       StoredObject object, boolean times, List<SyncListener> listeners, boolean amongMany) {
+    long writtenBytes = object.writtenBytes();
     ObjectSync sync;
     try {
       sync = object.beginSync(times);
@@ -450,9 +469,13 @@ public final class DiskAgent {
       group.add(
           new SyncGroup.Member(
               () -> syncAlone(object, sync, job), () -> endSync(object, sync, job, null)));
-    } else {
+    } else if (!isLone() || !lone.tryRun(writtenBytes, () -> runSync(object, sync, job))) {
       syncAlone(object, sync, job);
     }
+  }
+
+  private boolean isLone() {
+    return syncs.size() == 1 && inboxSize() == 0 && hasKernelFiles;
   }
 
   private void syncAlone(StoredObject object, ObjectSync sync, SyncJob job) {
@@ -470,12 +493,15 @@ public final class DiskAgent {
   private void runSync(StoredObject object, ObjectSync sync, SyncJob job) {
     job.state = SyncState.RUNNING;
     IOException failure = null;
+    long beginNs = nowNs();
+
     try {
       sync.run();
       tools.data().check();
     } catch (IOException e) {
       failure = e;
     }
+    lone.onSynced(nowNs() - beginNs);
     endSync(object, sync, job, failure);
   }
 
