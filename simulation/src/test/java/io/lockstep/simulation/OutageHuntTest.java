@@ -58,6 +58,14 @@ class OutageHuntTest {
   }
 
   @Test
+  @Tag("soak")
+  void sweepThatWaitsForASilentMemberIsFound() {
+    assertFound(
+        Patch.of("io.lockstep.metadata.server.sets.MasterSettler", "silent == null", "true"),
+        19_000_114);
+  }
+
+  @Test
   void leavingNoEstateIsFound() {
     assertFound(
         Patch.of(

@@ -25,6 +25,7 @@ final class LockFences {
   private static final LockHolder NOBODY = LockHolder.getDefaultInstance();
   private static final Set<Kind> CHANGES =
       EnumSet.of(
+          Kind.WRITE,
           Kind.SETATTR,
           Kind.MKNOD,
           Kind.MKDIR,
@@ -115,10 +116,14 @@ final class LockFences {
     } else if (kind == Kind.FLUSH) {
       onClosed(request.handle(), request.pid());
     } else if (!fenced.isEmpty() && isChange(kind, request)) {
+      // The kernel writes mapped pages back in its own name.
+      int thread =
+          request.isMappedWrite() ? openers.getOrDefault(request.handle(), 0) : request.pid();
       for (LockHolder holder : fenced.values()) {
+
         if (holder.getInode() != inode
             && holder.getThreadsList().stream()
-                .anyMatch(root -> ProcessTree.isWithin(request.pid(), root))) {
+                .anyMatch(root -> ProcessTree.isWithin(thread, root))) {
           throw new Outcome(ErrorCode.IO_ERROR, "this process has lost a lock");
         }
       }
@@ -126,19 +131,17 @@ final class LockFences {
   }
 
   private static boolean isChange(Kind kind, KernelRequest request) {
-    return switch (kind) {
-      case OPEN -> request.truncates();
-      case WRITE -> !request.isMappedWrite();
-      default -> CHANGES.contains(kind);
-    };
+    return kind == Kind.OPEN ? request.truncates() : CHANGES.contains(kind);
   }
 
-  /** The children of a holder close its descriptors, too. */
+  /**
+   * The children of a holder close its descriptors, too. A flock lasts while a duplicate is open.
+   */
   private void onClosed(long handle, int thread) {
     LockHolder holder = holders.getOrDefault(handle, NOBODY);
     if (holder.getLost()) {
-      if (holder.getThreadsList().stream()
-          .anyMatch(own -> ProcessTree.isSameProcess(thread, own))) {
+      if (holder.getThreadsList().stream().anyMatch(own -> ProcessTree.isSameProcess(thread, own))
+          && !(holder.getFlock() && ProcessTree.hasOpen(thread, holder.getInode()))) {
         change(handle, lost -> NOBODY);
       }
     } else if (!holder.getFlock() && holder.getThreadsList().contains(thread)) {

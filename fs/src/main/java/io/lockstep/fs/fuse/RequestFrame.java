@@ -59,6 +59,17 @@ final class RequestFrame {
     return caches.inode(node);
   }
 
+  private void checkFences(Kind kind, long node, KernelRequest request) throws Outcome {
+    try {
+      fences.beforeRequest(kind, inode(node), request);
+    } catch (Outcome fenced) {
+      if (kind == Kind.WRITE) {
+        caches.onWriteRefused(node);
+      }
+      throw fenced;
+    }
+  }
+
   /** Serves a request of libfuse. */
   void serve(Kind kind, long request, long node, Body body) {
     serve(kind, request, node, body, (t, errno) -> t.replied(fuse.fuse_reply_err(request, errno)));
@@ -75,7 +86,8 @@ final class RequestFrame {
     caches.onRequest(thread.memory().pid(), kind, node);
     int errno = 0;
     try {
-      fences.beforeRequest(kind, inode(node), thread.memory());
+      checkFences(kind, node, thread.memory());
+
       body.run(thread);
     } catch (Outcome e) {
       errno = errno(vanished.onFailed(thread.memory().pid(), kind, node, e.code()));

@@ -477,13 +477,17 @@ public final class KernelCaches {
       ErrorCode code = e instanceof Outcome outcome ? outcome.code() : ErrorCode.IO_ERROR;
       failed.onFailed(write, code);
       if (code == ErrorCode.PROTECTED && write.route() != Write.Route.DIRECT) {
-        // The pages still have the refused bytes.
-        kernel.drop(write.node());
+        onWriteRefused(write.node());
       }
       throw e;
     } finally {
       bypassed.onEnded(write);
     }
+  }
+
+  /** Drops the kernel's pages, which still have the refused bytes. */
+  public void onWriteRefused(long node) {
+    kernel.drop(node);
   }
 
   /** fallocate(2): {@code punch} and {@code zero} make zeros, {@code keepSize} never grows. */

@@ -1,10 +1,13 @@
 package io.lockstep.fs.kernel;
 
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
-/** Asks /proc how threads are related. Internal. Immutable. */
+/** Asks /proc how threads are related, and what they have open. Internal. Immutable. */
 public final class ProcessTree {
   private static final int GENERATIONS_MAX = 256;
 
@@ -20,6 +23,24 @@ public final class ProcessTree {
         || IntStream.iterate(thread, each -> each != 0, ProcessTree::parentOf)
             .limit(GENERATIONS_MAX)
             .anyMatch(each -> isSameProcess(each, root));
+  }
+
+  /** Whether the thread has a descriptor of a file with this inode number, on any filesystem. */
+  public static boolean hasOpen(int thread, long inode) {
+    // Not through the links in fd, which would send requests to this mount.
+    try (Stream<Path> descriptors = Files.list(Path.of("/proc/" + thread + "/fdinfo"))) {
+      return descriptors.anyMatch(descriptor -> hasLine(descriptor, "ino:\t" + inode));
+    } catch (IOException | UncheckedIOException gone) {
+      return false;
+    }
+  }
+
+  private static boolean hasLine(Path file, String line) {
+    try {
+      return Files.readAllLines(file).contains(line);
+    } catch (IOException closed) {
+      return false;
+    }
   }
 
   /** 0 = it has none that this process can see. */

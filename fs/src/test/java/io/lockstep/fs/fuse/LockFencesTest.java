@@ -1,6 +1,7 @@
 package io.lockstep.fs.fuse;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.core.patch.Patch;
@@ -70,6 +71,21 @@ class LockFencesTest {
     } finally {
       child.destroy();
     }
+  }
+
+  @Test
+  void mappedPagesBelongToWhoeverOpenedTheFile() {
+    KernelRequest writeBack = new KernelRequest(ByteBuffer.allocate(80));
+    writeBack.bytes().putInt(4, KernelRequest.WRITE).putLong(40, HANDLE + 1).putInt(60, 1);
+    fences.onOpened(HANDLE + 1, HOLDER);
+    assertThatThrownBy(() -> fences.beforeRequest(Kind.WRITE, 8, writeBack))
+        .isInstanceOf(Outcome.class);
+  }
+
+  @Test
+  void fenceThatSparesMappingsIsCaught() {
+    Patch.of(LockFences.class, "request.isMappedWrite()", "false")
+        .assertCaughtBy(() -> new LockFencesTest().mappedPagesBelongToWhoeverOpenedTheFile());
   }
 
   @Test

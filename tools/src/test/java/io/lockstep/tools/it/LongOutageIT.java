@@ -57,6 +57,17 @@ class LongOutageIT extends ClusterCase {
   }
 
   @Test
+  void fenceStopsMappedStoresAndOutlastsTheCloseOfADuplicate() throws Exception {
+    script(
+        TestCluster.launcher().resolveSibling("tools/src/test/resources/programs"),
+        "python3 fenced.py %s %s %d"
+            .formatted(
+                mounted(TestCluster.MOUNT),
+                mounted("mount-b"),
+                cluster.process(TestCluster.MOUNT).pid()));
+  }
+
+  @Test
   void holderIsFencedIfTheSuccessorComesTooLate() throws Exception {
     KeptMount kept = new KeptMount(cluster, "mount-late", "handover");
     Path journal = Files.createFile(kept.point().resolve("journal"));

@@ -11,6 +11,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.ManualAgent;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.SessionEvents;
 import io.lockstep.wire.message.AcquireLease;
@@ -159,6 +160,13 @@ class MasterClientTest {
 
     assertThat(Replies.isOk(onlyAfter(stat(30 * S), 2_100))).isTrue();
     assertThat(client.leader()).isEqualTo("m1");
+  }
+
+  @Test
+  void leavingALeaderThatRenewsIsCaught() {
+    Patch.of(MasterRoute.class, "leader.hasRenewedSince(tried, nowNs() - TRY_NS)", "false")
+        .assertCaughtBy(
+            () -> new MasterClientTest().leaderThatRenewsKeepsItsTurnThoughItHoldsARequest());
   }
 
   /** It may be the leader all the same, which the others do not hear. */
