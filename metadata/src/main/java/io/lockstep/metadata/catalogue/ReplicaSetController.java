@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Predicate;
 
@@ -91,6 +92,7 @@ public final class ReplicaSetController {
   // When the current configuration was logged, or this master began to lead.
   private long configNs;
   private List<Member> settling = List.of();
+  private Set<UUID> givenUp = Set.of();
 
   /** The pause after a failed settle: another try at once would fail in the same way. */
   private final RetryPause settlePause = new RetryPause(SETTLE_PAUSE_NS, SETTLE_PAUSE_MAX_NS);
@@ -301,6 +303,11 @@ public final class ReplicaSetController {
   /** To be called about every half second. */
   public List<SetEffect> onTick(long nowNs) {
     return decide(nowNs);
+  }
+
+  /** A closed set does not wait for these silent daemons, which an operator has called lost. */
+  public void onGivenUp(Set<UUID> daemons) {
+    givenUp = daemons;
   }
 
   // ---- decisions
@@ -535,7 +542,8 @@ public final class ReplicaSetController {
   private void decideGathering(long nowNs) {
     List<Member> readers = config.readers();
     List<Member> present = present(nowNs);
-    int needed = Math.max(1, Math.min(config.minReplicas(), readers.size()));
+    long expected = readers.stream().filter(member -> !givenUp.contains(member.daemon())).count();
+    long needed = Math.max(1, Math.min(config.minReplicas(), expected));
     boolean all = present.size() == readers.size();
     boolean enough = present.size() >= needed && nowNs - configNs >= times.gatherNs();
     boolean adopted = present.stream().allMatch(member -> watch(member).hasAdopted(config.epoch()));

@@ -31,6 +31,8 @@ public final class StorageNode {
   private final int number;
   private StorageDaemon daemon;
   private boolean diskMissing;
+  private String machine = "";
+
   private boolean rolledBack;
   private boolean losesPower = true;
   private Runnable told = () -> {};
@@ -102,6 +104,11 @@ public final class StorageNode {
     return rolledBack && (daemon == null || !daemon.isRegistered());
   }
 
+  /** From its next run on, the daemon is the only one of this machine, and has its name. */
+  public void nameMachine(String name) {
+    machine = name;
+  }
+
   /** Begins a run. */
   public void start() {
     if (diskMissing) {
@@ -124,8 +131,8 @@ public final class StorageNode {
             usual.masters(),
             0,
             id(),
-            "",
-            "",
+            machine,
+            machine,
             "simulated",
             1 << 20,
             64,

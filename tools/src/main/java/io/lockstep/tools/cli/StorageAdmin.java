@@ -10,6 +10,7 @@ import io.lockstep.tools.cli.output.Steps;
 import io.lockstep.tools.cli.output.Table;
 import io.lockstep.tools.cli.output.Terminal;
 import io.lockstep.tools.cli.output.Words;
+import io.lockstep.tools.cli.views.DaemonLoss;
 import io.lockstep.tools.cli.views.DownFindings;
 import io.lockstep.tools.cli.views.LockViews;
 import io.lockstep.tools.cli.views.Remedies;
@@ -332,9 +333,8 @@ final class StorageAdmin {
           return 0;
         }
         DaemonRow row = find(status, daemon);
-        if (gone) {
-          Retirement retirement = Retirement.newBuilder().setGone(true).build();
-          retire(connection, row, retirement, spec.commandLine().getErr());
+        if (gone && !tryGiveUp(connection, status, row)) {
+          return 0;
         }
 
         Request.Builder forget =
@@ -347,6 +347,27 @@ final class StorageAdmin {
         }
       }
       return 0;
+    }
+
+    /** Returns whether the daemon has left all volumes. If not, the master sees to that later. */
+    private boolean tryGiveUp(AdminConnection connection, ClusterStatusReply status, DaemonRow row)
+        throws Outcome, UserError {
+      PrintWriter err = spec.commandLine().getErr();
+      if (!row.getAlive()) {
+        new DaemonLoss(status, row)
+            .cost()
+            .ifPresent(writes -> err.println("this gives up " + writes));
+      }
+      Rebuild.order(connection, row.getDaemon(), Retirement.newBuilder().setGone(true).build());
+      Optional<MoveRow> held = Rebuild.awaitUnheld(connection, row.getDaemon());
+      if (held.isPresent()) {
+        err.printf(
+            "%s is given up, but cannot leave volume %s yet: %s; lockstep doctor says what to do next%n",
+            row.getName(), held.get().getVolume(), RepairViews.waitsFor(held.get()));
+        return false;
+      }
+      awaitEmpty(connection, row, err);
+      return true;
     }
 
     /**

@@ -23,7 +23,7 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "accept-old",
     description = {
-      "Lets a volume go on from a disk that was rolled back, where no current replica is left.",
+      "Lets a volume go on from a disk that was rolled back or has missed writes, where no current replica is left.",
       "What was written there since is lost. Without --force, it only says which copies it would use."
     },
     mixinStandardHelpOptions = true,

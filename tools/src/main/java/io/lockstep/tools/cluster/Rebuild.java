@@ -15,6 +15,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RetireDaemon;
 import io.lockstep.wire.message.Retirement;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
@@ -32,6 +33,9 @@ public final class Rebuild {
 
   /** For a move under way: comparing one large file shows no progress for long. */
   private static final long SILENCE_NS = TimeUnit.MINUTES.toNanos(10);
+
+  /** A closed set opens within this time, once it has enough members. */
+  private static final long OPEN_NS = TimeUnit.SECONDS.toNanos(15);
 
   private Rebuild() {}
 
@@ -107,6 +111,22 @@ public final class Rebuild {
         throw UserError.failed(
             "%s; the master goes on when it can: lockstep heal status shows how far it is",
             waitsFor.isEmpty() ? "nothing has moved for 10 minutes" : waitsFor);
+      }
+      LockSupport.parkNanos(POLL_NS);
+    }
+  }
+
+  /** Waits a while until nothing holds up the moves of this daemon. Returns one that stays held. */
+  public static Optional<MoveRow> awaitUnheld(AdminConnection connection, ByteString daemon)
+      throws Outcome {
+    long deadlineNs = System.nanoTime() + OPEN_NS;
+    while (true) {
+      Optional<MoveRow> held =
+          moves(connection).stream()
+              .filter(row -> row.getDaemon().equals(daemon) && !row.getWaitsFor().isEmpty())
+              .findAny();
+      if (held.isEmpty() || System.nanoTime() - deadlineNs >= 0) {
+        return held;
       }
       LockSupport.parkNanos(POLL_NS);
     }

@@ -19,8 +19,10 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -282,6 +284,18 @@ public final class Daemons {
             : null);
   }
 
+  /** The silent daemons that an operator has called lost for good. */
+  Set<UUID> givenUp(long nowNs) {
+    return daemons.values().stream()
+        .filter(daemon -> isGivenUp(daemon, nowNs))
+        .map(Daemon::id)
+        .collect(Collectors.toSet());
+  }
+
+  private boolean isGivenUp(Daemon daemon, long nowNs) {
+    return daemon.record.getRetirement().getGone() && !isAlive(daemon.id(), nowNs);
+  }
+
   public void onRegister(RegisterDaemon said, long nowNs) {
     Daemon daemon = daemons.get(Convert.uuid(said.getDaemon()));
     if (daemon != null && daemon.incarnation() == said.getIncarnation()) {
@@ -469,6 +483,7 @@ public final class Daemons {
                     .setMachine(each.record.getMachine())
                     .setZone(each.zone())
                     .setRetiring(each.record.hasRetirement())
+                    .setGivenUp(isGivenUp(each, nowNs))
                     .setName(each.record.getName())
                     .setCapacityBytes(each.capacityBytes)
                     .setFreeBytes(each.freeBytes)

@@ -233,7 +233,7 @@ public final class Placement {
         return volume + place.name() + misfit(placed, successor, places);
       }
       Step step = rules.next(config, placed.volume().getReplicas(), places, bytes(config));
-      if (!isDrain(order)
+      if (successor != null
           && config.open()
           && step instanceof Step.Keep keep
           && !keep.waitsFor().isEmpty()) {

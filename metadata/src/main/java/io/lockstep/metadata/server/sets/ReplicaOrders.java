@@ -75,14 +75,15 @@ public record ReplicaOrders(MasterContext context, Daemons daemons, OldCopies ol
     }
   }
 
-  /** Lets each set whose members in step are old copies go on from its newest replica. */
+  /** Lets each set whose members in step are old copies or lost go on from its newest replica. */
   public void accept(AcceptOldCopies order, Consumer<Reply> then) {
     try {
       List<LogOperation.Builder> fallbacks = new ArrayList<>();
       Set<String> sources = new TreeSet<>();
       for (LoggedSet set : setsOf(order.getVolume())) {
         SetConfig config = set.config();
-        if (hasOnlyOldCopies(config) && !Fallbacks.isAccepted(set.record())) {
+        if ((hasOnlyOldCopies(config) || hasOnlyOutOfStep(config))
+            && !Fallbacks.isAccepted(set.record())) {
           checkNoneSilent(config);
           Member newest =
               Collections.max(
@@ -118,6 +119,14 @@ public record ReplicaOrders(MasterContext context, Daemons daemons, OldCopies ol
     return config.readers().stream().anyMatch(member -> oldCopies.waiting(member.daemon()) != null)
         && config.readers().stream()
             .allMatch(member -> oldCopies.current(member.daemon(), config.set()) == null);
+  }
+
+  private boolean hasOnlyOutOfStep(SetConfig config) {
+    long nowNs = context.nowNs();
+    return config.epoch() != 0
+        && config.readers().stream().noneMatch(member -> daemons.isAlive(member.daemon(), nowNs))
+        && config.members().stream()
+            .anyMatch(member -> oldCopies.current(member.daemon(), config.set()) != null);
   }
 
   private void checkNoneSilent(SetConfig config) throws Outcome {

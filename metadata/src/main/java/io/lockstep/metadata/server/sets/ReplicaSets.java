@@ -337,8 +337,11 @@ public final class ReplicaSets {
     boolean stalled = nowNs - sinceNs > keeping.times().heardNs() / 2;
     lastTickNs = nowNs;
     listeningNs = stalled ? nowNs : listeningNs;
+    Set<UUID> givenUp = daemons.givenUp(nowNs);
     for (Map.Entry<Long, Kept> each : List.copyOf(sets.entrySet())) {
       ReplicaSetController keeper = each.getValue().keeper();
+      keeper.onGivenUp(givenUp);
+
       if (stalled) {
         run(each.getKey(), keeper.onStalled(sinceNs, nowNs));
       }

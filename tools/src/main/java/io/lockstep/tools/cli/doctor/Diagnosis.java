@@ -58,6 +58,9 @@ public final class Diagnosis {
           HealViews.FULL,
           HealViews.DAMAGED);
 
+  static final String BY_ITSELF =
+      "mend what is named above, if anything; the rest happens by itself";
+
   private Diagnosis() {}
 
   /**
@@ -146,18 +149,19 @@ public final class Diagnosis {
         members.stream().filter(each -> !isAway(each) && each.mode().equals("RW")).count();
     String about = "volume " + volume.getName();
     String next =
-        away.isEmpty()
-            ? "mend what is named above, if anything; the rest happens by itself"
-            : "bring back " + String.join(", ", away) + ", as said above";
+        away.isEmpty() ? BY_ITSELF : "bring back " + String.join(", ", away) + ", as said above";
     if (!set.getOpen()) {
+      List<String> last =
+          members.stream().filter(each -> each.mode().equals("RW")).map(MemberView::name).toList();
+
       return Optional.of(
           new Finding(
               about,
               "is closed: its files can be neither read nor written",
               "no replica in step was left; it opens when "
-                  + set.getMinReplicas()
+                  + Math.min(set.getMinReplicas(), last.size())
                   + " of these are back and have compared what they have: "
-                  + members.stream().map(MemberView::name).sorted().collect(joined()),
+                  + last.stream().sorted().collect(joined()),
               next));
     }
     if (inStep >= set.getMinReplicas()) {
@@ -269,7 +273,7 @@ public final class Diagnosis {
                     RepairViews.waitsFor(move),
                     RepairViews.lacksRoom(move)
                         ? Remedies.forNoRoom(status, move) + wayBack(status, move)
-                        : "mend what is named above, if anything; the rest happens by itself"))
+                        : BY_ITSELF))
         .toList();
   }
 

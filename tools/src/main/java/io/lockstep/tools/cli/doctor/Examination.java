@@ -108,7 +108,7 @@ public final class Examination {
     if (!refusal.isEmpty()) {
       examineWithoutLeader(connection);
     }
-    found.addAll(refusal);
+    refusal.forEach(this::add);
     if (refusal.isEmpty() && found.stream().noneMatch(each -> each.about().startsWith("master"))) {
       String all = String.join(",", address.masters());
       add(Finding.of("master " + all, masters, NextStep.forMaster(masters, all, null)));
@@ -119,8 +119,11 @@ public final class Examination {
   /** Each master knows what the others have reported. */
   private void examineWithoutLeader(AdminConnection connection) {
     try {
-      MasterViews.down(MasterViews.of(connection)).forEach(this::add);
+      List<MasterViews.MasterView> masters = MasterViews.of(connection);
+      MasterViews.down(masters).forEach(this::add);
       OldLogFindings.of(connection).forEach(this::add);
+      MasterLoss.ofMajority(masters).ifPresent(this::add);
+
     } catch (Outcome e) {
       // The refusal of the first question says why.
     }
@@ -138,6 +141,16 @@ public final class Examination {
     if (found.stream().noneMatch(other -> other.about().equals(finding.about()))) {
       found.add(finding);
     }
+  }
+
+  /** As {@link #add}, but an earlier finding that only waits gets the next step of this one. */
+  private void addRemedy(Finding finding) {
+    found.replaceAll(
+        other ->
+            other.about().equals(finding.about()) && other.next().equals(Diagnosis.BY_ITSELF)
+                ? new Finding(other.about(), other.state(), other.why(), finding.next())
+                : other);
+    add(finding);
   }
 
   /** Without a master, nobody knows paths and leases. */
@@ -160,9 +173,11 @@ public final class Examination {
     found.addAll(SizeFindings.of(connection, status.getWrongSizesList(), cluster.words()));
     ListMovesReply moves = Rebuild.all(connection);
     found.replaceAll(each -> RepairViews.withOutlook(each, status, moves, cluster.words()));
+    found.replaceAll(each -> MasterLoss.addTo(each, view.masters(), cluster.words()));
     RepairViews.pause(moves, cluster.words())
         .ifPresentOrElse(
-            this::add, () -> Diagnosis.moves(status, moves.getMovesList()).forEach(this::add));
+            this::add,
+            () -> Diagnosis.moves(status, moves.getMovesList()).forEach(this::addRemedy));
     SurplusViews.findings(moves, cluster.words()).forEach(this::add);
     List<ReadyFile> mounts = MountRecord.ofCluster(ClusterDirectory.state(), status.getCluster());
     LocalDiagnosis.keepers(mounts).forEach(this::add);

@@ -37,6 +37,12 @@ public record Finding(String about, String state, String why, String next) {
     return new Finding(about, state, why, step + ": " + plain().next);
   }
 
+  /** The same, with what to do if none of these can be brought back. */
+  public Finding unlessLost(List<String> names, String steps) {
+    String lost = Words.some(names, " and ") + (names.size() == 1 ? " is" : " are");
+    return new Finding(about, state, why, next + "; only if " + lost + " lost for good" + steps);
+  }
+
   /** The same, with a cause that a closer look has shown. */
   public Finding because(String cause) {
     return new Finding(about, state, cause, next);

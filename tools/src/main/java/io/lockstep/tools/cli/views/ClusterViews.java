@@ -129,7 +129,10 @@ public final class ClusterViews {
                 Remedies.on(daemon.machine(), view.leader()),
                 lastCopies(view)));
       } else if (daemon.state() != ProcessState.RUNNING) {
-        ill.add(Finding.of(daemon.name(), daemon.state(), NextStep.forStorage(view.leader())));
+        String next =
+            Remedies.on(daemon.machine(), view.leader())
+                .forSilent(daemon.state(), NextStep.forStorage(view.leader()));
+        ill.add(Finding.of(daemon.name(), daemon.state(), next));
       } else if (daemon.freeBytes() < DaemonWarnings.ROOM_BYTES_MIN) {
         ill.add(
             new Finding(

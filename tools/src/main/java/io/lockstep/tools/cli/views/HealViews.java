@@ -236,20 +236,35 @@ public final class HealViews {
         return down.about() + " does not answer; " + Words.oneLine(down.next());
       }
     }
-    return next(view, status.getLeader());
+    List<String> absent =
+        status.getDaemonsList().stream()
+            .filter(row -> !row.getMachine().isEmpty() && isAway(view, row.getName()))
+            .map(DaemonRow::getMachine)
+            .distinct()
+            .toList();
+    return absent.isEmpty()
+        ? next(view, status.getLeader())
+        : whoIsAway(view) + Remedies.forAbsent(absent);
+  }
+
+  private static boolean isAway(HealView view, String daemon) {
+    return view.members().stream()
+        .anyMatch(member -> member.name().equals(daemon) && member.state().equals(AWAY));
+  }
+
+  private static String whoIsAway(HealView view) {
+    return view.members().stream()
+        .filter(member -> member.state().equals(AWAY))
+        .map(MemberView::name)
+        .distinct()
+        .collect(Collectors.joining(", ", "", " does not answer; "));
   }
 
   /** What to do about the member that needs it most; empty if all are clean. */
   public static String next(HealView view, String master) throws UserError {
     List<String> states = view.members().stream().map(MemberView::state).toList();
     if (states.contains(AWAY)) {
-      String who =
-          view.members().stream()
-              .filter(member -> member.state().equals(AWAY))
-              .map(MemberView::name)
-              .distinct()
-              .collect(Collectors.joining(", "));
-      return who + " does not answer; " + NextStep.forStorage(master);
+      return whoIsAway(view) + NextStep.forStorage(master);
     }
     for (MemberView member : view.members()) {
       if (member.state().equals(LOST)) {

@@ -214,7 +214,9 @@ public final class MasterViews {
       if (each.down() != null) {
         ill.add(down(each));
       } else if (!isWell(each.state())) {
-        String next = NextStep.forMaster(each.state(), each.address(), null);
+        String next =
+            Remedies.ofMaster(each.master(), each.address())
+                .forSilent(each.state(), NextStep.forMaster(each.state(), each.address(), null));
         ill.add(Finding.of(each.named(), each.state(), next));
       } else if (!each.copies().isEmpty()) {
         ill.add(

@@ -7,7 +7,9 @@ import io.lockstep.tools.cli.output.NextStep;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.machine.MachineFile;
+import io.lockstep.tools.records.ProcessState;
 import io.lockstep.wire.message.ClusterStatusReply;
+import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.DownReason;
 import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.MoveRow;
@@ -49,7 +51,32 @@ public record Remedies(String machine, Optional<ClusterDirectory> directory) {
 
   /** The master of a machine that has joined has the name of that machine. */
   static Remedies ofMaster(String name, String address) {
-    return on(name.matches("master(-.*)?") ? "" : name, address);
+    return on(isMachine(name) ? name : "", address);
+  }
+
+  /** Whether this name of a master is that of a machine. */
+  public static boolean isMachine(String master) {
+    return !master.matches("master(-.*)?");
+  }
+
+  /**
+   * For a process that has given no reason. Only a machine that is reached refuses a connection.
+   *
+   * @param otherwise for processes that belong to no machine
+   */
+  String forSilent(ProcessState state, String otherwise) {
+    if (machine.isEmpty()) {
+      return otherwise;
+    }
+    boolean reached = state != ProcessState.NOT_ANSWERING || directory.isPresent();
+    return "next: " + (reached ? where() + start() : forAbsent(List.of(machine)));
+  }
+
+  /** For machines that may be off, or cut off. */
+  public static String forAbsent(List<String> machines) {
+    String names = Words.some(machines, " and ");
+    return "look at the power and the network of %s; then on %s: lockstep cluster start"
+        .formatted(names, names);
   }
 
   /** The reason, with its machine. */
@@ -180,6 +207,8 @@ public record Remedies(String machine, Optional<ClusterDirectory> directory) {
     status.getDaemonsList().stream()
         .filter(row -> staying.contains(row.getDaemon()))
         .forEach(row -> machines.remove(row.getMachine()));
+    machines.removeIf(machine -> isLost(status, machine));
+
     String join = "let another machine join: lockstep cluster token";
     if (machines.isEmpty()) {
       return "each machine with a disk has a replica already; on one without: lockstep storage add DIR; or "
@@ -189,6 +218,12 @@ public record Remedies(String machine, Optional<ClusterDirectory> directory) {
         + on(Words.some(List.copyOf(machines), " or "), status.getLeader()).addDisk()
         + "; or "
         + join;
+  }
+
+  private static boolean isLost(ClusterStatusReply status, String machine) {
+    return status.getDaemonsList().stream()
+        .filter(row -> row.getMachine().equals(machine))
+        .allMatch(DaemonRow::getGivenUp);
   }
 
   private String replace(String name) {

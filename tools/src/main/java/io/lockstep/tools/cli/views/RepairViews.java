@@ -1,6 +1,5 @@
 package io.lockstep.tools.cli.views;
 
-import io.lockstep.core.Shell;
 import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cli.views.HealViews.MemberView;
@@ -140,36 +139,41 @@ public final class RepairViews {
         : Optional.empty();
   }
 
-  /** Adds to a finding about a silent storage daemon what becomes of its replicas. */
+  /**
+   * Adds to a finding about a silent storage daemon what becomes of its replicas, and how to give
+   * it up.
+   */
   public static Finding withOutlook(
       Finding finding, ClusterStatusReply status, ListMovesReply all, String cluster) {
     return status.getDaemonsList().stream()
         .filter(row -> !row.getAlive() && row.getName().equals(finding.about()))
         .filter(row -> all.getRepairAfterMs() > 0)
         .findAny()
-        .map(row -> finding.because(finding.why() + "; " + outlook(row, status, all, cluster)))
+        .map(
+            row ->
+                new DaemonLoss(status, row)
+                    .addTo(
+                        finding.because(finding.why() + "; " + outlook(row, status, all)),
+                        all.getMovesList(),
+                        cluster))
         .orElse(finding);
   }
 
-  private static String outlook(
-      DaemonRow daemon, ClusterStatusReply status, ListMovesReply all, String cluster) {
-    String name = Shell.quote(daemon.getName()) + cluster;
+  private static String outlook(DaemonRow daemon, ClusterStatusReply status, ListMovesReply all) {
+
     boolean member =
         status.getVolumesList().stream()
             .flatMap(volume -> volume.getSetsList().stream())
             .flatMap(set -> set.getMembersList().stream())
             .anyMatch(each -> each.getDaemon().equals(daemon.getDaemon()));
     if (!member) {
-      return "no volume needs it any more; if it is lost for good: lockstep storage remove " + name;
+      return "no volume needs it any more";
     }
     if (!LastCopies.of(status).on(daemon.getName()).isEmpty()) {
       return "some of its replicas cannot be rebuilt, because no other copy in step answers";
     }
     if (!all.getHeldBecause().isEmpty()) {
-      return "no repair begins while "
-          + all.getHeldBecause()
-          + "; if it is lost for good: lockstep storage drain "
-          + name;
+      return "no repair begins while " + all.getHeldBecause();
     }
     long left =
         all.getMovesList().stream()

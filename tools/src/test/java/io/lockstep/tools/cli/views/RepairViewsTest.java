@@ -50,7 +50,7 @@ class RepairViewsTest {
     moves.addMovesBuilder().setDaemon(DAEMON);
     assertThat(why(status)).endsWith("rebuilt elsewhere: 1");
     moves.setHeldBecause("repair is paused");
-    assertThat(why(status)).contains("while repair is paused", "storage drain");
+    assertThat(why(status)).contains("while repair is paused");
     moves.setRepairAfterMs(0);
     assertThat(why(status)).isEqualTo("it ended");
   }
