@@ -30,6 +30,7 @@ import org.junit.jupiter.api.Test;
  */
 @SharedCluster
 @Order(SharedCluster.EARLY + 1) // It copies the directories of daemons, which are still small.
+@Tag("long")
 class BadInputIT extends ClusterCase {
   /** The position of the version in an identity file, after "LSTP" and the kind of the file. */
   private static final int IDENTITY_VERSION_AT = 8;

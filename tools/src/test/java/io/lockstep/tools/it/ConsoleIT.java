@@ -5,14 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Uses the console of a quickstart in Chromium. The steps are in {@code
  * console/src/test/js/browser.js}.
  */
-@Order(1) // The gate makes its class archive once the first cluster has healed a file.
+@Tag("long")
 class ConsoleIT extends ClusterCase {
   private static final String SCRIPT =
 """

@@ -21,6 +21,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests that a mount which does not answer is taken away only if it is dead. */
+@Tag("long")
 class DeadMountIT extends ClusterCase {
   private static final String STORAGE = TestCluster.storage(1);
 

@@ -32,6 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @SharedCluster
 @Order(SharedCluster.EARLY) // It expects a cluster in which nothing has gone wrong.
+@Tag("long")
 class DoctorIT extends ClusterCase {
   /** Java needs these devices, and a mount needs /dev/fuse. */
   private static final String WITHOUT_FUSE =

@@ -7,12 +7,14 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** What programs, df and doctor see of a quota on a real mount. */
 @Timeout(value = 5, unit = TimeUnit.MINUTES)
 @SharedCluster
+@Tag("long")
 class QuotaIT extends ClusterCase {
   private static final String LIMITED = "limited";
 

@@ -32,6 +32,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * script {@code stored-cluster} has made them, and has put what that release showed into {@code
  * expected}.
  */
+@Tag("long")
 class StoredClustersIT extends ClusterCase {
   private static final Path RELEASES = Path.of("src/test/releases").toAbsolutePath();
   private static final Path SCRIPT = RELEASES.resolve("stored-cluster");
@@ -55,7 +56,6 @@ class StoredClustersIT extends ClusterCase {
   }
 
   @Test
-  @Tag("long")
   void clusterWithOneMaster() throws Exception {
     unpack("0864a65");
     growsInSegments(opensWhole());
@@ -75,7 +75,7 @@ class StoredClustersIT extends ClusterCase {
     """);
   }
 
-  /** The gate checks the keys of the last release. */
+  /** A long test checks the keys of the last release. */
   @Test
   @Tag("soak")
   void firstReleaseKeepsItsJsonKeys() throws Exception {
@@ -92,9 +92,8 @@ class StoredClustersIT extends ClusterCase {
     hasSnapshotsAndAnswers(opensWhole());
   }
 
-  /** The gate checks all this in the last release. */
+  /** A long test checks all this in the last release. */
   @Test
-  @Tag("long")
   void clusterWithSeveralSetsAQuotaAndAcls() throws Exception {
     unpack("e24f1d5c");
     Path demo = opensWhole();
@@ -165,7 +164,6 @@ class StoredClustersIT extends ClusterCase {
   }
 
   @Test
-  @Tag("long")
   void backupInPlaceOfAllMasters() throws Exception {
     restoresTheMasters("2944d894");
   }
