@@ -14,15 +14,19 @@ import io.lockstep.tools.process.MountFlags;
 import io.lockstep.tools.process.MountPoint;
 import io.lockstep.tools.process.MountProcess;
 import io.lockstep.tools.quickstart.BackgroundMount;
+import io.lockstep.tools.quickstart.LateMount;
 import io.lockstep.tools.quickstart.LocalCluster;
 import io.lockstep.tools.records.StoppedMount;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
 
 /** {@code lockstep mount VOLUME DIR}. Confined to the main thread. */
 @Command(
@@ -38,6 +42,7 @@ final class MountCommand implements Callable<Integer> {
   private static final Quantity WAIT = Quantity.millis("0s", "1h");
   private static final long ASK_NS = TimeUnit.SECONDS.toNanos(5);
 
+  @Spec private CommandSpec spec;
   @Mixin private MountArguments mount;
 
   @Option(names = "--foreground", description = "stay in the foreground until SIGTERM")
@@ -93,6 +98,15 @@ final class MountCommand implements Callable<Integer> {
     }
     MountFlags.parse(settings.directory(), settings.options()).prepare();
     if (!foreground) {
+      LateMount late = new LateMount(settings);
+      if (settings.options().contains("bg") && !late.awaitLeader()) {
+        Path log = late.detach(LocalCluster.launcher(), ClusterDirectory.state());
+        spec.commandLine()
+            .getErr()
+            .println(
+                "no master leads yet, so the mount waits in the background; its log is " + log);
+        return 0;
+      }
       if (waitMs > 0) {
         refuseIfUnknown(settings);
       }

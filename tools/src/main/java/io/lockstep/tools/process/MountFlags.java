@@ -84,7 +84,7 @@ public record MountFlags(
 
   private static final String KNOWN =
       "ro, rw, allow_other, nonempty, handover, exclusive, cache=coherent|loose, writeback=on|off, names=behind|sync, "
-          + "hard, soft, timeout=TIME, lease-idle=TIME, metrics=[HOST:]PORT, relatime, "
+          + "bg, hard, soft, timeout=TIME, lease-idle=TIME, metrics=[HOST:]PORT, relatime, "
           + String.join(", ", KERNEL.stream().sorted().toList())
           + ", and those of fstab";
 
@@ -130,7 +130,7 @@ public record MountFlags(
         case "handover" -> handover = true;
         case "cache=coherent" -> mount = mount.withKeepSeconds(0);
         case "cache=loose" -> mount = mount.withKeepSeconds(LOOSE_SECONDS);
-        case NAMES_BEHIND, NAMES_SYNC, EXCLUSIVE -> {}
+        case NAMES_BEHIND, NAMES_SYNC, EXCLUSIVE, "bg", "fg" -> {}
         case "writeback=on" -> client = client.withWriteback(true);
         case "writeback=off" -> client = client.withWriteback(false);
         default -> {
@@ -179,7 +179,7 @@ public record MountFlags(
       return ANYBODY.getOrDefault(option, List.of());
     }
     if (option.equals("remount")) {
-      throw UserError.misuse("remount is not possible: unmount, then mount again");
+      throw UserError.misuse("remount needs mount(8): as root, use mount -o remount,ro DIR");
     }
     if (option.equals("nosymfollow")) {
       throw UserError.misuse("nosymfollow needs mount(8): as root, use mount -t lockstep");

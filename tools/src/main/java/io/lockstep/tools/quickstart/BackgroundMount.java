@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Starts a mount that outlives the command that asked for it. The mount runs in a session of its
@@ -83,7 +84,7 @@ public final class BackgroundMount {
   }
 
   /** The mount must not keep the caller's filesystem busy. So it gets only absolute paths. */
-  private static void leaveWorkingDirectory(ProcessBuilder builder) {
+  static void leaveWorkingDirectory(ProcessBuilder builder) {
     builder.directory(Path.of("/").toFile());
     for (String variable : List.of("HOME", "LOCKSTEP_DIST")) {
       builder
@@ -94,7 +95,7 @@ public final class BackgroundMount {
     }
   }
 
-  private static Path logFile(MountSettings settings, Path mounts) {
+  static Path logFile(MountSettings settings, Path mounts) {
     String name = settings.source().volume() + settings.directory().toString().replace('/', '-');
     if ((name + ".log.err").getBytes(StandardCharsets.UTF_8).length > NAME_BYTES_MAX) {
       name = settings.source().volume() + "-" + Integer.toHexString(name.hashCode());
@@ -110,10 +111,20 @@ public final class BackgroundMount {
       command.add("setsid");
     }
     command.addAll(List.of(launcher.toString(), "mount", "--foreground", "--stop-with-stdin"));
+    command.addAll(arguments(settings, log, ready));
+    return command;
+  }
+
+  static List<String> arguments(MountSettings settings, Path log, @Nullable Path ready) {
+    List<String> command = new ArrayList<>();
+
     command.add("--master=" + String.join(",", settings.masters()));
     command.add("--secret-file=" + settings.secretFile());
     command.add("--wait=" + TimeUnit.NANOSECONDS.toMillis(settings.waitNs()) + "ms");
-    command.add("--ready-file=" + ready.toAbsolutePath());
+    if (ready != null) {
+      command.add("--ready-file=" + ready.toAbsolutePath());
+    }
+
     command.add("--log-file=" + log.toAbsolutePath());
     for (String option : settings.options()) {
       command.add("-o");

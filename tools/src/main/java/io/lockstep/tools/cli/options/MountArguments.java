@@ -36,7 +36,7 @@ public final class MountArguments {
       description = {
         "with commas or repeated; besides those of mount(8): ro, allow_other, nonempty,"
             + " handover, exclusive, cache=coherent|loose, writeback=on|off, names=behind|sync,"
-            + " hard, soft, timeout=TIME, lease-idle=TIME, metrics=[HOST:]PORT, relatime"
+            + " bg, hard, soft, timeout=TIME, lease-idle=TIME, metrics=[HOST:]PORT, relatime"
       })
   private List<String> options = new ArrayList<>();
 

@@ -1,0 +1,70 @@
+package io.lockstep.tools.quickstart;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.tools.UserError;
+import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.cluster.ClusterAddress;
+import io.lockstep.tools.config.MountSettings;
+import io.lockstep.tools.process.PrivateDirectory;
+import io.lockstep.tools.records.MountRecord;
+import io.lockstep.wire.message.GetVolume;
+import io.lockstep.wire.message.Request;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+
+/** The option {@code bg}: a mount that comes when its cluster does. Internal. Immutable. */
+public record LateMount(MountSettings settings) {
+  private static final long ASK_NS = TimeUnit.SECONDS.toNanos(5);
+  private static final long PAUSE_NS = TimeUnit.SECONDS.toNanos(1);
+
+  /** Waits for a leading master, with {@code fg} without end. Returns false if none has come. */
+  public boolean awaitLeader() throws UserError {
+    long deadlineNs = System.nanoTime() + settings.waitNs();
+    ClusterAddress address = new ClusterAddress(settings.masters(), settings.secretFile());
+    try (AdminConnection connection = AdminConnection.open(address)) {
+      while (!answers(connection)) {
+        if (!settings.options().contains("fg") && System.nanoTime() - deadlineNs >= 0) {
+          return false;
+        }
+        LockSupport.parkNanos(PAUSE_NS);
+      }
+      return true;
+    }
+  }
+
+  /** A refusal is an answer: waiting would not change it, and the mount will report it. */
+  private boolean answers(AdminConnection connection) {
+    GetVolume.Builder volume = GetVolume.newBuilder().setName(settings.source().volume());
+    try {
+      connection.ask(Request.newBuilder().setGetVolume(volume).build(), ASK_NS);
+      return true;
+    } catch (Outcome e) {
+      return e.code().advice() != ErrorCode.Advice.RETRY;
+    }
+  }
+
+  /**
+   * Leaves the wait to another process, and returns the file of its output. That process locks the
+   * bare directory, so that a repeated {@code mount -a} adds no second one.
+   */
+  public Path detach(Path launcher, Path state) throws IOException {
+    Path mounts = MountRecord.directory(state);
+    PrivateDirectory.make(mounts);
+    Path log = BackgroundMount.logFile(settings, mounts).toAbsolutePath();
+    ProcessBuilder builder =
+        new ProcessBuilder(
+            "setsid", "flock", "--nonblock", "--close", settings.directory().toString());
+    builder.command().addAll(List.of(launcher.toString(), "mount", "-o", "fg"));
+    builder.command().addAll(BackgroundMount.arguments(settings, log, settings.readyFile()));
+    BackgroundMount.leaveWorkingDirectory(builder);
+    builder
+        .redirectErrorStream(true)
+        .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()));
+    builder.start().getOutputStream().close();
+    return log;
+  }
+}
