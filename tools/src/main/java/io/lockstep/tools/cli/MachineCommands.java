@@ -249,14 +249,28 @@ final class MachineCommands {
         description = "how many masters the cluster should have (default: ${DEFAULT-VALUE})")
     private int masters;
 
+    @Option(
+        names = "--no-disk",
+        description = "this machine stores no files, and only runs a master")
+    private boolean noDisk;
+
     @Override
     public Integer call() throws UserError, IOException, Outcome {
+      if (noDisk && !self.disks.isEmpty()) {
+        throw UserError.misuse("--no-disk contradicts --disk; leave one of them out");
+      }
+
       Bounds.within("--masters", masters, 1, ClusterDirectory.MASTERS_MAX);
       JoinToken parsed = TokenText.parse(String.join("", token));
       String address = listen == null ? OwnAddress.towards(parsed.getMastersList()) : listen;
       ClusterDirectory directory = where.directory();
       metrics.keepIfNew(directory);
-      where.machine(directory).join(parsed, self.file(address), masters, self.disks);
+      if (noDisk) {
+        where.machine(directory).joinWithoutDisk(parsed, self.file(address), masters);
+      } else {
+        where.machine(directory).join(parsed, self.file(address), masters, self.disks);
+      }
+
       if (!parsed.getName().isEmpty()) {
         output.err().println("this machine may mount volumes now: lockstep mount VOLUME DIR");
         output.err().flush();

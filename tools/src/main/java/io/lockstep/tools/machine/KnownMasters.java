@@ -14,6 +14,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * What the directory of a machine knows of the masters, also when they are all lost: where they
@@ -93,6 +94,14 @@ public record KnownMasters(ClusterDirectory directory) {
   void keepWanted() throws IOException, UserError {
     if (Files.notExists(directory.wantedMastersFile()) && wanted() > 1) {
       want(wanted());
+    }
+  }
+
+  /** Without a storage daemon that hears of the masters, commands find them through the own one. */
+  void keepOwnIfDiskless() throws IOException, UserError {
+    String own = MachineFile.read(directory.machineFile()).masterAddress();
+    if (directory.storages().isEmpty() && !latest().contains(own)) {
+      replace(Stream.concat(Stream.of(own), latest().stream()).toList());
     }
   }
 

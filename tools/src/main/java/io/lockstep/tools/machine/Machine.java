@@ -26,6 +26,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
@@ -81,6 +82,12 @@ public final class Machine {
   /** The same, with the data on these disks. */
   public void join(JoinToken token, MachineFile self, int masters, List<Path> disks)
       throws IOException, UserError, Outcome {
+    join(token, self, masters, disks, /* stores= */ true);
+  }
+
+  private void join(
+      JoinToken token, MachineFile self, int masters, List<Path> disks, boolean stores)
+      throws IOException, UserError, Outcome {
     if (token.getProvisioner()) {
       throw UserError.misuse(
           "this token is for the Kubernetes driver; make one for this machine with 'lockstep client add NAME' on a machine of the cluster");
@@ -99,6 +106,10 @@ public final class Machine {
       known.replace(token.getMastersList());
     } else {
       prepare(self, token.getMastersList(), disks);
+      if (!stores) {
+        directory.disks().write(Map.of());
+      }
+
       DurableFiles.replace(directory.joiningFile(), new byte[0]);
       progress.accept("asking " + String.join(", ", token.getMastersList()) + " for a certificate");
       Enrolment.join(token, self.name(), directory);
@@ -108,6 +119,20 @@ public final class Machine {
       known.want(masters);
     }
     finishJoining();
+  }
+
+  /** Joins a machine that only runs a master. */
+  public void joinWithoutDisk(JoinToken token, MachineFile self, int masters)
+      throws IOException, UserError, Outcome {
+    if (!token.getName().isEmpty()) {
+      throw UserError.misuse(
+          "this token is for a client, which runs no master; leave --no-disk out");
+    }
+    join(token, self, masters, List.of(), /* stores= */ false);
+    if (Files.notExists(known.own())) {
+      progress.accept(
+          "the cluster has enough masters; to run one here anyway: lockstep master add");
+    }
   }
 
   /**
@@ -299,6 +324,7 @@ public final class Machine {
     startStorages();
     if (master) {
       cluster.awaitReady(ClusterDirectory.MASTER, READY_NS);
+      known.keepOwnIfDiskless();
     }
     awaitStorages();
   }

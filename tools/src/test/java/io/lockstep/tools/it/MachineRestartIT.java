@@ -31,6 +31,28 @@ class MachineRestartIT {
   }
 
   @Test
+  @Tag("soak")
+  void masterWithoutADiskLetsOneOfTwoDisksGoOn() throws Exception {
+    try (Machines machines = new Machines("no-disk", 3)) {
+      Operator second = machines.operator(2);
+      Operator small = machines.operator(3);
+      String join =
+          machines.operator(1).types("lockstep cluster init --listen " + Machines.address(1)).out();
+      second.types(join);
+      assertThat(small.types(join.strip() + " --no-disk").out()).doesNotContain("storage");
+      small.types("lockstep volume create v --replicas 2 --min-replicas 1 && lockstep doctor");
+      second.types("mkdir ~/m && lockstep mount v ~/m && echo old >~/m/file && sync ~/m/file");
+
+      machines.cut(1);
+
+      second.types("echo new >>~/m/file && sync ~/m/file");
+      assertThat(small.tries("lockstep doctor").out())
+          .contains("the power and the network of " + Machines.address(1))
+          .doesNotContain("cluster start --dir");
+    }
+  }
+
+  @Test
   void mountsStayOrComeBack() throws Exception {
     try (Machines machines = new Machines("restart", 1)) {
       Operator operator = machines.operator(1);
