@@ -15,7 +15,12 @@ interface Frame<Page = unknown> {
 type Finding = { about: string; state: string; why: string; next: string };
 type Safety = { tone: Tone; sentence: string; caveat: string; machines: number; disks: number; masters: number };
 
-type OverviewPage = { machines: MachineView[]; repairs: RepairView };
+type OverviewPage = {
+  precautions: Finding[];
+  room: Record<string, number>;
+  machines: MachineView[];
+  repairs: RepairView;
+};
 type MachineView = { name: string; zone: string; masters: MasterView[]; disks: DiskView[] };
 type MasterView = { master: string; role: string; state: string; copies: string };
 type DiskView = { daemon: DaemonView; replicas: number; state: string; draining: boolean };
@@ -41,7 +46,7 @@ interface RepairView {
 }
 
 type VolumesPage = { volumes: Summary[]; load: Point[] };
-type VolumePage = { volume: VolumeDetail; snapshots: SnapshotLine[] | null; load: Point[] };
+type VolumePage = { minReplicas: number; volume: VolumeDetail; snapshots: SnapshotLine[] | null; load: Point[] };
 type VolumeDetail = { summary: Summary; sets: number; scrubbedMs: number; disks: Share[]; mounts: MountView[] };
 interface Summary {
   name: string;
@@ -79,3 +84,14 @@ interface FileLockView {
   pid: number;
   holder: string;
 }
+
+type MachinePage = { machine: MachineView; disks: DiskDetail[] };
+type DiskDetail = { machine: string; disk: DiskView; directory: string; error: string; replicas: ReplicaLine[] };
+type ReplicaLine = {
+  volume: string;
+  state: string;
+  bytes: number;
+  scrubbedMs: number;
+  repairedBlocks: number;
+  lostBlocks: number;
+};

@@ -123,6 +123,22 @@ async function killedDaemonAppearsHealsAndDisappears() {
   for (let i = 1; i < 32; i++) rmSync(`${mount}/${i}`);
 }
 
+async function disksAndMachinesHavePages() {
+  await appears(".heading", /room for [1-9].* of files with 3 replicas/);
+  await appears("[aria-label=Precautions]", /demo has no snapshot or backup.*the only master has no metadata backup/);
+  await inspect("precautions");
+  await follow("storage-2");
+  await appears(".heading", `${directory}/storage-2`);
+  await appears("tr", /democlean/);
+  await inspect("disk");
+  await follow("127.0.0.1");
+  await appears("tr", `storage-3clean${directory}/storage-3`);
+  await inspect("machine");
+  await follow("storage-3");
+  await follow("demo");
+  await appears(".tiles", "Writes need2 replicas");
+}
+
 async function waitingLockAppearsAndItsNameStaysText() {
   const name = "<img src=x onerror=alert(1)>&amp;";
   const holder = start("flock", `${mount}/${name}`, "-c", "echo held; cat");
@@ -214,7 +230,9 @@ try {
     linkWorksOnce,
     changesNeedFlagAndToken,
     killedDaemonAppearsHealsAndDisappears,
+    disksAndMachinesHavePages,
     waitingLockAppearsAndItsNameStaysText,
+
     volumesChange,
     repairsPause,
     eventsNameTheOperatorAndStayText,

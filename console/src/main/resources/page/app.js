@@ -2,6 +2,7 @@
 
 import { Refusal, read, signIn } from "./api.js";
 import { events } from "./events.js";
+import { disk, machine } from "./hardware.js";
 import { locks } from "./locks.js";
 import { findings, hero, overview, verdict } from "./overview.js";
 import { el, icon } from "./ui.js";
@@ -16,7 +17,7 @@ const STALE_MS = 20_000;
 const TABS = { overview: "Overview", volumes: "Volumes", locks: "Locks", events: "Events" };
 
 /** @type {Record<string, (frame: Frame<never>) => Content>} */
-const PAGES = { overview, volumes, volume, locks, events };
+const PAGES = { overview, volumes, volume, machine, disk, locks, events };
 
 /**
  * The last answer for each page.
@@ -87,7 +88,7 @@ function content(page, frame, doubt, ageMs) {
       : tone !== "good" && h("a", { class: `banner ${tone}`, href: "#overview" }, icon(tone), doubt || safety.sentence);
   const figures = frame.page
     ? PAGES[page]({ ...frame, allowsChanges: frame.allowsChanges && !doubt })
-    : hero("unknown", "There is no such volume.", "It may have been deleted.");
+    : hero("unknown", `There is no such ${page}.`, "It may have been deleted.");
   return [
     top,
     doubt && el("p.age", `These figures are ${duration(ageMs)} old`),

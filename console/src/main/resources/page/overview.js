@@ -1,7 +1,7 @@
 // The first screen: is the data safe, what is wrong, and what is being done about it.
 
 import { changeButton, commandButton } from "./dialog.js";
-import { badge, bar, el, icon, paged, section } from "./ui.js";
+import { badge, bar, el, icon, link, paged, section } from "./ui.js";
 import { bytes, command, count, duration, number } from "./words.js";
 
 /**
@@ -61,7 +61,18 @@ function finding(row) {
 }
 
 /** @param {Frame<OverviewPage>} frame */
-export const overview = (frame) => [repairs(frame), machines(frame)];
+export const overview = (frame) => [repairs(frame), machines(frame), precautions(frame.page.precautions)];
+
+/** @param {Finding[]} rows */
+function precautions(rows) {
+  if (!rows.length) return null;
+  /** @param {Finding} row */
+  const line = (row) => el("li", el("b", `${row.about} ${row.state}`), el("p.muted", `${row.why}; ${row.next}`));
+  const list = paged({ noun: "precautions", rows, size: 5, text: (row) => row.about }, (shown) =>
+    el("ul.card.rows", shown.map(line)),
+  );
+  return section("Precautions", null, list);
+}
 
 /** @param {MachineView} row */
 const isWell = (row) =>
@@ -77,11 +88,14 @@ function machines(frame) {
   const disks = new Map(daemons.map((each) => [each.filesystem, 0]));
   for (const each of daemons) if (each.state === "running") disks.set(each.filesystem, each.freeBytes);
   const free = [...disks.values()].reduce((sum, each) => sum + each, 0);
+  const room = Object.entries(frame.page.room).map(
+    ([replicas, size]) => ` · room for ${bytes(size)} of files with ${count(Number(replicas), "replica")}`,
+  );
   /** @param {MachineView} row */
   const card = (row) => {
     const head = el(
       ".heading",
-      el("h3", row.name, row.zone && el("span.muted", ` · ${row.zone}`)),
+      el("h3", link("machine", row.name), row.zone && el("span.muted", ` · ${row.zone}`)),
       row.masters.map(master),
     );
     const lines = row.disks.map((each) => disk(frame, each));
@@ -89,7 +103,7 @@ function machines(frame) {
   };
   return section(
     "Machines",
-    el("span.muted", `${count(rows.length, "machine")} · ${count(disks.size, "disk")} · ${bytes(free)} free`),
+    el("span.muted", `${count(rows.length, "machine")} · ${count(disks.size, "disk")} · ${bytes(free)} free`, room),
     paged({ noun: "machines", rows, size: 9, text: (row) => `${row.name} ${row.zone}` }, (shown) =>
       el(".machines", shown.map(card)),
     ),
@@ -97,7 +111,7 @@ function machines(frame) {
 }
 
 /** @param {MasterView} row */
-function master(row) {
+export function master(row) {
   const name = row.master.startsWith("master") ? row.master : "master";
   if (row.state !== "running") return badge(`${name} ${row.state}`, "bad");
   if (row.copies) return badge(`${name} catches up`, "busy");
@@ -146,7 +160,7 @@ function disk(frame, { daemon, replicas, state, draining }) {
       });
   return el(
     "li.disk",
-    el(".line", el("b", daemon.name), badge(state)),
+    el(".line", el("b", link("disk", daemon.name)), badge(state)),
     bar(used, runs ? undefined : "unknown"),
     el(".line", el("small.muted", `${space} · ${count(replicas, "replica")}`), button),
   );

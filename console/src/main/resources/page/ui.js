@@ -67,8 +67,20 @@ export const section = (title, aside, ...content) =>
 /** @param {Content[]} content */
 export const empty = (...content) => el("p.card.empty", ...content);
 
+/**
+ * @param {"volume" | "machine" | "disk"} page
+ * @param {string} name
+ */
+export const link = (page, name) => h("a", { href: `#${page}/${name}` }, name);
+
 /** @param {string} name */
-export const volumeLink = (name) => name && h("a", { href: `#volume/${name}` }, name);
+export const volumeLink = (name) => name && link("volume", name);
+
+/**
+ * @param {string} label
+ * @param {Content} value
+ */
+export const tile = (label, value) => el(".card.padded", el("dt", label), el("dd", value));
 
 /**
  * @template Row

@@ -2,18 +2,14 @@
 
 import { changeButton, commandButton } from "./dialog.js";
 import { plots } from "./plots.js";
-import { badge, el, empty, section, table } from "./ui.js";
+import { badge, el, empty, link, section, table, tile } from "./ui.js";
 import { condition, usage } from "./volumes.js";
 import { ago, bytes, command, count, number, schedule } from "./words.js";
 
 /** @param {Frame<VolumePage>} frame */
 export function volume(frame) {
   const { summary, scrubbedMs } = frame.page.volume;
-  /**
-   * @param {string} label
-   * @param {Content} value
-   */
-  const tile = (label, value) => el(".card.padded", el("dt", label), el("dd", value));
+
   return [
     el(".heading", el(".line", el("h1", summary.name), condition(summary)), actions(frame, summary.name)),
     el(
@@ -21,6 +17,7 @@ export function volume(frame) {
       tile("Space", usage(summary.bytes, summary.quotaBytes, bytes)),
       tile("Files", usage(summary.files, summary.filesMax, number)),
       tile("Replicas in step", [summary.redundancy.inStep, el("span.muted", ` of ${summary.replicas}`)]),
+      tile("Writes need", count(frame.page.minReplicas, "replica")),
       tile("Scrubbed", ago(scrubbedMs, frame)),
     ),
     plots(frame.page.load, "As its mounts see it"),
@@ -130,7 +127,11 @@ function replicas({ disks, sets }) {
   const rows = [...disks].sort((a, b) => Number(a.state === "clean") - Number(b.state === "clean"));
   const list = table(
     { noun: "disks", rows, size: 8, text: (row) => row.disk },
-    { Disk: (row) => row.disk, State: (row) => badge(row.state), Replicas: (row) => number(row.replicas) },
+    {
+      Disk: (row) => link("disk", row.disk),
+      State: (row) => badge(row.state),
+      Replicas: (row) => number(row.replicas),
+    },
   );
   return section("Replicas", el("span.muted", count(sets, "replica set")), list);
 }

@@ -2,6 +2,7 @@ package io.lockstep.console;
 
 import io.lockstep.console.http.Response;
 import io.lockstep.console.http.Site;
+import io.lockstep.console.view.DiskDetail;
 import io.lockstep.console.view.Figures;
 import io.lockstep.console.view.LoadHistory;
 import io.lockstep.console.view.MachineView;
@@ -14,9 +15,11 @@ import io.lockstep.tools.cli.options.ClusterLink;
 import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.wire.message.VolumeRow;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -24,6 +27,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Predicate;
 
 /**
  * Answers the page. Changes run one at a time on a thread of their own, and are logged. Confined to
@@ -34,7 +38,7 @@ final class ConsoleApi implements Site.Api {
    * What each page gets.
    *
    * @param options those that name the cluster in a command
-   * @param page null if there are no figures, or there is no such volume
+   * @param page null if there are no figures, or there is nothing of that name
    */
   record Frame(
       boolean allowsChanges,
@@ -46,12 +50,21 @@ final class ConsoleApi implements Site.Api {
       Safety safety,
       Object page) {}
 
-  record OverviewPage(List<MachineView> machines, RepairView repairs) {}
+  record OverviewPage(
+      List<MachineView> machines,
+      RepairView repairs,
+      List<Finding> precautions,
+      Map<Integer, Long> room) {}
+
+  record MachinePage(MachineView machine, List<DiskDetail> disks) {}
 
   record VolumesPage(List<VolumeDetail.Summary> volumes, List<LoadHistory.Point> load) {}
 
   record VolumePage(
-      VolumeDetail volume, List<Watcher.SnapshotLine> snapshots, List<LoadHistory.Point> load) {}
+      VolumeDetail volume,
+      int minReplicas,
+      List<Watcher.SnapshotLine> snapshots,
+      List<LoadHistory.Point> load) {}
 
   private final Watcher watcher;
   private final String options;
@@ -88,7 +101,19 @@ final class ConsoleApi implements Site.Api {
   private Object page(Watcher.Latest latest, String page, String name) {
     Figures figures = latest.figures();
     return switch (page) {
-      case "overview" -> new OverviewPage(figures.machines(), figures.repairs());
+      case "overview" ->
+          new OverviewPage(
+              figures.machines(),
+              figures.repairs(),
+              latest.outlook().precautions(),
+              latest.outlook().room());
+      case "machine" ->
+          figures.machines().stream()
+              .filter(machine -> machine.name().equals(name))
+              .map(machine -> new MachinePage(machine, DiskDetail.of(machine, latest.status())))
+              .findAny()
+              .orElse(null);
+      case "disk" -> disk(latest, name);
       case "volumes" ->
           new VolumesPage(
               figures.volumes().values().stream().map(VolumeDetail::summary).toList(),
@@ -96,12 +121,34 @@ final class ConsoleApi implements Site.Api {
       case "volume" ->
           figures.volumes().containsKey(name)
               ? new VolumePage(
-                  figures.volumes().get(name), watcher.snapshots(name), latest.load().of(name))
+                  figures.volumes().get(name),
+                  minReplicas(latest, name),
+                  watcher.snapshots(name),
+                  latest.load().of(name))
               : null;
       case "events" -> watcher.events();
       case "locks" -> figures.locks();
       default -> null;
     };
+  }
+
+  private static DiskDetail disk(Watcher.Latest latest, String name) {
+    Predicate<MachineView.DiskView> isIt = disk -> disk.daemon().name().equals(name);
+    return latest.figures().machines().stream()
+        .filter(machine -> machine.disks().stream().anyMatch(isIt))
+        .flatMap(machine -> DiskDetail.of(machine, latest.status()).stream())
+        .filter(detail -> isIt.test(detail.disk()))
+        .findAny()
+        .orElse(null);
+  }
+
+  /** A volume that is being deleted may share its name with a newer one. */
+  private static int minReplicas(Watcher.Latest latest, String name) {
+    return latest.status().getVolumesList().stream()
+        .filter(row -> row.getName().equals(name))
+        .max(Comparator.comparingLong(VolumeRow::getVolume))
+        .orElseThrow()
+        .getMinReplicas();
   }
 
   @Override

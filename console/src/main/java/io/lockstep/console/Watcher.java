@@ -46,7 +46,13 @@ final class Watcher implements Runnable {
    * @param figures the latest that there are, from {@code atNs}; null before the first
    */
   record Latest(
-      boolean failed, List<Finding> findings, Figures figures, long atNs, LoadHistory load) {}
+      boolean failed,
+      List<Finding> findings,
+      Figures figures,
+      ClusterStatusReply status,
+      Outlook outlook,
+      long atNs,
+      LoadHistory load) {}
 
   record SnapshotLine(String name, String state, long createdMs, long everySeconds) {}
 
@@ -59,7 +65,8 @@ final class Watcher implements Runnable {
 
   private final Map<String, List<SnapshotLine>> snapshots = new ConcurrentHashMap<>();
   private final RecentEvents events = new RecentEvents();
-  private volatile Latest latest = new Latest(false, List.of(), null, 0, LoadHistory.EMPTY);
+  private volatile Latest latest =
+      new Latest(false, List.of(), null, null, null, 0, LoadHistory.EMPTY);
   private volatile long lookedNs = System.nanoTime();
   private TopView.Reading reading;
   private long readingNs;
@@ -133,6 +140,10 @@ final class Watcher implements Runnable {
             false,
             findings,
             Figures.of(answers.status(), answers.view(), answers.moves(), locks, findings.size()),
+            answers.status(),
+            latest.outlook() == null || latest.outlook().isOld()
+                ? Outlook.of(connection, answers, cluster.words())
+                : latest.outlook(),
             nowNs,
             load(connection, answers.status()));
       }
@@ -146,7 +157,14 @@ final class Watcher implements Runnable {
                   "wait: the console tries again"));
     }
     reading = null;
-    return new Latest(true, findings, latest.figures(), latest.atNs(), latest.load());
+    return new Latest(
+        true,
+        findings,
+        latest.figures(),
+        latest.status(),
+        latest.outlook(),
+        latest.atNs(),
+        latest.load());
   }
 
   private LoadHistory load(AdminConnection connection, ClusterStatusReply status) throws Outcome {

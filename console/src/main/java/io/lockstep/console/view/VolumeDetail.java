@@ -71,16 +71,20 @@ public record VolumeDetail(
         summary, row.getSetsCount(), scrubbedMs(row, scrubs), List.copyOf(shares.values()), mounts);
   }
 
-  /** The scrub with which a new volume begins has read no file, and does not count. */
   private static long scrubbedMs(VolumeRow volume, Map<Long, List<ScrubRow>> bySet) {
     List<ScrubRow> unknown = List.of(ScrubRow.getDefaultInstance());
     List<ScrubRow> scrubs =
         volume.getSetsList().stream()
             .flatMap(set -> bySet.getOrDefault(set.getSet(), unknown).stream())
             .toList();
+    return scrubbedMs(volume.getCreatedMs(), scrubs);
+  }
+
+  /** The scrub with which a new volume begins has read no file, and does not count. */
+  static long scrubbedMs(long createdMs, List<ScrubRow> scrubs) {
     long oldestMs = scrubs.stream().mapToLong(ScrubRow::getFinishedMs).min().orElse(0);
     boolean readFiles =
         scrubs.stream().allMatch(scrub -> !scrub.getRunning() && scrub.getObjectsDone() > 0);
-    return readFiles || oldestMs > volume.getCreatedMs() + NEW_MS ? oldestMs : 0;
+    return readFiles || oldestMs > createdMs + NEW_MS ? oldestMs : 0;
   }
 }

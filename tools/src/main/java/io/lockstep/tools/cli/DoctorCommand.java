@@ -6,6 +6,7 @@ import io.lockstep.fs.fuse.Mount;
 import io.lockstep.fs.fuse.MountFailed;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.doctor.Examination;
+import io.lockstep.tools.cli.doctor.Precautions;
 import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.output.ExitCodes;
 import io.lockstep.tools.cli.output.Finding;
@@ -95,6 +96,13 @@ final class DoctorCommand implements Callable<Integer> {
     out.flush();
   }
 
+  private void remind(AdminConnection connection, Examination.Answers answers) {
+    UpgradeCommand.maybeRemind(answers.status(), cluster, output.err());
+    for (Finding each : Precautions.of(connection, answers, cluster.words())) {
+      output.err().println("note: " + each.what() + ": " + each.why() + "; " + each.next());
+    }
+  }
+
   private void examineMachine() {
     try {
       Mount.checkMachine(false);
@@ -110,10 +118,7 @@ final class DoctorCommand implements Callable<Integer> {
     try (AdminConnection connection = AdminConnection.open(address)) {
       Examination examination = Examination.of(cluster, address, connection, MountProbe.OPEN);
       found.addAll(examination.findings());
-      examination
-          .answers()
-          .ifPresent(
-              answers -> UpgradeCommand.maybeRemind(answers.status(), cluster, output.err()));
+      examination.answers().ifPresent(answers -> remind(connection, answers));
     }
   }
 }

@@ -51,6 +51,8 @@ public final class Daemons {
     private long failingSinceNs;
     private String unreachable = "";
     private String zone;
+    private String directory = "";
+
     private long clockAheadMs;
     private String diskError = "";
     private long diskErrorNs;
@@ -346,6 +348,7 @@ public final class Daemons {
     daemon.usedBytes = said.getUsedBytes();
     daemon.inodes = said.getInodes();
     daemon.zone = said.getZone();
+    daemon.directory = said.getDirectory();
     if (!said.getDiskError().isEmpty()) {
       daemon.diskError = said.getDiskError();
       daemon.diskErrorNs = nowNs;
@@ -483,6 +486,7 @@ public final class Daemons {
                     .setMachine(each.record.getMachine())
                     .setZone(each.zone())
                     .setRetiring(each.record.hasRetirement())
+                    .setDirectory(each.directory)
                     .setGivenUp(isGivenUp(each, nowNs))
                     .setName(each.record.getName())
                     .setCapacityBytes(each.capacityBytes)

@@ -306,6 +306,7 @@ public final class Registration {
                     .setFreeBytes(context.space().availableBytes(context.nowNs()))
                     .setInodes(context.space().inodes().available())
                     .setUsedBytes(context.space().usedBytes())
+                    .setDirectory(context.data().root().toString())
                     .setDiskError(context.counters().objects.takeDiskError())
                     .setZone(context.options().zone())
                     .setLevel(context.data().level())

@@ -1,0 +1,51 @@
+package io.lockstep.console;
+
+import io.lockstep.core.Outcome;
+import io.lockstep.tools.cli.doctor.Examination;
+import io.lockstep.tools.cli.doctor.Precautions;
+import io.lockstep.tools.cli.options.ClusterOptions;
+import io.lockstep.tools.cli.output.Finding;
+import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.StatFilesystem;
+import io.lockstep.wire.message.VolumeRow;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * What changes slowly, and costs the master more than a sample. Immutable.
+ *
+ * @param room for each number of replicas that a volume has: how many more bytes of files fit
+ */
+record Outlook(List<Finding> precautions, Map<Integer, Long> room, long atNs) {
+  private static final long LIFE_NS = TimeUnit.SECONDS.toNanos(20);
+
+  static Outlook of(AdminConnection connection, Examination.Answers answers, String cluster) {
+    Map<Integer, Long> room = new TreeMap<>();
+    try {
+      for (VolumeRow volume : answers.status().getVolumesList()) {
+        if (!room.containsKey(volume.getReplicas())) {
+          room.put(volume.getReplicas(), askRoom(connection, volume.getReplicas()));
+        }
+      }
+    } catch (Outcome e) {
+      // Older masters do not tell.
+    }
+
+    return new Outlook(Precautions.of(connection, answers, cluster), room, System.nanoTime());
+  }
+
+  private static long askRoom(AdminConnection connection, int replicas) throws Outcome {
+    Request stat =
+        Request.newBuilder()
+            .setStatFilesystem(StatFilesystem.newBuilder().setReplicas(replicas))
+            .build();
+    return connection.ask(stat, ClusterOptions.ASK_NS).getStatFilesystem().getAvailableBytes();
+  }
+
+  boolean isOld() {
+    return System.nanoTime() - atNs >= LIFE_NS;
+  }
+}

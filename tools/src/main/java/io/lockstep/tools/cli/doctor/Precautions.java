@@ -1,0 +1,103 @@
+package io.lockstep.tools.cli.doctor;
+
+import io.lockstep.core.Outcome;
+import io.lockstep.tools.cli.options.ClusterOptions;
+import io.lockstep.tools.cli.output.Finding;
+import io.lockstep.tools.cli.output.Words;
+import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.events.EventSource;
+import io.lockstep.wire.message.ListEvents;
+import io.lockstep.wire.message.ListSnapshots;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.VolumeRow;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+
+/** What is no fault today, but would make a later one costly. Internal. Immutable. */
+public final class Precautions {
+  /** Each costs a request. */
+  private static final int VOLUMES_MAX = 50;
+
+  private Precautions() {}
+
+  /**
+   * None if the master does not tell.
+   *
+   * @param cluster the options that name the cluster in a command
+   */
+  public static List<Finding> of(
+      AdminConnection connection, Examination.Answers answers, String cluster) {
+    List<VolumeRow> live =
+        answers.status().getVolumesList().stream()
+            .filter(row -> row.getState().equals("LIVE"))
+            .toList();
+    List<VolumeRow> used = live.stream().filter(row -> row.getBytes() > 0).toList();
+    List<Finding> found = new ArrayList<>();
+    live.stream()
+        .filter(row -> 2 * row.getMinReplicas() <= row.getReplicas())
+        .forEach(row -> found.add(fewReplicas(row, cluster)));
+    try {
+      List<String> bare = withoutCopy(connection, used);
+      if (!bare.isEmpty()) {
+        found.add(
+            new Finding(
+                "volume " + Words.some(bare),
+                "has no snapshot or backup",
+                "replicas do not bring back a file that was deleted or overwritten",
+                "see lockstep help snapshot schedule"));
+      }
+      if (!used.isEmpty()
+          && answers.view().masters().size() == 1
+          && !hasMetadataBackup(connection)) {
+        found.add(
+            new Finding(
+                "the only master",
+                "has no metadata backup on record",
+                "if its directory is lost, so are all files",
+                "with FILE on another disk: lockstep metadata backup FILE" + cluster));
+      }
+    } catch (Outcome e) {
+      // The findings say why, or the cluster keeps no history yet.
+    }
+    return found;
+  }
+
+  private static Finding fewReplicas(VolumeRow volume, String cluster) {
+    return new Finding(
+        "volume " + volume.getName(),
+        "takes writes with %d of its %d replicas"
+            .formatted(volume.getMinReplicas(), volume.getReplicas()),
+        "its min-replicas was lowered, so new writes have few copies while disks are away",
+        "unless that is meant: lockstep volume set "
+            + volume.getName()
+            + " --min-replicas "
+            + (volume.getReplicas() / 2 + 1)
+            + cluster);
+  }
+
+  private static List<String> withoutCopy(AdminConnection connection, List<VolumeRow> volumes)
+      throws Outcome {
+    List<String> bare = new ArrayList<>();
+    for (VolumeRow volume :
+        volumes.stream().filter(row -> row.getBackupsCount() == 0).limit(VOLUMES_MAX).toList()) {
+      ListSnapshots.Builder list = ListSnapshots.newBuilder().setVolume(volume.getName());
+      Reply reply =
+          connection.ask(
+              Request.newBuilder().setListSnapshots(list).build(), ClusterOptions.ASK_NS);
+      if (reply.getListSnapshots().getSnapshotsCount() == 0) {
+        bare.add(volume.getName());
+      }
+    }
+    return bare;
+  }
+
+  private static boolean hasMetadataBackup(AdminConnection connection) throws Outcome {
+    Set<String> kinds = new HashSet<>();
+    EventSource.of(connection)
+        .read(ListEvents.getDefaultInstance(), event -> kinds.add(event.getKind()));
+    return kinds.contains("backup-metadata");
+  }
+}
