@@ -44,7 +44,7 @@ class RepairViewsTest {
   void doctorSaysWhatBecomesOfTheReplicasOfASilentDaemon() {
     ClusterStatusReply.Builder status = ClusterStatusReply.newBuilder();
     status.addDaemonsBuilder().setDaemon(DAEMON).setName("my disk");
-    assertThat(why(status)).contains("lockstep storage remove 'my disk'");
+    assertThat(finding(status).next()).endsWith("lockstep storage remove --gone 'my disk'");
     status.addVolumesBuilder().addSetsBuilder().addMembersBuilder().setDaemon(DAEMON);
     assertThat(why(status)).contains("after 10m of silence");
     moves.addMovesBuilder().setDaemon(DAEMON);
@@ -56,7 +56,11 @@ class RepairViewsTest {
   }
 
   private String why(ClusterStatusReply.Builder status) {
+    return finding(status).why();
+  }
+
+  private Finding finding(ClusterStatusReply.Builder status) {
     Finding dead = new Finding("my disk", "is dead", "it ended", "start it");
-    return RepairViews.withOutlook(dead, status.build(), moves.build(), "").why();
+    return RepairViews.withOutlook(dead, status.build(), moves.build(), "");
   }
 }
