@@ -21,6 +21,7 @@ class SuccessionTest {
     evacuation.drain().forEach(each -> pool.daemons.get(each.getName()).setRetiring(true));
     evacuation.keep().forEach(each -> pool.daemons.get(each.getName()).setRetiring(false));
     evacuation.forget().forEach(each -> pool.daemons.remove(each.getName()));
+    assertThat(pool.daemons.keySet()).containsAll(pool.members);
   }
 
   /** Starts the masters that are asked for, until nothing changes any more. */
@@ -60,6 +61,7 @@ class SuccessionTest {
     pool.illMasters.remove("c_2");
     settle();
     assertThat(pool.masters).containsExactly("a", "b", "c_2");
+
     assertThat(pool.daemons.get("c").getRetiring()).isTrue();
     pool.members.set(2, "c_2");
     round();

@@ -58,9 +58,6 @@ public final class Diagnosis {
           HealViews.FULL,
           HealViews.DAMAGED);
 
-  static final String BY_ITSELF =
-      "mend what is named above, if anything; the rest happens by itself";
-
   private Diagnosis() {}
 
   /**
@@ -149,7 +146,9 @@ public final class Diagnosis {
         members.stream().filter(each -> !isAway(each) && each.mode().equals("RW")).count();
     String about = "volume " + volume.getName();
     String next =
-        away.isEmpty() ? BY_ITSELF : "bring back " + String.join(", ", away) + ", as said above";
+        away.isEmpty()
+            ? NextStep.BY_ITSELF
+            : "bring back " + String.join(", ", away) + ", as said above";
     if (!set.getOpen()) {
       List<String> last =
           members.stream().filter(each -> each.mode().equals("RW")).map(MemberView::name).toList();
@@ -273,7 +272,7 @@ public final class Diagnosis {
                     RepairViews.waitsFor(move),
                     RepairViews.lacksRoom(move)
                         ? Remedies.forNoRoom(status, move) + wayBack(status, move)
-                        : BY_ITSELF))
+                        : NextStep.BY_ITSELF))
         .toList();
   }
 

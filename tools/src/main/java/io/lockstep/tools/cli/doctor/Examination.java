@@ -32,6 +32,7 @@ import io.lockstep.wire.message.OperationRow;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -147,7 +148,7 @@ public final class Examination {
   private void addRemedy(Finding finding) {
     found.replaceAll(
         other ->
-            other.about().equals(finding.about()) && other.next().equals(Diagnosis.BY_ITSELF)
+            other.about().equals(finding.about()) && other.next().equals(NextStep.BY_ITSELF)
                 ? new Finding(other.about(), other.state(), other.why(), finding.next())
                 : other);
     add(finding);
@@ -178,6 +179,7 @@ public final class Examination {
         .ifPresentOrElse(
             this::add,
             () -> Diagnosis.moves(status, moves.getMovesList()).forEach(this::addRemedy));
+    found.sort(Comparator.comparing(each -> each.next().equals(NextStep.BY_ITSELF)));
     SurplusViews.findings(moves, cluster.words()).forEach(this::add);
     List<ReadyFile> mounts = MountRecord.ofCluster(ClusterDirectory.state(), status.getCluster());
     LocalDiagnosis.keepers(mounts).forEach(this::add);

@@ -20,6 +20,10 @@ public final class NextStep {
   /** For a mount of another machine or user. */
   public static final String ELSEWHERE = "next: look at that process on its host";
 
+  /** For what needs no step of its own. */
+  public static final String BY_ITSELF =
+      "mend what is named above, if anything; the rest happens by itself";
+
   /** For a full disk. */
   public static final String FULL =
       "delete files in the volume, add a disk, or make that disk larger";

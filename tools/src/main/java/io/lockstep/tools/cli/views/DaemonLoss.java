@@ -3,6 +3,7 @@ package io.lockstep.tools.cli.views;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Shell;
 import io.lockstep.tools.cli.output.Finding;
+import io.lockstep.tools.cli.output.NextStep;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
@@ -84,7 +85,7 @@ public final class DaemonLoss {
         .filter(move -> move.getDaemon().equals(daemon.getDaemon()) && RepairViews.lacksRoom(move))
         .findAny()
         .map(move -> Remedies.forNoRoom(status, move))
-        .orElse("mend what else is named here, if anything; the rest happens by itself");
+        .orElse(NextStep.BY_ITSELF);
   }
 
   /** This daemon, and the silent ones whose return could spare the cost; none that is given up. */

@@ -58,7 +58,7 @@ class FollowedAdviceTest {
   @CsvSource({
     "false, RUNS, RUNS, CUT_OFF",
     "true, OFF, LOST, REBOOTED",
-    "true, REBOOTED, LOST, OFF",
+    "false, RUNS, DISK_LOST, LOST",
     "true, RUNS, DISK_LOST, DISK_LOST",
     "false, LOST, LOST, RUNS"
   })
