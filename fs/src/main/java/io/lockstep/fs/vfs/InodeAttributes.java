@@ -118,9 +118,9 @@ final class InodeAttributes {
     return Replies.orThrow(reply).getAttributes().getAttributes();
   }
 
-  /** Whether this mount has changed size or times since this answer, and still holds them. */
-  boolean holdsNewerThan(Attributes answer) {
-    return !contents.overlay(answer).equals(answer);
+  /** Whether this mount has the file open to write, or holds newer values than this answer. */
+  boolean isWriting(Attributes answer) {
+    return contents.isOpenToWrite(answer.getInode()) || !contents.overlay(answer).equals(answer);
   }
 
   /** See {@link KernelLoans#lend}. */

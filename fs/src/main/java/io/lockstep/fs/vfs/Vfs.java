@@ -438,7 +438,7 @@ public final class Vfs implements AutoCloseable {
     Attributes known = names.attributes(inode);
     if (known != null
         && change.changesOnlyCtime(known, caller)
-        && inodes.holdsNewerThan(known)
+        && inodes.isWriting(known)
         && files.trySetTimes(known, SetAttributes.getDefaultInstance())) {
       return asked.showChanged(known, false);
     }

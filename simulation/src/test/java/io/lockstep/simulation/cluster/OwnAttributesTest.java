@@ -2,13 +2,16 @@ package io.lockstep.simulation.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.vfs.AttributeChange;
+import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.ClearLeases;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Timestamp;
@@ -46,6 +49,27 @@ class OwnAttributesTest {
       delays.end(answer, it);
 
       assertThat(shown.get().getAtime()).isEqualTo(Convert.timestamp(42));
+    }
+  }
+
+  /** As SQLite does with each journal, if it runs as root. */
+  @Test
+  void chownOfANewFileToItsOwnerMovesItsCtimeWithoutTheMaster() {
+    try (UnsyncedCase it = new UnsyncedCase(3)) {
+      it.fsync();
+      it.cluster.network().swallow(Request.BodyCase.SET_ATTRIBUTES);
+      it.run(
+          () -> {
+            Vfs vfs = it.mount.vfs();
+            Caller root = Caller.getDefaultInstance();
+            ByteString name = ByteString.copyFromUtf8("journal");
+            it.files().create(root, vfs.options().root(), name, 0644, OpenMode.READ_WRITE);
+            Attributes made = vfs.lookup(vfs.options().root(), name);
+            it.mount.fibers().sleep(20_000_000);
+            vfs.setAttributes(root, made.getInode(), new AttributeChange().uid(0).gid(0));
+            assertThat(vfs.attributes(made.getInode()).getCtime()).isNotEqualTo(made.getCtime());
+            vfs.fsyncDirectory(vfs.options().root());
+          });
     }
   }
 
