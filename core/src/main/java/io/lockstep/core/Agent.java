@@ -1,5 +1,7 @@
 package io.lockstep.core;
 
+import java.util.function.BooleanSupplier;
+
 /**
  * Runs tasks one after another, so that state used only by these tasks needs no lock. In production
  * an agent is a thread ({@link AgentThread}). In tests all agents share the one virtual thread of
@@ -24,6 +26,15 @@ public interface Agent {
    * not count towards the bound of the inbox.
    */
   Timer schedule(long delayNs, Runnable task);
+
+  /**
+   * As {@code schedule(0, task)}, but an idle agent may sleep on until it gets its next task.
+   *
+   * @param urgent asked once the task is queued: whether the agent must wake for it after all
+   */
+  default void scheduleLazily(Runnable task, BooleanSupplier urgent) {
+    schedule(0, task);
+  }
 
   Clock clock();
 

@@ -6,6 +6,7 @@ import java.util.PriorityQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
 
 /**
  * An {@link Agent} with a thread of its own and a bounded inbox.
@@ -114,12 +115,25 @@ public final class AgentThread implements Agent, AutoCloseable {
 
   @Override
   public Timer schedule(long delayNs, Runnable task) {
+    return addTimer(delayNs, task, () -> true);
+  }
+
+  @Override
+  public void scheduleLazily(Runnable task, BooleanSupplier urgent) {
+    addTimer(0, task, urgent);
+  }
+
+  private Timer addTimer(long delayNs, Runnable task, BooleanSupplier urgent) {
+
     lock.lock();
     try {
-      Entry entry = new Entry(clock.nowNs() + delayNs, timerOrder++, task);
+      long nowNs = clock.nowNs();
+      Entry entry = new Entry(nowNs + delayNs, timerOrder++, task);
       if (!closed) {
         timers.add(entry);
-        if (timers.peek() == entry) {
+        // The thread may be asleep behind a lazy timer that is due.
+        boolean next = timers.peek() == entry || timers.peek().deadlineNs - nowNs <= 0;
+        if (next && urgent.getAsBoolean()) {
           work.signal();
         }
       }

@@ -52,6 +52,17 @@ class AgentThreadTest {
   }
 
   @Test
+  void lazyTaskRunsBeforeTheNextOne() {
+    List<String> ran = new ArrayList<>();
+    CountDownLatch done = new CountDownLatch(1);
+    agent.scheduleLazily(() -> ran.add("lazy"), () -> false);
+    agent.execute(() -> ran.add("next"));
+    agent.execute(done::countDown);
+    await(done);
+    assertThat(ran).containsExactly("lazy", "next");
+  }
+
+  @Test
   void tasksRunInOrderOnItsThread() {
     List<Integer> ran = new ArrayList<>();
     CountDownLatch done = new CountDownLatch(1);

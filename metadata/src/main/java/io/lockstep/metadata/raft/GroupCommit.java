@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
@@ -50,6 +51,10 @@ public final class GroupCommit {
   private final int entriesInFlightMax;
   private final ArrayDeque<Waiting> waiting = new ArrayDeque<>();
   private int entriesInFlight;
+
+  /** Operations in the agent's inbox or in {@code waiting}. Only they need the end of an entry. */
+  private final AtomicInteger unproposed = new AtomicInteger();
+
   private final AtomicLong entries = new AtomicLong();
   private final AtomicLong operations = new AtomicLong();
 
@@ -65,22 +70,28 @@ public final class GroupCommit {
    * @param done always called; at once with BUSY if too many operations are waiting
    */
   public void submit(LogOperation.Builder operation, Done done) {
+    unproposed.incrementAndGet();
     if (!agent.execute(() -> add(operation, done))) {
-      done.onDone(Replies.failure(ErrorCode.BUSY, "too many operations are waiting for the log"));
+      refuse(done, ErrorCode.BUSY, "too many operations are waiting for the log");
     }
+  }
+
+  private void refuse(Done done, ErrorCode code, String message) {
+    unproposed.decrementAndGet();
+    done.onDone(Replies.failure(code, message));
   }
 
   private void add(LogOperation.Builder operation, Done done) {
     if (waiting.size() >= WAITING_MAX) {
-      done.onDone(Replies.failure(ErrorCode.BUSY, "too many operations are waiting for the log"));
+      refuse(done, ErrorCode.BUSY, "too many operations are waiting for the log");
       return;
     }
     int sizeBytes = operation.build().getSerializedSize();
     if (sizeBytes > ENTRY_BYTES_MAX) {
-      done.onDone(
-          Replies.failure(
-              ErrorCode.BAD_REQUEST,
-              "the request has " + sizeBytes + " bytes, the log takes " + ENTRY_BYTES_MAX));
+      refuse(
+          done,
+          ErrorCode.BAD_REQUEST,
+          "the request has " + sizeBytes + " bytes, the log takes " + ENTRY_BYTES_MAX);
       return;
     }
     waiting.add(new Waiting(operation, sizeBytes, done));
@@ -107,6 +118,8 @@ public final class GroupCommit {
       dones.add(next.done());
     }
     entriesInFlight++;
+    unproposed.addAndGet(-dones.size());
+
     entries.incrementAndGet();
     operations.addAndGet(dones.size());
     log.propose(
@@ -152,12 +165,12 @@ public final class GroupCommit {
 
   private void landed() {
     // Scheduled as a timer, because a timer is not lost when the inbox is full.
-    agent.schedule(
-        0,
+    agent.scheduleLazily(
         () -> {
           entriesInFlight--;
           maybePropose();
-        });
+        },
+        () -> unproposed.get() > 0);
   }
 
   /** The number of entries and operations proposed so far. */

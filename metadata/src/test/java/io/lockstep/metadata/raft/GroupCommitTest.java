@@ -15,13 +15,22 @@ import io.lockstep.wire.message.SetXattr;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
 
 class GroupCommitTest {
   /** After a kill, Ratis cannot read a log whose last segment has a larger entry. */
   private static final int READABLE_BYTES_MAX = 1 << 20;
 
-  private final ManualAgent agent = new ManualAgent();
+  private final List<Boolean> woken = new ArrayList<>();
+  private final ManualAgent agent =
+      new ManualAgent() {
+        @Override
+        public void scheduleLazily(Runnable task, BooleanSupplier urgent) {
+          schedule(0, task);
+          woken.add(urgent.getAsBoolean());
+        }
+      };
   private final List<LogEntry> entries = new ArrayList<>();
   private final GroupCommit commit = new GroupCommit(agent, new Log(), 1);
 
@@ -46,6 +55,16 @@ class GroupCommitTest {
     assertThat(entries.stream().mapToInt(LogEntry::getOperationsCount).sum()).isEqualTo(10);
     assertThat(entries).hasSizeLessThan(10);
     assertThat(entries).allMatch(entry -> entry.getSerializedSize() < READABLE_BYTES_MAX);
+  }
+
+  @Test
+  void endOfAnEntryWakesTheAgentOnlyForWaitingOperations() {
+    submit(READABLE_BYTES_MAX);
+    submit(1);
+    submit(1);
+    executeNext();
+    executeNext();
+    assertThat(woken).containsExactly(true, false);
   }
 
   @Test
