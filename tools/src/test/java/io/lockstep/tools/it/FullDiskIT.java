@@ -24,7 +24,7 @@ import org.junit.jupiter.api.TestMethodOrder;
  * the writer ENOSPC.
  */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-@Order(1) // The gate makes its class archive once the first cluster has healed a file.
+@Order(1) // The gate makes its class archive from the first cluster, which should be a short one.
 class FullDiskIT extends ClusterCase {
   private static final int FILE_BYTES = 4 << 20;
   private static final int FILES_MAX = 60;
