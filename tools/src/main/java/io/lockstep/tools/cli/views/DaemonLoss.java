@@ -54,10 +54,15 @@ public final class DaemonLoss {
   }
 
   /** Adds the way out to a finding about this daemon. A failed disk has advice of its own. */
-  Finding addTo(Finding finding, List<MoveRow> moves, String cluster) {
+  Finding addTo(Finding finding, List<MoveRow> withoutRoom, String cluster) {
     boolean explained = daemon.hasDown() && daemon.getDown().getKind() != DownReason.Kind.STOPPED;
     if ((explained && !daemon.getGivenUp())
         || !volumesWith(set -> !hasMember(set, running)).isEmpty()) {
+      return finding;
+    }
+    boolean local = Remedies.on(daemon.getMachine(), status.getLeader()).directory().isPresent();
+    if (local && cost().isEmpty() && !daemon.getGivenUp() && !volumesWith(set -> true).isEmpty()) {
+      // Its directory has shown what to do.
       return finding;
     }
     List<String> steps = new ArrayList<>();
@@ -71,7 +76,7 @@ public final class DaemonLoss {
           finding.about(),
           "is given up",
           "it leaves its volumes when enough other replicas are in step",
-          steps.isEmpty() ? forSuccessor(moves) : String.join("; then: ", steps));
+          steps.isEmpty() ? forSuccessor(withoutRoom) : String.join("; then: ", steps));
     }
     return finding.unlessLost(
         names,
@@ -80,9 +85,9 @@ public final class DaemonLoss {
             + String.join("; then: ", steps));
   }
 
-  private String forSuccessor(List<MoveRow> moves) {
-    return moves.stream()
-        .filter(move -> move.getDaemon().equals(daemon.getDaemon()) && RepairViews.lacksRoom(move))
+  private String forSuccessor(List<MoveRow> withoutRoom) {
+    return withoutRoom.stream()
+        .filter(move -> move.getDaemon().equals(daemon.getDaemon()))
         .findAny()
         .map(move -> Remedies.forNoRoom(status, move))
         .orElse(NextStep.BY_ITSELF);

@@ -154,7 +154,7 @@ public final class RepairViews {
                 new DaemonLoss(status, row)
                     .addTo(
                         finding.because(finding.why() + "; " + outlook(row, status, all)),
-                        all.getMovesList(),
+                        all.getMovesList().stream().filter(RepairViews::lacksRoom).toList(),
                         cluster))
         .orElse(finding);
   }
