@@ -442,6 +442,23 @@ public final class Files {
     }
   }
 
+  /** The same for the change time alone, and also before the first write to an empty file. */
+  boolean tryMarkChanged(Attributes of) throws Outcome {
+    if (trySetTimes(of, SetAttributes.getDefaultInstance())) {
+      return true;
+    }
+    if (!holdsTimes || of.getSize() > 0) {
+      return false;
+    }
+    FileContent content = contents.open(of);
+    try {
+      content.maybeBeginWriting();
+      return content.trySetTimes(SetAttributes.getDefaultInstance());
+    } finally {
+      content.close(content.newDescriptor(false));
+    }
+  }
+
   /** Writes back what every open file holds and makes it durable. Begins no file too late. */
   void fsyncAll(long deadlineNs) {
     behind.awaitAllBriefly();

@@ -439,7 +439,7 @@ public final class Vfs implements AutoCloseable {
     if (known != null
         && change.changesOnlyCtime(known, caller)
         && inodes.isWriting(known)
-        && files.trySetTimes(known, SetAttributes.getDefaultInstance())) {
+        && files.tryMarkChanged(known)) {
       return asked.showChanged(known, false);
     }
     SetAttributes.Builder set = change.message(inode).setCaller(caller);

@@ -144,6 +144,9 @@ public interface FileContent {
     return false;
   }
 
+  /** Lets {@link #trySetTimes} work before the first write, if this mount has the file's lease. */
+  default void maybeBeginWriting() throws Outcome {}
+
   /** fallocate(2). */
   void allocate(
       long offset,

@@ -362,6 +362,22 @@ final class InodeContent implements FileContent {
   }
 
   @Override
+  public void maybeBeginWriting() throws Outcome {
+    CompletableFuture<Void> asked = new CompletableFuture<>();
+    session.run(
+        () -> {
+          if (session.options().writeback()
+              && session.isLeaseValid()
+              && file.owner().isMount()
+              && !file.isUnleased()) {
+            file.writeBack().maybeOpen();
+          }
+          asked.complete(null);
+        });
+    session.await(asked);
+  }
+
+  @Override
   public boolean trySetTimes(SetAttributes request) {
     boolean more =
         request.hasSize()

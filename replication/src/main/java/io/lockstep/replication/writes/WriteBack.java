@@ -131,6 +131,17 @@ public final class WriteBack {
     }
     pending.add(write);
     maybeKeep(write);
+    askForHold();
+  }
+
+  /** Opens the buffer before its first write, if the lease allows that now. */
+  public void maybeOpen() {
+    if (hold == null) {
+      askForHold();
+    }
+  }
+
+  private void askForHold() {
     if (next == null) {
       next = new BufferOwnership();
       lease.arrive(next);

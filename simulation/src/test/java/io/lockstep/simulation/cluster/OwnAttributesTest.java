@@ -67,7 +67,19 @@ class OwnAttributesTest {
             Attributes made = vfs.lookup(vfs.options().root(), name);
             it.mount.fibers().sleep(20_000_000);
             vfs.setAttributes(root, made.getInode(), new AttributeChange().uid(0).gid(0));
-            assertThat(vfs.attributes(made.getInode()).getCtime()).isNotEqualTo(made.getCtime());
+            Attributes changed = vfs.attributes(made.getInode());
+            assertThat(changed.getCtime()).isNotEqualTo(made.getCtime());
+            it.mount.fibers().sleep(10_000_000_000L);
+            Request.Builder ask = Request.newBuilder();
+            ask.getGetAttributesBuilder().setInode(made.getInode());
+            assertThat(
+                    it.mount
+                        .ask(ask.build(), 1_000_000_000)
+                        .getAttributes()
+                        .getAttributes()
+                        .getCtime())
+                .isEqualTo(changed.getCtime());
+
             vfs.fsyncDirectory(vfs.options().root());
           });
     }
