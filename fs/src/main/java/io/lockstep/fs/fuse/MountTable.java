@@ -121,11 +121,11 @@ public record MountTable(List<Row> rows) {
   }
 
   /** Decodes the kernel's octal escapes of blanks, tabs, newlines and backslashes. */
-  private static String unescape(String field) {
+  public static String unescape(String field) {
     byte[] raw = field.getBytes(StandardCharsets.ISO_8859_1);
     ByteArrayOutputStream plain = new ByteArrayOutputStream(raw.length);
     for (int i = 0; i < raw.length; i++) {
-      if (raw[i] == '\\' && i + 3 < raw.length) {
+      if (raw[i] == '\\' && field.substring(i + 1).matches("[0-7]{3}(?s).*")) {
         plain.write(Integer.parseInt(new String(raw, i + 1, 3, StandardCharsets.ISO_8859_1), 8));
         i += 3;
       } else {

@@ -1,6 +1,7 @@
 package io.lockstep.tools.cli.doctor;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.fuse.MountTable;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.output.Finding;
@@ -31,6 +32,7 @@ import io.lockstep.wire.message.ListOperationsReply;
 import io.lockstep.wire.message.OperationRow;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -64,6 +66,8 @@ public final class Examination {
       throws UserError, Outcome, IOException {
     Examination examination = new Examination(cluster, probe);
     examination.examine(address, connection);
+    FstabMounts.missing(Path.of("/etc/fstab"), MountTable.read()).forEach(examination::add);
+
     return examination;
   }
 
