@@ -159,7 +159,7 @@ scenario_addresses() {
 
 in_machine() { kubectl -n lockstep exec "$1" -- sh -c "cd /var/lib/lockstep; $2"; }
 in_machines() { local pod; for pod in $(machine_pods .metadata.name); do in_machine "$pod" "$1" || return; done; }
-no_daemons() { [[ $(count_daemons) == '0 0' ]]; }
+no_masters() { [[ $(count_daemons) == '0 '* ]]; }
 
 # As docs/kubernetes-storage.md has it. The commits after the backup must come back, too.
 scenario_restore() {
@@ -172,7 +172,7 @@ scenario_restore() {
   stop_writers
   within 100 "the claim is unmounted" no_mounts
   in_machines 'touch hold'
-  within 60 "all daemons stop" no_daemons
+  within 60 "all masters stop" no_masters
   in_machines 'rm -rf machine/master'
   in_machine "$pod" 'lockstep metadata restore metadata-backups/*.backup --data /var/lib/lockstep/machine/master'
   kubectl -n lockstep delete secret lockstep-driver
