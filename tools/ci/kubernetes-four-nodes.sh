@@ -72,9 +72,17 @@ replicas_on() {
 }
 is_emptied() { [[ $(replicas_on "$1") == 0 ]] || { sleep 10; false; }; }
 
+# is_refused VALUE=WRONG
+is_refused() {
+  local said
+  ! said=$(deploy "$charts" new --dry-run=server --set "$1" 2>&1) || die "Helm takes $1"
+  [[ $said == *": correct "* ]] || die "Helm refuses $1 for another reason: $said"
+}
+
 # The repair of the stopped machine's replicas makes the cluster whole again. Even so, no other machine may get the bad image.
 scenario_bad_upgrade() {
-  local stopped pods
+  local stopped pods value
+  for value in dir=/other selector.other=yes lockstep-csi.node.{stateDir=/other,selector.other=yes}; do is_refused "$value"; done
   admin cluster set --repair-after 1min
   # Two volumes leave no machine without a replica.
   admin volume create ballast

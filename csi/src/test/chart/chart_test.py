@@ -22,8 +22,8 @@ CHART = KUBERNETES / "charts/lockstep-csi"
 WORKLOADS = ["DaemonSet/lockstep-csi-node", "DaemonSet/lockstep-csi-holder", "Deployment/lockstep-csi-controller"]
 
 
-def render(*values, chart=CHART):
-    command = ["helm", "template", chart, "-a", "snapshot.storage.k8s.io/v1", "--set=token=t"]
+def render(*values, chart=CHART, token=("--set=token=t",)):
+    command = ["helm", "template", chart, "-a", "snapshot.storage.k8s.io/v1", *token]
     said = subprocess.run(command + [f"--set={each}" for each in values], capture_output=True, text=True, check=False)
     if said.returncode:
         raise ValueError(said.stderr)
@@ -61,6 +61,11 @@ class ChartTest(unittest.TestCase):
             ("global.architecture=", None),
         ):
             self.assertEqual({pod["nodeSelector"].get("kubernetes.io/arch") for pod in pods(render(value))}, {wanted})
+
+    def test_no_taint_keeps_a_machine_from_a_labelled_node(self):
+        made = render(chart=CHART.with_name("lockstep"), token=())
+        for name in "DaemonSet/lockstep", "DaemonSet/lockstep-steward":
+            self.assertEqual(made[name]["spec"]["template"]["spec"]["tolerations"], [{"operator": "Exists"}])
 
     def test_holder_requests_memory_for_all_its_mounts(self):
         self.assertEqual(holder_memory(render("node.maxVolumes=5", "node.memoryPerVolumeMiB=600")), "3000Mi")

@@ -10,6 +10,7 @@ global:
 # The nodes that store data. Three of them also run a master.
 selector:
   lockstep.io/storage: "true"
+# Only for a selector without lockstep.io/storage. Nodes with that label store data whatever their taints.
 tolerations: []
 # On each of them. It has the node's certificate, its master, and without `disks` its replicas.
 dir: /var/lib/lockstep

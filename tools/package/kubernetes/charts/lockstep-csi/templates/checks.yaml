@@ -12,3 +12,32 @@
 {{- fail (printf "no node has the architecture %s: build the image for %s, and add --set global.architecture=%[2]s" . (first $found)) }}
 {{- end }}
 {{- end }}
+
+{{- /* Mounts end with their holder, and a plugin with another directory does not find them. */}}
+{{- $upset := dict }}
+{{- range $holder := (lookup "v1" "Pod" .Release.Namespace "").items }}
+{{- if and (eq (dig "labels" "app.kubernetes.io/name" "" $holder.metadata) "lockstep-csi-holder") (eq $holder.status.phase "Running") }}
+{{- $node := $holder.spec.nodeName }}
+{{- range $holder.spec.volumes }}
+{{- if and (eq .name "state") (ne (dig "hostPath" "path" "" . | clean) (clean $.Values.node.stateDir)) }}
+{{- $_ := set $upset $node "node.stateDir" }}
+{{- end }}{{ end }}
+{{- range $key, $value := include "lockstep-csi.selector" (list $ $.Values.node.selector) | fromJson }}
+{{- if ne (dig "nodeSelector" $key "" $holder.spec) (toString $value) }}
+{{- if ne (lookup "v1" "Node" "" $node | dig "metadata" "labels" $key "") (toString $value) }}
+{{- $_ := set $upset $node "node.selector" }}
+{{- end }}{{ end }}{{ end }}{{ end }}{{ end }}
+{{- if $upset }}
+{{- $claims := dict }}
+{{- range (lookup "v1" "PersistentVolume" "" "").items }}
+{{- if and (eq (dig "csi" "driver" "" .spec) "csi.lockstep.io") .spec.claimRef }}
+{{- $_ := set $claims (print .spec.claimRef.namespace "/" .spec.claimRef.name) true }}
+{{- end }}{{ end }}
+{{- range $pod := (lookup "v1" "Pod" "" "").items }}
+{{- if eq $pod.status.phase "Running" }}
+{{- with $value := get $upset $pod.spec.nodeName }}
+{{- range $pod.spec.volumes }}
+{{- $claim := dig "persistentVolumeClaim" "claimName" (print $pod.metadata.name "-" .name) . }}
+{{- if hasKey $claims (print $pod.metadata.namespace "/" $claim) }}
+{{- fail (printf "the pod %s on %s would lose its claim %s: correct %s, or drain that node first" $pod.metadata.name $pod.spec.nodeName $claim $value) }}
+{{- end }}{{ end }}{{ end }}{{ end }}{{ end }}{{ end }}

@@ -13,7 +13,8 @@ priorityClassName: system-node-critical
 securityContext: {seLinuxOptions: {type: spc_t}}
 imagePullSecrets: {{ toJson .Values.global.imagePullSecrets }}
 nodeSelector: {{ include "lockstep.selector" . }}
-tolerations: {{ toJson .Values.tolerations }}
+# A later taint must neither evict a machine, nor keep its next pod away. Other selectors may rely on taints to leave nodes out.
+tolerations: {{ hasKey (.Values.selector | default dict) "lockstep.io/storage" | ternary (list (dict "operator" "Exists")) .Values.tolerations | toJson }}
 {{- end }}
 
 {{- define "lockstep.volumes" -}}
@@ -26,14 +27,22 @@ tolerations: {{ toJson .Values.tolerations }}
 {{- end }}
 
 {{/* Kubernetes deletes the pods that a new selector leaves out, all at once and whatever the update strategy. */}}
-{{- define "lockstep.checkSelector" -}}
+{{- define "lockstep.checkMachines" -}}
+{{- $dirs := list }}
 {{- range $pod := (lookup "v1" "Pod" .Release.Namespace "").items }}
 {{- if and (eq (dig "labels" "app.kubernetes.io/name" "" $pod.metadata) "lockstep") (not $pod.metadata.deletionTimestamp) }}
 {{- range $container := $pod.status.containerStatuses }}
 {{- if $container.state.running }}
+{{- range $pod.spec.volumes }}
+{{- if and $container.ready (eq .name "machine") }}
+{{- $dirs = append $dirs (clean .hostPath.path) }}
+{{- end }}{{ end }}
 {{- with $node := lookup "v1" "Node" "" $pod.spec.nodeName }}
 {{- range $key, $value := include "lockstep.selector" $ | fromJson }}
 {{- if ne (get $node.metadata.labels $key) (toString $value) }}
 {{- fail (printf "the storage node %s lacks the label %s=%v, so its machine would be stopped: correct selector or global.architecture" $pod.spec.nodeName $key $value) }}
 {{- end }}{{ end }}{{ end }}{{ end }}{{ end }}{{ end }}{{ end }}
+{{- if and $dirs (not (has (clean .Values.dir) $dirs)) }}
+{{- fail (printf "the storage nodes have their data in %s, and would not find it in %s: correct dir" (first $dirs) .Values.dir) }}
+{{- end }}
 {{- end }}

@@ -1,4 +1,4 @@
-{{- include "lockstep.checkSelector" . }}
+{{- include "lockstep.checkMachines" . }}
 {{- $backups := .Values.metadataBackups | default dict }}
 apiVersion: apps/v1
 kind: DaemonSet
