@@ -17,7 +17,8 @@ automountServiceAccountToken: false
 priorityClassName: system-node-critical
 imagePullSecrets: {{ toJson .Values.global.imagePullSecrets }}
 nodeSelector: {{ include "lockstep-csi.selector" (list . .Values.node.selector) }}
-tolerations: {{ toJson .Values.node.tolerations }}
+# An eviction would end the mounts of pods that tolerate the taint.
+tolerations: {{ append (.Values.node.tolerations | default list) (dict "operator" "Exists" "effect" "NoExecute") | toJson }}
 volumes:
   - name: kubelet
     hostPath: {path: {{ quote .Values.node.kubeletDir }}, type: Directory}

@@ -13,8 +13,12 @@ priorityClassName: system-node-critical
 securityContext: {seLinuxOptions: {type: spc_t}}
 imagePullSecrets: {{ toJson .Values.global.imagePullSecrets }}
 nodeSelector: {{ include "lockstep.selector" . }}
-# A later taint must neither evict a machine, nor keep its next pod away. Other selectors may rely on taints to leave nodes out.
-tolerations: {{ hasKey (.Values.selector | default dict) "lockstep.io/storage" | ternary (list (dict "operator" "Exists")) .Values.tolerations | toJson }}
+{{- /* No taint evicts a machine. Nor does one keep its next pod away, unless another selector may rely on that to leave nodes out. */}}
+{{- if hasKey (.Values.selector | default dict) "lockstep.io/storage" }}
+tolerations: [{operator: Exists}]
+{{- else }}
+tolerations: {{ append (.Values.tolerations | default list) (dict "operator" "Exists" "effect" "NoExecute") | toJson }}
+{{- end }}
 {{- end }}
 
 {{- define "lockstep.volumes" -}}
