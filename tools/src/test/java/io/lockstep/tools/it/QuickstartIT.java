@@ -28,6 +28,7 @@ import org.junit.jupiter.api.Test;
  * Tests the command {@code quickstart} as a newcomer runs it. Its five processes outlive the
  * command.
  */
+@Tag("long")
 class QuickstartIT {
   private static final int FILES_OF_A_KIND = 600;
 
