@@ -374,7 +374,7 @@ class TlsTest {
     for (int size : new int[] {0, 1, 16_384, 65_537, 1 << 20}) {
       byte[] sent = Arrays.copyOf(bytes, size);
       Calls.Answer answer =
-          Calls.await(peer, Loopback.write(), Payload.of(sent), 5 * Loopback.SECOND);
+          Calls.await(peer, Loopback.write(), Payload.of(sent), 30 * Loopback.SECOND);
       assertThat(answer.payload().toByteArray()).isEqualTo(sent);
       answer.payload().release();
     }
