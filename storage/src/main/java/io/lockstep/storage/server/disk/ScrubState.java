@@ -31,6 +31,8 @@ public final class ScrubState {
   /** The blocks that were lost when the scrub began. They count until it has read everything. */
   private int lostBefore;
 
+  private long inodeLostBefore;
+
   private int restores;
 
   /** Repairs have asked the members that were in step at this epoch, or later. */
@@ -41,8 +43,12 @@ public final class ScrubState {
   }
 
   public ScrubRow row() {
-    long inode = lost.isEmpty() ? 0 : lost.iterator().next().object().inode();
-    return row.setLostBlocks(Math.max(lostBefore, lost.size())).setLostInode(inode).build();
+
+    return row.setLostBlocks(Math.max(lostBefore, lost.size())).setLostInode(lostInode()).build();
+  }
+
+  private long lostInode() {
+    return lost.isEmpty() ? inodeLostBefore : lost.iterator().next().object().inode();
   }
 
   public boolean isDamaged() {
@@ -77,6 +83,7 @@ public final class ScrubState {
 
   public void onBegun(ScrubPosition from) {
     lostBefore = Math.max(lostBefore, lost.size());
+    inodeLostBefore = lostInode();
     lost.clear();
     row.setRunning(true)
         .setObjectsDone(from.objectsDone())
@@ -118,6 +125,7 @@ public final class ScrubState {
     row.setRunning(false).setFinished(row.getFinished() + 1);
     if (nowMs != 0) {
       lostBefore = 0;
+      inodeLostBefore = 0;
       row.setFinishedMs(nowMs).setRebuilt(false);
     }
   }

@@ -1,0 +1,21 @@
+package io.lockstep.storage.server.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.ScrubPosition;
+import org.junit.jupiter.api.Test;
+
+class ScrubStateTest {
+  @Test
+  void damagedFileStaysNamedUntilTheNextScrubHasEnded() {
+    ScrubState state = new ScrubState(1);
+    state.onRepaired(new ObjectKey(1, 7), 0, false);
+
+    state.onBegun(new ScrubPosition(0, 0, 0, 0));
+    assertThat(state.row().getLostInode()).isEqualTo(7);
+
+    state.onEnded(1);
+    assertThat(state.row().getLostInode()).isZero();
+  }
+}
