@@ -232,7 +232,6 @@ try {
     killedDaemonAppearsHealsAndDisappears,
     disksAndMachinesHavePages,
     waitingLockAppearsAndItsNameStaysText,
-
     volumesChange,
     repairsPause,
     eventsNameTheOperatorAndStayText,

@@ -9,7 +9,6 @@ import { ago, bytes, command, count, number, schedule } from "./words.js";
 /** @param {Frame<VolumePage>} frame */
 export function volume(frame) {
   const { summary, scrubbedMs } = frame.page.volume;
-
   return [
     el(".heading", el(".line", el("h1", summary.name), condition(summary)), actions(frame, summary.name)),
     el(

@@ -33,7 +33,6 @@ record Outlook(List<Finding> precautions, Map<Integer, Long> room, long atNs) {
     } catch (Outcome e) {
       // Older masters do not tell.
     }
-
     return new Outlook(Precautions.of(connection, answers, cluster), room, System.nanoTime());
   }
 

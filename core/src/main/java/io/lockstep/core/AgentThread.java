@@ -124,7 +124,6 @@ public final class AgentThread implements Agent, AutoCloseable {
   }
 
   private Timer addTimer(long delayNs, Runnable task, BooleanSupplier urgent) {
-
     lock.lock();
     try {
       long nowNs = clock.nowNs();

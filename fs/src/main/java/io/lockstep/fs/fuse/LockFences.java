@@ -120,7 +120,6 @@ final class LockFences {
       int thread =
           request.isMappedWrite() ? openers.getOrDefault(request.handle(), 0) : request.pid();
       for (LockHolder holder : fenced.values()) {
-
         if (holder.getInode() != inode
             && holder.getThreadsList().stream()
                 .anyMatch(root -> ProcessTree.isWithin(thread, root))) {

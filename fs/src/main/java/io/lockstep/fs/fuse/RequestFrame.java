@@ -87,7 +87,6 @@ final class RequestFrame {
     int errno = 0;
     try {
       checkFences(kind, node, thread.memory());
-
       body.run(thread);
     } catch (Outcome e) {
       errno = errno(vanished.onFailed(thread.memory().pid(), kind, node, e.code()));

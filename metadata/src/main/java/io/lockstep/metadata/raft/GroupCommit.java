@@ -119,7 +119,6 @@ public final class GroupCommit {
     }
     entriesInFlight++;
     unproposed.addAndGet(-dones.size());
-
     entries.incrementAndGet();
     operations.addAndGet(dones.size());
     log.propose(

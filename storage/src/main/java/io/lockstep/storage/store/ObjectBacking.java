@@ -208,7 +208,6 @@ final class ObjectBacking {
     checkUsable();
     syncedSize = size;
     writtenBytes = 0;
-
     if (!isUnsynced() && !(times && durableTimes < changes)) {
       return null;
     }

@@ -259,7 +259,6 @@ final class MachineCommands {
       if (noDisk && !self.disks.isEmpty()) {
         throw UserError.misuse("--no-disk contradicts --disk; leave one of them out");
       }
-
       Bounds.within("--masters", masters, 1, ClusterDirectory.MASTERS_MAX);
       JoinToken parsed = TokenText.parse(String.join("", token));
       String address = listen == null ? OwnAddress.towards(parsed.getMastersList()) : listen;
@@ -270,7 +269,6 @@ final class MachineCommands {
       } else {
         where.machine(directory).join(parsed, self.file(address), masters, self.disks);
       }
-
       if (!parsed.getName().isEmpty()) {
         output.err().println("this machine may mount volumes now: lockstep mount VOLUME DIR");
         output.err().flush();

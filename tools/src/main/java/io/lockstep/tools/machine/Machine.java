@@ -109,7 +109,6 @@ public final class Machine {
       if (!stores) {
         directory.disks().write(Map.of());
       }
-
       DurableFiles.replace(directory.joiningFile(), new byte[0]);
       progress.accept("asking " + String.join(", ", token.getMastersList()) + " for a certificate");
       Enrolment.join(token, self.name(), directory);

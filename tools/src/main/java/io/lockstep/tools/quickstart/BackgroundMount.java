@@ -117,14 +117,12 @@ public final class BackgroundMount {
 
   static List<String> arguments(MountSettings settings, Path log, @Nullable Path ready) {
     List<String> command = new ArrayList<>();
-
     command.add("--master=" + String.join(",", settings.masters()));
     command.add("--secret-file=" + settings.secretFile());
     command.add("--wait=" + TimeUnit.NANOSECONDS.toMillis(settings.waitNs()) + "ms");
     if (ready != null) {
       command.add("--ready-file=" + ready.toAbsolutePath());
     }
-
     command.add("--log-file=" + log.toAbsolutePath());
     for (String option : settings.options()) {
       command.add("-o");

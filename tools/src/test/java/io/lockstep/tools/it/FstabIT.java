@@ -28,13 +28,12 @@ class FstabIT extends ClusterCase {
       findmnt -n -o SOURCE,FSTYPE "$dir"
       findmnt -n -o VFS-OPTIONS "$dir"
       ls "$dir"
-            echo new >"$dir/written"
+      echo new >"$dir/written"
       mount -o remount,ro "$dir" 3>>"$dir/written" || echo busy
       mount -o remount,ro "$dir"
       touch "$dir/written" || findmnt -n -o VFS-OPTIONS "$dir"
       mount -o remount,rw "$dir"
       touch "$dir/written"
-
       umount "$dir"
       findmnt "$dir" || echo unmounted
       pgrep -f -- "[-]-foreground .*$dir\\$" || echo ended

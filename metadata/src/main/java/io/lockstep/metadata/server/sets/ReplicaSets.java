@@ -341,7 +341,6 @@ public final class ReplicaSets {
     for (Map.Entry<Long, Kept> each : List.copyOf(sets.entrySet())) {
       ReplicaSetController keeper = each.getValue().keeper();
       keeper.onGivenUp(givenUp);
-
       if (stalled) {
         run(each.getKey(), keeper.onStalled(sinceNs, nowNs));
       }

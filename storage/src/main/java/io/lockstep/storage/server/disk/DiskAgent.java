@@ -143,7 +143,6 @@ public final class DiskAgent {
     FilesystemSync opened = FilesystemSync.tryOpen(directory);
     filesystem = opened;
     hasKernelFiles = directory.getFileSystem() == FileSystems.getDefault();
-
     if (opened != null) {
       agent.deliver(() -> group.use(() -> syncAll(opened)));
     }
@@ -494,7 +493,6 @@ public final class DiskAgent {
     job.state = SyncState.RUNNING;
     IOException failure = null;
     long beginNs = nowNs();
-
     try {
       sync.run();
       tools.data().check();

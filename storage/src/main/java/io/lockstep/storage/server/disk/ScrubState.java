@@ -43,7 +43,6 @@ public final class ScrubState {
   }
 
   public ScrubRow row() {
-
     return row.setLostBlocks(Math.max(lostBefore, lost.size())).setLostInode(lostInode()).build();
   }
 

@@ -152,7 +152,6 @@ public final class Diagnosis {
     if (!set.getOpen()) {
       List<String> last =
           members.stream().filter(each -> each.mode().equals("RW")).map(MemberView::name).toList();
-
       return Optional.of(
           new Finding(
               about,

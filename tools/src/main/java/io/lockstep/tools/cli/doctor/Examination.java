@@ -67,7 +67,6 @@ public final class Examination {
     Examination examination = new Examination(cluster, probe);
     examination.examine(address, connection);
     FstabMounts.missing(Path.of("/etc/fstab"), MountTable.read()).forEach(examination::add);
-
     return examination;
   }
 
@@ -128,7 +127,6 @@ public final class Examination {
       MasterViews.down(masters).forEach(this::add);
       OldLogFindings.of(connection).forEach(this::add);
       MasterLoss.ofMajority(masters).ifPresent(this::add);
-
     } catch (Outcome e) {
       // The refusal of the first question says why.
     }

@@ -208,7 +208,6 @@ public record Remedies(String machine, Optional<ClusterDirectory> directory) {
         .filter(row -> staying.contains(row.getDaemon()))
         .forEach(row -> machines.remove(row.getMachine()));
     machines.removeIf(machine -> isLost(status, machine));
-
     String join = "let another machine join: lockstep cluster token";
     if (machines.isEmpty()) {
       return "each machine with a disk has a replica already; on one without: lockstep storage add DIR; or "

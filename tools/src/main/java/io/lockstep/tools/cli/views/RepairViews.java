@@ -160,7 +160,6 @@ public final class RepairViews {
   }
 
   private static String outlook(DaemonRow daemon, ClusterStatusReply status, ListMovesReply all) {
-
     boolean member =
         status.getVolumesList().stream()
             .flatMap(volume -> volume.getSetsList().stream())
