@@ -33,6 +33,7 @@ import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
@@ -229,6 +230,10 @@ final class SimulatedMachines implements AutoCloseable {
   }
 
   private synchronized Reply answer(String address, Request request) {
+    // Without a leader, doctor also asks the real mounts of the machine that runs this test.
+    if (find(address).isEmpty()) {
+      return Replies.failure(ErrorCode.DISCONNECTED, "connection refused");
+    }
     Machine machine = at(address);
     boolean toMaster = address.equals(machine.name);
     if (!machine.reached) {
@@ -252,10 +257,13 @@ final class SimulatedMachines implements AutoCloseable {
   }
 
   Machine at(String address) {
+    return find(address).orElseThrow();
+  }
+
+  private Optional<Machine> find(String address) {
     return machines.stream()
         .filter(each -> each.name.equals(address) || each.disk.address().equals(address))
-        .findAny()
-        .orElseThrow();
+        .findAny();
   }
 
   private Reply listMasters() {
