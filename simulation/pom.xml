@@ -16,7 +16,7 @@
 
   <properties>
     <agent.version>1.14.12</agent.version>
-    <!-- These tests run one at a time, so a patch can redefine the loaded classes (docs/mutants.md). -->
+    <!-- These tests run one at a time, so a patch can redefine the loaded classes (src/test/mutants.md). -->
     <test.agent>-Dpatch.inPlace=true "-javaagent:${settings.localRepository}/net/bytebuddy/byte-buddy-agent/${agent.version}/byte-buddy-agent-${agent.version}.jar"</test.agent>
   </properties>
 

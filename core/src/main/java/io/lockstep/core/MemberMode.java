@@ -1,8 +1,8 @@
 package io.lockstep.core;
 
 /**
- * What a member of a replica set may do (docs/protocol.md). Messages and files contain the number.
- * Immutable.
+ * What a member of a replica set may do (docs/internals/protocol.md). Messages and files contain
+ * the number. Immutable.
  */
 public enum MemberMode {
   /** In step: takes writes, serves reads. */

@@ -5,7 +5,7 @@ import java.util.UUID;
 
 /**
  * The configuration of a replica set at one epoch. It changes only through the master's log
- * (docs/protocol.md). Immutable.
+ * (docs/internals/protocol.md). Immutable.
  *
  * @param set the id of the replica set, unique in the cluster, never reused
  * @param epoch rises with every change

@@ -3,7 +3,8 @@ package io.lockstep.core;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The time limits of docs/protocol.md. Tests and the simulator pass shorter ones. Immutable.
+ * The time limits of docs/internals/protocol.md. Tests and the simulator pass shorter ones.
+ * Immutable.
  *
  * @param memberCallNs a call to a storage daemon fails after this time
  * @param renewalNs the time between two renewals of a session

@@ -1,8 +1,8 @@
 package io.lockstep.core;
 
 /**
- * The token that fences off former holders of a lease (docs/protocol.md). It rises with every
- * exclusive grant and every seal of an inode. Immutable.
+ * The token that fences off former holders of a lease (docs/internals/protocol.md). It rises with
+ * every exclusive grant and every seal of an inode. Immutable.
  *
  * @param term the index of lockd's start entry in the master's log; never falls (P6)
  * @param sequence rises within a term

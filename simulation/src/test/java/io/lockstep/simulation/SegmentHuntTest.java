@@ -37,7 +37,9 @@ class SegmentHuntTest {
     throw new AssertionError(mutant + " survives");
   }
 
-  /** With {@code -Dlarge.first=1000000}, it prints the counts for docs/mutants.md. */
+  /**
+   * With {@code -Dlarge.first=1000000}, it prints the counts for simulation/src/test/mutants.md.
+   */
   @ParameterizedTest
   @CsvSource({
     "TAKES_OLD_TOKEN, 1000000",

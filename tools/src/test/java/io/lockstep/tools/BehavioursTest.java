@@ -13,8 +13,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Tests that everything exists which the documents name. For each behaviour, {@code
- * docs/behaviours.md} must name a test that exists and is not disabled, or say why there is none.
- * {@code verify} checks at its end that each of these tests ran.
+ * tools/src/test/behaviours.md} must name a test that exists and is not disabled, or say why there
+ * is none. {@code verify} checks at its end that each of these tests ran.
  */
 class BehavioursTest {
   private static final Pattern ROW =
@@ -39,7 +39,7 @@ class BehavioursTest {
 
   private static Path top() {
     Path at = Path.of("").toAbsolutePath();
-    while (!Files.exists(at.resolve("docs").resolve("behaviours.md"))) {
+    while (!Files.exists(at.resolve("tools/src/test/behaviours.md"))) {
       at = at.getParent();
     }
     return at;
@@ -47,7 +47,7 @@ class BehavioursTest {
 
   private static List<Row> rows() throws IOException {
     List<Row> rows = new ArrayList<>();
-    for (String line : Files.readAllLines(top().resolve("docs").resolve("behaviours.md"))) {
+    for (String line : Files.readAllLines(top().resolve("tools/src/test/behaviours.md"))) {
       Matcher row = ROW.matcher(line);
       if (row.matches()) {
         rows.add(new Row(row.group(1), row.group(2).trim(), row.group(3).trim()));
@@ -90,7 +90,7 @@ class BehavioursTest {
   @Test
   void everyClassThatTheDocumentsNameExists() throws IOException {
     List<String> missing = new ArrayList<>();
-    for (String document : List.of("ARCHITECTURE.md", "docs/protocol.md")) {
+    for (String document : List.of("ARCHITECTURE.md", "docs/internals/protocol.md")) {
       Matcher named = CLASS.matcher(Files.readString(top().resolve(document)));
       while (named.find()) {
         boolean found =
@@ -109,7 +109,7 @@ class BehavioursTest {
   @Test
   void everyRuleThatCodeMayCiteHasItsText() throws IOException {
     List<String> rules = new ArrayList<>();
-    for (String line : Files.readAllLines(top().resolve("docs/protocol.md"))) {
+    for (String line : Files.readAllLines(top().resolve("docs/internals/protocol.md"))) {
       Matcher rule = RULE.matcher(line);
       if (rule.find()) {
         rules.add(rule.group(1));

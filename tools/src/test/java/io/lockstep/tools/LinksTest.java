@@ -21,7 +21,14 @@ class LinksTest {
 
   @Test
   void everyLinkLeadsSomewhere() throws IOException {
-    for (String directory : List.of(".", "docs", "tools/bench")) {
+    for (String directory :
+        List.of(
+            ".",
+            "docs",
+            "docs/internals",
+            "tools/bench",
+            "tools/src/test",
+            "simulation/src/test")) {
       for (Path page : pages(directory)) {
         assertThat(deadLinks(page)).as("dead links in %s", page).isEmpty();
       }

@@ -14,7 +14,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * A mutant: one class of the product, compiled from a changed source (see docs/mutants.md).
+ * A mutant: one class of the product, compiled from a changed source (see
+ * simulation/src/test/mutants.md).
  *
  * <p>A scenario is a lambda that is copied into a class loader with the patched class, unless a
  * {@link Redefinition} is possible. So what it captures and returns must be serializable, and it

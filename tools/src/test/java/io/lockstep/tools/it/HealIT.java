@@ -28,7 +28,7 @@ import org.junit.jupiter.api.TestInstance;
 @SharedCluster
 @Order(SharedCluster.EARLY + 2) // Each heal and check would grow with the files of other classes.
 class HealIT extends ClusterCase {
-  /** The bound of docs/protocol.md: after a kill, work goes on within 1 s; plus 5 s. */
+  /** The bound of docs/internals/protocol.md: after a kill, work goes on within 1 s; plus 5 s. */
   private static final long KILL_STALL_MS_MAX = 6_000;
 
   /** Calls to a frozen daemon time out after 4 s, and then its member turns ERR; plus 5 s. */
