@@ -34,6 +34,7 @@ import io.lockstep.tools.records.ProcessIdentity;
 import io.lockstep.tools.records.ReadyFile;
 import io.lockstep.tools.records.StoppedMount;
 import io.lockstep.wire.PeerDirectory;
+import io.lockstep.wire.identity.Grant;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.GetVolume;
 import io.lockstep.wire.message.OpenSession;
@@ -77,6 +78,9 @@ public final class MountProcess {
 
   /** Null if the mount ends with this process. Set before the session opens. */
   private @Nullable Handover handover;
+
+  /** Whether this process refuses changes. Otherwise only the kernel does, until a remount. */
+  private boolean staysReadOnly;
 
   private volatile MasterSession master;
   private volatile Mount mount;
@@ -133,6 +137,10 @@ public final class MountProcess {
 
   private void run(Path state, Lifetime lifetime) throws IOException, UserError, Outcome {
     Credentials secret = SecretFile.read(settings.secretFile());
+    staysReadOnly =
+        flags.mount().readOnly()
+            && (!settings.source().snapshot().isEmpty()
+                || secret.holder().grants().stream().anyMatch(Grant::readOnly));
     ProcessLog.toFile(settings.logFile());
     NettyPeers transport =
         lifetime.closes(
@@ -172,8 +180,7 @@ public final class MountProcess {
     files.cacheDropper(new Kernel());
     long root =
         inherited == null ? MountRoot.find(settings.source(), session, opened) : handover.root();
-    VfsOptions options =
-        client.options(root, flags.mount().relatime()).withReadOnly(flags.mount().readOnly());
+    VfsOptions options = client.options(root, movesAccessTimes()).withReadOnly(staysReadOnly);
     Vfs vfs = handover == null ? client.serve(options) : client.serve(options, handover);
     // A thread of its own, because both wait for the disk.
     AgentThread disk =
@@ -222,6 +229,10 @@ public final class MountProcess {
           });
     }
     endWithMount(lifetime);
+  }
+
+  private boolean movesAccessTimes() {
+    return flags.mount().relatime() && !flags.mount().readOnly();
   }
 
   private boolean isPatient() {
@@ -289,7 +300,7 @@ public final class MountProcess {
         .setHost(MountRecord.hostName())
         .setPid((int) ProcessHandle.current().pid())
         .setMountPoint(settings.directory().toString())
-        .setReadOnly(flags.mount().readOnly())
+        .setReadOnly(staysReadOnly)
         .setExclusive(settings.options().contains(MountFlags.EXCLUSIVE))
         .setVersion(Version.TEXT)
         .build();
@@ -342,7 +353,7 @@ public final class MountProcess {
 
   private void mount(Vfs vfs, Lifetime lifetime) throws IOException, UserError {
     MountOptions options = flags.mount().withSource(settings.source().device());
-    if (options.relatime() && !vfs.options().relatime()) {
+    if (movesAccessTimes() && !vfs.options().relatime()) {
       LOG.warn("relatime needs feature level {}: this mount has noatime", FeatureLevel.SECOND);
       options =
           options.withKernelOptions(

@@ -1,5 +1,7 @@
 package io.lockstep.tools.it;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import java.nio.file.Files;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -8,9 +10,10 @@ import org.junit.jupiter.api.Test;
 @Tag("long")
 class LateMountIT extends ClusterCase {
   @Test
-  void mountComesOnceWhenTheMasterDoesAndStaysReadOnly() throws Exception {
+  void mountComesOnceWhenTheMasterDoesAndOnlyASnapshotStaysReadOnly() throws Exception {
     start("late", 1);
     Files.writeString(mounted(TestCluster.MOUNT).resolve("file"), "here");
+    assertThat(cluster.ask("snapshot", "create", VOLUME, "then").exitCode()).isZero();
     script(
         Files.createDirectory(cluster.top().resolve("boot")),
         """
@@ -26,7 +29,12 @@ class LateMountIT extends ClusterCase {
         kill -CONT $master
         timeout 60 sh -c 'until grep -s here point/file; do sleep 0.2; done'
         test "$(findmnt -n point | wc -l)" = 1
-        if "$helper" "$source" point -o remount,rw; then exit 1; fi
+        if touch point/new; then exit 1; fi
+        "$helper" "$source" point -o remount,rw
+        echo written >point/new
+        umount -i point
+        "$helper" "$source@then" point -o "$options"
+        if "$helper" "$source@then" point -o remount,rw; then exit 1; fi
         findmnt -O ro point
         """
             .formatted(
