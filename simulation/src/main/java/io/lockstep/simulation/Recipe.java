@@ -76,6 +76,9 @@ record Recipe(
 
   private static final int OUTAGE_ROUNDS = 3;
 
+  /** From this seed on, the leader records events, as a real one does. */
+  private static final long FIRST_HISTORY = 23_000_000;
+
   /** What the applications do. */
   enum Work {
     BURSTS,
@@ -446,6 +449,9 @@ record Recipe(
     }
     if (agenda.drills().contains(Drill.BUSY_RESTORES)) {
       variants.with(variants.timing().withStamps());
+    }
+    if (seed >= FIRST_HISTORY) {
+      variants.withHistory();
     }
     if (seed >= FIRST_GUARDED) {
       variants.withGuardedLogs();

@@ -145,7 +145,7 @@ public final class MasterState {
       case RECORD_EVENTS -> EventOperations.record(state, operation.getRecordEvents(), nowNs);
       case CHANGE_SET -> changeSet(state, operation.getChangeSet());
       case REGISTER_DAEMON -> registerDaemon(state, operation.getRegisterDaemon(), index);
-      case NOTE_STAMPS -> StampTable.note(state, operation.getNoteStamps());
+      case NOTE_STAMPS -> StampTable.note(state, operation.getNoteStamps(), nowNs);
       case FALL_BACK -> Fallbacks.apply(state, operation.getFallBack(), nowNs);
       case ADD_VOLUME -> volumes.add(state, operation.getAddVolume(), nowNs);
       case PUBLISH_VOLUME ->

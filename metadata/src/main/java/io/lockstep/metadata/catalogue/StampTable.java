@@ -26,6 +26,11 @@ public record StampTable(KvReader state) {
     return Keys.numberOr0(state.get(Keys.of(Tables.STAMP)));
   }
 
+  /** When a leader gave the newest stamp; 0 = not known. */
+  public long timeMs() {
+    return Keys.numberOr0(state.get(Keys.of(Tables.STAMP_TIME)));
+  }
+
   /** Lower stamps are from before the last restore, so this log may not have given them. */
   public long restoredNumber() {
     return Keys.numberOr0(state.get(Keys.of(Tables.RESTORED_STAMP)));
@@ -78,7 +83,7 @@ public record StampTable(KvReader state) {
     return Replies.failure(ErrorCode.CONFLICT, text).toBuilder().setRegisterDaemon(details).build();
   }
 
-  static Reply note(KvTransaction state, NoteStamps note) {
+  static Reply note(KvTransaction state, NoteStamps note, long nowNs) {
     StampTable table = new StampTable(state);
     for (NoteStamps.Item item : note.getStoredList()) {
       UUID daemon = Convert.uuid(item.getDaemon());
@@ -89,6 +94,7 @@ public record StampTable(KvReader state) {
     }
     if (note.getAdvance()) {
       state.put(Keys.of(Tables.STAMP), Keys.numbers(table.number() + 1));
+      state.put(Keys.of(Tables.STAMP_TIME), Keys.numbers(nowNs / 1_000_000));
     }
     return Replies.OK;
   }
@@ -97,6 +103,7 @@ public record StampTable(KvReader state) {
   static void onRestore(KvTransaction state, long number) {
     state.put(Keys.of(Tables.STAMP), Keys.numbers(number));
     state.put(Keys.of(Tables.RESTORED_STAMP), Keys.numbers(number));
+    state.delete(Keys.of(Tables.STAMP_TIME));
   }
 
   static void put(KvTransaction state, UUID daemon, DirectoryAge age) {

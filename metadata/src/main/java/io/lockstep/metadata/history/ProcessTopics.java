@@ -4,6 +4,7 @@ import static io.lockstep.metadata.catalogue.EventTable.notice;
 import static io.lockstep.metadata.catalogue.EventTable.warning;
 
 import io.lockstep.core.ByteCounts;
+import io.lockstep.core.Phrases;
 import io.lockstep.metadata.catalogue.EventTable;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.DaemonRow;
@@ -20,8 +21,18 @@ import java.util.stream.Stream;
 
 /** What the history says about masters and storage daemons. Confined to its caller. */
 record ProcessTopics(Survey survey, Chronicle.Round round) {
+  /** Longer than an election and the pause between two stamps. */
+  private static final long STANDSTILL_MS = 30_000;
+
   void describe() {
     Survey.Group group = survey.group();
+    if (group.standstillMs() >= STANDSTILL_MS) {
+      String text =
+          "the cluster had no working leader for about " + Phrases.duration(group.standstillMs());
+      round
+          .fact("standstill", Long.toString(group.leadership()))
+          .setEvent(warning("no-leader", "", text));
+    }
     round
         .fact("leader", Long.toString(group.leadership()))
         .setBudget("leader")

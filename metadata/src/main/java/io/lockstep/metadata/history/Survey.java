@@ -20,10 +20,15 @@ public record Survey(boolean heardAll, Group group, List<DaemonRow> daemons, Lis
    * The masters. Immutable.
    *
    * @param leadership differs each time that a master begins to lead
+   * @param standstillMs the time between the last stamp of the former leader and this lead
    * @param answering the names of the others that have answered the leader's last call
    */
   public record Group(
-      String leader, long leadership, List<MasterRow> masters, Set<String> answering) {}
+      String leader,
+      long leadership,
+      long standstillMs,
+      List<MasterRow> masters,
+      Set<String> answering) {}
 
   /** Immutable. */
   public record Volume(VolumeRecord record, Usage charged, List<SetConfig> sets) {

@@ -5,6 +5,7 @@ import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.EventTable;
+import io.lockstep.metadata.catalogue.StampTable;
 import io.lockstep.metadata.history.Chronicle;
 import io.lockstep.metadata.history.ClusterTopics;
 import io.lockstep.metadata.history.Survey;
@@ -56,6 +57,7 @@ final class Historian {
   private final Set<String> answering = new HashSet<>();
   private final long beganNs;
   private final long beganIndex;
+  private long standstillMs;
 
   Historian(MasterContext context, LastingParts lasting, Daemons daemons) {
     this.context = context;
@@ -79,8 +81,14 @@ final class Historian {
     return TimeUnit.NANOSECONDS.toMillis(context.wallTimeNs());
   }
 
+  void start(KvReader state) {
+    long stampMs = new StampTable(state).timeMs();
+    standstillMs = stampMs == 0 ? 0 : wallMs(context) - stampMs;
+    run();
+  }
+
   /** Runs a round, and the next one after its notes are in the log. */
-  void run() {
+  private void run() {
     Survey survey = context.level() < FeatureLevel.THIRD ? null : context.read(this::survey);
     Map<String, TopicRecord> topics = context.read(EventTable::topics);
     if (survey == null || topics == null) {
@@ -116,7 +124,11 @@ final class Historian {
     return new Survey(
         context.nowNs() - beganNs >= SILENCE_NS,
         new Survey.Group(
-            group.getSelf(), beganIndex, group.getMastersList(), Set.copyOf(answering)),
+            group.getSelf(),
+            beganIndex,
+            standstillMs,
+            group.getMastersList(),
+            Set.copyOf(answering)),
         daemons.rows(context.nowNs()),
         volumes);
   }

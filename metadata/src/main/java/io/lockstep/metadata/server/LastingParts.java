@@ -39,6 +39,7 @@ record LastingParts(
     Lockd lockd,
     LongSupplier lockdTerm,
     BooleanSupplier leading,
+    BooleanSupplier keepsHistory,
     Runnable stopAsOld) {
 
   /** The identity that this master shows to users and storage daemons. Immutable. */

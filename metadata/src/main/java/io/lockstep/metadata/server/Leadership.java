@@ -96,6 +96,7 @@ final class Leadership {
   private final EstateExpiry estates;
   private final Reverts reverts;
   private final Clones clones;
+  private final Historian historian;
 
   // From the log, for the answers to heartbeats.
   List<String> revoked = List.of();
@@ -150,6 +151,7 @@ final class Leadership {
         new EstateExpiry(context, namespace, lasting.openTable(), roomMaker::isAnyDiskNearlyFull);
     reverts = new Reverts(context, sets, settler);
     clones = new Clones(context, volumes, sets, settler, daemons);
+    historian = new Historian(context, lasting, daemons);
   }
 
   /** Loads the state that the log has built, and continues what a former leader left half done. */
@@ -169,6 +171,9 @@ final class Leadership {
     stamps.scheduleNext();
     context.after(TICK_NS, this::tick);
     lockdHost.beginTerm();
+    if (lasting.keepsHistory().getAsBoolean()) {
+      historian.start(state);
+    }
   }
 
   /** Nothing of this lead runs afterwards. Callers that wait get NOT_LEADER. */

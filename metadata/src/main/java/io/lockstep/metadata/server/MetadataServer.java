@@ -9,6 +9,7 @@ import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.lockd.server.Lockd;
+import io.lockstep.lockd.server.LockdServer;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.Identities;
 import io.lockstep.metadata.catalogue.KeeperRules;
@@ -41,6 +42,7 @@ import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.RequestHandler;
+import io.lockstep.wire.RequestRouter;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.identity.Grant;
 import io.lockstep.wire.identity.Holder;
@@ -71,7 +73,7 @@ import org.slf4j.LoggerFactory;
  * The metadata master: serves the namespace, sessions, configurations, daemons and volumes of one
  * cluster, from its data directory.
  *
- * <p>To use it, construct it, call {@link #start}, and route {@link #CLIENT_KINDS} to it. It
+ * <p>To use it, construct it, pass requests to {@link #serving}, and call {@link #start}. It
  * answers NOT_LEADER until it leads and has executed all entries that were committed before. {@link
  * #close} ends it.
  *
@@ -243,6 +245,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
             lockd,
             () -> lockdTerm,
             this::isLeading,
+            () -> keepsHistory,
             this::stopAsOld);
   }
 
@@ -266,6 +269,21 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
   /** Whether this master leads for sure ({@link ReplicatedLog#hasLease}). Any thread. */
   public boolean hasLease() {
     return raft.hasLease();
+  }
+
+  /**
+   * The handler of all requests of a master's process. Call before the start.
+   *
+   * @param routes those of the process besides this master and its lockd
+   * @param history whether this master records events
+   */
+  public LeaderGate serving(LockdServer lockd, RequestRouter.Builder routes, boolean history) {
+    RequestHandler all =
+        routes
+            .route(lockd.observing(this), CLIENT_KINDS)
+            .route(lockd, LockdServer.CLIENT_KINDS)
+            .build();
+    return gating(confining(history ? keepingHistory(all) : all));
   }
 
   /** Wraps the handler of all requests of this process, so that only a leader answers. */
@@ -585,9 +603,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       lead = new Leadership(lasting);
       control = new Control(lead);
       lead.start(now);
-      if (keepsHistory) {
-        new Historian(lead.context, lasting, lead.daemons).run();
-      }
+
       leadLock.lock();
       try {
         leading = !closed;

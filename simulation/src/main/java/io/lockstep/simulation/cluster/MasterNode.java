@@ -169,13 +169,7 @@ public final class MasterNode {
               },
               variants.keeperRules,
               this::onFailure);
-      RequestRouter router =
-          RequestRouter.builder()
-              .route(lockd.observing(metadata), MetadataServer.CLIENT_KINDS)
-              .route(lockd, LockdServer.CLIENT_KINDS)
-              .build();
-      LeaderGate gate =
-          metadata.gating(variants.history ? metadata.keepingHistory(router) : router);
+      LeaderGate gate = metadata.serving(lockd, RequestRouter.builder(), variants.history);
       network.listen(host, Role.MASTER, address, variants.handlers.wrap(host.name(), gate));
       metadata.announce(address);
       metadata.start();

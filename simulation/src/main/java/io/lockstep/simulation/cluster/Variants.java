@@ -130,7 +130,7 @@ public final class Variants {
     return new Variants();
   }
 
-  /** The leader records events. Most runs save that time. */
+  /** The leader records events. That changes the events of a seed. */
   public Variants withHistory() {
     history = true;
     return this;

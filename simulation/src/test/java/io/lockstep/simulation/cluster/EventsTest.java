@@ -37,8 +37,10 @@ class EventsTest {
             1,
             Variants.production()
                 .withHistory()
+                .with(Timing.USUAL.withStamps())
                 .withLog(log -> Mutants.changing(log, this::tamper)));
     cluster.start(3);
+    setClocks(0);
     pass(2);
     assertThat(news()).map(EventRow::getKind).contains("create-volume", "disk-added");
   }
@@ -100,8 +102,21 @@ class EventsTest {
   }
 
   @Test
+  void minutesWithoutALeaderAreToldOnce() {
+    pass(15);
+    cluster.masters().nodes().forEach(node -> node.host().crash());
+    pass(240);
+    cluster.masters().nodes().forEach(MasterNode::start);
+    pass(20);
+    killLeader();
+    assertThat(news())
+        .filteredOn(event -> event.getKind().equals("no-leader"))
+        .map(EventRow::getText)
+        .containsExactly("the cluster had no working leader for about 4 min");
+  }
+
+  @Test
   void changeIsRecordedOnceEvenIfItsLeaderDies() {
-    setClocks(0);
     Request.Builder pause = byAnna(1).setSetRepair(SetRepair.newBuilder().setPaused(true));
     ask(pause);
     assertThat(ask(byAnna(2).setDeleteVolume(DeleteVolume.newBuilder().setName("none"))).getCode())

@@ -112,13 +112,9 @@ public final class MasterProcess {
         lifetime.closes(new NettyPeers(ClientOptions.plain(identity, credentials, Fatal.INSTANCE)));
     peers.set(connections);
     MountActivity mounts = new MountActivity(SystemClock.INSTANCE);
-    RequestRouter router =
-        RequestRouter.builder()
-            .route(lockd.observing(metadata), MetadataServer.CLIENT_KINDS)
-            .route(lockd, LockdServer.CLIENT_KINDS)
-            .route(mounts, Set.of(BodyCase.LIST_ACTIVITY))
-            .build();
-    LeaderGate gate = metadata.gating(metadata.confining(metadata.keepingHistory(router)));
+    RequestRouter.Builder routes =
+        RequestRouter.builder().route(mounts, Set.of(BodyCase.LIST_ACTIVITY));
+    LeaderGate gate = metadata.serving(lockd, routes, /* history= */ true);
     CountingHandler counted = new CountingHandler(gate, new RequestTallies(), mounts);
     Listener listener =
         Listener.start(place, settings.data(), credentials, identity, new LongReplies(counted));
