@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.catalogue.ReplicaSetController;
+import io.lockstep.simulation.disk.SimDisk;
 import io.lockstep.tools.cli.doctor.SimulatedMachines.Machine;
 import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.wire.Convert;
@@ -47,6 +48,8 @@ class FollowedAdviceTest {
     KILLED,
     CUT_OFF,
     OFF,
+    DISK_FULL,
+    DISK_ROLLED_BACK,
     DISK_LOST,
     LOST
   }
@@ -56,7 +59,7 @@ class FollowedAdviceTest {
 
   @ParameterizedTest
   @CsvSource({
-    "false, RUNS, RUNS, CUT_OFF",
+    "false, DISK_FULL, DISK_ROLLED_BACK, CUT_OFF",
     "true, OFF, LOST, REBOOTED",
     "false, RUNS, DISK_LOST, LOST",
     "true, RUNS, DISK_LOST, DISK_LOST",
@@ -67,17 +70,21 @@ class FollowedAdviceTest {
     try (SimulatedMachines started = new SimulatedMachines()) {
       machines = started;
       machines.save("old");
+      List<SimDisk.Image> images =
+          machines.all().stream().map(each -> each.disk.disk().image(true)).toList();
+      // A copy of the last seconds cannot be told from its directory.
+      machines.pass(15);
       if (firstIsBehind) {
         machines.all().get(0).kill(true);
       }
       machines.save("new");
       machines.killMount();
-      strike(List.of(first, second, third));
+      strike(List.of(first, second, third), images);
 
       followAdvice();
 
       assertThat(machines.read("old")).as("%s", heard).isEqualTo("old");
-      if (!firstIsBehind || survives(second) || survives(third)) {
+      if ((keepsAll(first) && !firstIsBehind) || keepsAll(second) || keepsAll(third)) {
         assertThat(machines.read("new")).as("%s", heard).isEqualTo("new");
       }
       machines.save("later");
@@ -121,12 +128,21 @@ class FollowedAdviceTest {
     return fate != Fate.LOST && fate != Fate.DISK_LOST;
   }
 
-  private void strike(List<Fate> fates) {
+  private static boolean keepsAll(Fate fate) {
+    return survives(fate) && fate != Fate.DISK_ROLLED_BACK;
+  }
+
+  private void strike(List<Fate> fates, List<SimDisk.Image> images) {
     for (int i = 0; i < fates.size(); i++) {
       Machine machine = machines.all().get(i);
       Fate fate = fates.get(i);
-      if (fate != Fate.RUNS && fate != Fate.CUT_OFF) {
+      if (fate == Fate.DISK_FULL) {
+        machine.disk.disk().foreignShare(1);
+      } else if (fate != Fate.RUNS && fate != Fate.CUT_OFF) {
         machine.kill(fate != Fate.KILLED);
+      }
+      if (fate == Fate.DISK_ROLLED_BACK) {
+        machine.disk.disk().restore(images.get(i));
       }
       machine.lost = fate == Fate.LOST;
       machine.disk.diskMissing(!survives(fate));
@@ -150,13 +166,20 @@ class FollowedAdviceTest {
         return;
       }
       heard.addAll(findings.get(0).lines());
-      follow(findings.get(0).plain().next());
+      follow(findings.get(0).plain());
     }
     throw new AssertionError(
         "the advice leads nowhere:\n" + String.join("\n", new LinkedHashSet<>(heard)));
   }
 
-  private void follow(String advice) throws Outcome {
+  private void follow(Finding finding) throws Outcome {
+    String advice = finding.next();
+    if (advice.contains("make that disk larger")) {
+      MACHINE
+          .matcher(finding.about() + advice)
+          .results()
+          .forEach(name -> machines.at(name.group()).disk.disk().foreignShare(0));
+    }
     Matcher loss = LOSS.matcher(advice);
     String usual = loss.matches() ? loss.group(1) : advice;
     boolean helped = false;

@@ -11,6 +11,7 @@ import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MasterNode;
 import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.simulation.cluster.StorageNode;
+import io.lockstep.simulation.cluster.Timing;
 import io.lockstep.simulation.cluster.Variants;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.tools.cli.options.ClusterOptions;
@@ -47,7 +48,8 @@ import java.util.stream.Stream;
 final class SimulatedMachines implements AutoCloseable {
   private static final long SECOND_NS = 1_000_000_000L;
 
-  private final Cluster cluster = new Cluster(1, 3, 5, 1, Variants.production());
+  private final Cluster cluster =
+      new Cluster(1, 3, 5, 1, Variants.production().with(Timing.USUAL.withStamps()));
   private final MountNode mount = cluster.mounts().get(0);
   private final List<Machine> machines = new ArrayList<>();
   private final ArrayDeque<StorageNode> spares;
