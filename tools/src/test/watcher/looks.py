@@ -148,7 +148,7 @@ class Looks:
 
     def _load(self, fd, size, offset):
         self._mapping = self._mapping or linux.Mapping(fd, SPAN_STARTS[-1] + SPAN)
-        os.fstat(fd)  # promises.md: a mapping may stop at an old end otherwise.
+        os.fstat(fd)  # races.md: a mapping may stop at an old end otherwise.
         return self._mapping.read(size, offset)
 
     def _read(self, call, offset, size, unit=1):

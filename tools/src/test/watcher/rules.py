@@ -84,7 +84,7 @@ class Read:
                    for end in ends if end < len(page) for state in states if len(state) >= end)
 
     def _is_written(self, start):
-        """limits.md: "As on ext4, it may see a part of a write"."""
+        """races.md: "A write has not returned yet"."""
         writes = _writes(self._history, self._inode, self._window)
         return any(old[start : start + PAGE] != new[start : start + PAGE] for old, new in writes)
 
@@ -96,12 +96,12 @@ class Read:
             is_foreign = self._history.steps[number].mount != self._mount
             is_running = number > self._window.start
             if new < old and (is_running or (is_foreign and number > self._opened)):
-                # promises.md: "In a rare race, zeros follow the new end". While the call runs, they do on ext4, too.
+                # races.md: "A read may return zeros after the new end". While the call runs, they do on ext4, too.
                 yield new
             elif new > old and is_foreign and end_before_others_wrote is None:
                 end_before_others_wrote = old
             elif new > old and not is_foreign:
-                # limits.md: "During a write past the end of a file, a read on the same mount may rarely show zeros".
+                # races.md: "Two mounts extend the same page".
                 if is_running and end_before_others_wrote is not None:
                     yield end_before_others_wrote
                 end_before_others_wrote = None

@@ -200,7 +200,7 @@ static struct call some_call(struct descriptor *d, bool write) {
 
 static void read_some(struct descriptor *d) {
   struct call call = some_call(d, false);
-  // These end at the size that the kernel knows, without a request: see docs/promises.md.
+  // These end at the size that the kernel knows, without a request: see docs/races.md.
   bool trusts_size = call.way > URING || (call.way >= AIO && d->opened_flags);
   if (trusts_size && d->mount->size_is_old) compare_size(d);
   compare(d, call);

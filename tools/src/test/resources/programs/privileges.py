@@ -170,7 +170,7 @@ def outcomes(top, place, user, cases):
 
 def is_comparable(place, user, call, mode):
     mere_setgid = mode & 0o2010 == 0o2000
-    if place == "mapped":  # the limits in docs/programs.md
+    if place == "mapped":  # the limits in docs/races.md
         if "nothing" in call and mode != 0o666:
             return False
         keeps = user == "root" or "in group" in user

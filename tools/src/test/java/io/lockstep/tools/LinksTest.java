@@ -3,6 +3,7 @@ package io.lockstep.tools;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -13,11 +14,13 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests that each link between the documents leads to a file, and each anchor to a heading. */
+/** Tests that links lead to files and anchors to headings, and that the manual stays short. */
 class LinksTest {
   private static final Path TOP = Path.of("..");
   private static final Pattern LINK = Pattern.compile("]\\((?!https?://)([^)]+)\\)");
   private static final Pattern HEADING = Pattern.compile("(?m)^#+ (.*)");
+  private static final Pattern NAMED_PAGE = Pattern.compile("\\b(docs/[\\w/-]+\\.md(?:#[\\w-]+)?)");
+  private static final Pattern WORD = Pattern.compile("(\\S+)");
 
   @Test
   void everyLinkLeadsSomewhere() throws IOException {
@@ -43,6 +46,45 @@ class LinksTest {
   }
 
   @Test
+  void everyPageThatTheProductNamesExists() throws IOException {
+    List<Path> roots = new ArrayList<>(List.of(TOP.resolve("tools/package")));
+    try (Stream<Path> modules = Files.list(TOP)) {
+      modules
+          .map(module -> module.resolve("src/main"))
+          .filter(Files::isDirectory)
+          .forEach(roots::add);
+    }
+    List<String> named = new ArrayList<>();
+    for (Path root : roots) {
+      try (Stream<Path> files = Files.walk(root)) {
+        for (Path file : files.filter(Files::isRegularFile).toList()) {
+          // Some of these files may not be text.
+          String text = Files.readString(file, StandardCharsets.ISO_8859_1);
+          if (text.contains("docs/")) {
+            NAMED_PAGE.matcher(text).results().forEach(found -> named.add(found.group()));
+          }
+        }
+      }
+    }
+    assertThat(named).isNotEmpty();
+    assertThat(deadLinks(TOP.resolve("README.md"), named)).isEmpty();
+  }
+
+  @Test
+  void usersPagesStayWithinTheirWords() throws IOException {
+    List<Path> manual = new ArrayList<>(pages("docs"));
+    manual.remove(TOP.resolve("docs/reference.md"));
+    manual.addAll(List.of(TOP.resolve("README.md"), TOP.resolve("CHANGELOG.md")));
+    int words = 0;
+    for (Path page : manual) {
+      words += find(WORD, page).size();
+    }
+    assertThat(words)
+        .as("words; CONTRIBUTING.md says how to make room")
+        .isLessThanOrEqualTo(27_000);
+  }
+
+  @Test
   void missingFilesAndHeadingsAreNoticed(@TempDir Path directory) throws IOException {
     Path page = directory.resolve("a.md");
     Files.writeString(page, "# One, `two`\n[](#one-two) [](a.md) [](a.md#one) [](b.md) [](#two)");
@@ -58,8 +100,12 @@ class LinksTest {
   }
 
   private static List<String> deadLinks(Path page) throws IOException {
+    return deadLinks(page, find(LINK, page));
+  }
+
+  private static List<String> deadLinks(Path page, List<String> links) throws IOException {
     List<String> dead = new ArrayList<>();
-    for (String link : find(LINK, page)) {
+    for (String link : links) {
       String[] parts = link.split("#", 2);
       Path target = parts[0].isEmpty() ? page : page.resolveSibling(parts[0]);
       if (!Files.exists(target) || (parts.length == 2 && !anchors(target).contains(parts[1]))) {
