@@ -112,7 +112,11 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
             this::isKnown);
     this.programs =
         new WaitingPrograms(
-            vfs.clock(), () -> FuseControl.isConnected(device()), ThreadFate::of, this::exists);
+            vfs.clock(),
+            () -> FuseControl.isConnected(device()),
+            ThreadFate::of,
+            this::exists,
+            new MachineShutdown(vfs.clock())::isUnderWay);
     this.operations = new FuseOperations(fuse, vfs, caches, journal, programs);
     this.table = new OperationTable(operations, initialized::countDown);
   }

@@ -24,6 +24,7 @@ final class WaitingPrograms {
   private final BooleanSupplier connected;
   private final IntFunction<ThreadFate> fates;
   private final IntPredicate exists;
+  private final BooleanSupplier shuttingDown;
 
   /** The numbers of recently interrupted requests. */
   private final AtomicLongArray interrupts = new AtomicLongArray(RECENT);
@@ -31,15 +32,23 @@ final class WaitingPrograms {
   /** Threads that were found dying. One whose number is used again only gets an early look. */
   private final AtomicLongArray dying = new AtomicLongArray(RECENT);
 
+  /** Threads whose call has failed for a shutdown, each plus one: a write-back has thread 0. */
+  private final AtomicLongArray dismissed = new AtomicLongArray(RECENT);
+
   /**
    * @param exists whether there is such a thread, even if /proc hides it
    */
   WaitingPrograms(
-      Clock clock, BooleanSupplier connected, IntFunction<ThreadFate> fates, IntPredicate exists) {
+      Clock clock,
+      BooleanSupplier connected,
+      IntFunction<ThreadFate> fates,
+      IntPredicate exists,
+      BooleanSupplier shuttingDown) {
     this.clock = clock;
     this.connected = connected;
     this.fates = fates;
     this.exists = exists;
+    this.shuttingDown = shuttingDown;
   }
 
   void onInterrupt(long request) {
@@ -74,6 +83,11 @@ final class WaitingPrograms {
 
     private long signalledNs;
 
+    /** The last request that was found waiting. */
+    private long waiting;
+
+    private long waitingNs;
+
     Served(KernelRequest request) {
       this.request = request;
     }
@@ -85,7 +99,7 @@ final class WaitingPrograms {
 
     @Override
     public boolean hasLeft() {
-      if (!connected.getAsBoolean()) {
+      if (!connected.getAsBoolean() || holdsUpShutdown()) {
         return true;
       }
       if (!request.hasCaller() || request.isMappedWrite()) {
@@ -108,6 +122,24 @@ final class WaitingPrograms {
         signalledNs = clock.nowNs();
       }
       return signalled == number && isOverdue(signalledNs);
+    }
+
+    /**
+     * No signal reaches a service that is already exiting, and systemd would wait six minutes for
+     * it. A thread waits out the deadline only once, however many files it closes.
+     */
+    private boolean holdsUpShutdown() {
+      if (waiting != request.unique()) {
+        waiting = request.unique();
+        waitingNs = clock.nowNs();
+      }
+      int thread = request.pid();
+      boolean late = isOverdue(waitingNs) || dismissed.get(index(thread)) == thread + 1L;
+      if (!late || !request.hasCaller() || !shuttingDown.getAsBoolean()) {
+        return false;
+      }
+      dismissed.set(index(thread), thread + 1L);
+      return true;
     }
   }
 }

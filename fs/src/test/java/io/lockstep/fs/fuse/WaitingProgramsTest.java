@@ -14,9 +14,11 @@ class WaitingProgramsTest implements Clock {
 
   private long nowNs;
   private boolean connected = true;
+  private boolean shuttingDown;
   private ThreadFate fate = ThreadFate.UNSEEN;
   private final WaitingPrograms programs =
-      new WaitingPrograms(this, () -> connected, thread -> fate, thread -> false);
+      new WaitingPrograms(
+          this, () -> connected, thread -> fate, thread -> false, () -> shuttingDown);
 
   @Override
   public long nowNs() {
@@ -46,6 +48,22 @@ class WaitingProgramsTest implements Clock {
     programs.onInterrupt(NUMBER);
     assertThat(leavesInTime(request(KernelRequest.FSYNC, 0, 0))).isTrue();
     assertThat(leavesInTime(request(KernelRequest.READ, 0, 0))).isFalse();
+  }
+
+  @Test
+  void shutdownGivesEachThreadOneDeadline() {
+    fate = ThreadFate.LIVES;
+    assertThat(leavesInTime(request(KernelRequest.FSYNC, 7, 0))).isFalse();
+    shuttingDown = true;
+    assertThat(leavesInTime(request(KernelRequest.FSYNC, 7, 0))).isTrue();
+    assertThat(request(KernelRequest.FSYNC, 7, 0).hasLeft()).isTrue();
+    assertThat(leavesInTime(request(KernelRequest.WRITE, 0, 1))).isTrue();
+  }
+
+  @Test
+  void deadlineWithoutAShutdownIsCaught() {
+    Patch.of(WaitingPrograms.class, "shuttingDown.getAsBoolean()", "true")
+        .assertCaughtBy(() -> new WaitingProgramsTest().shutdownGivesEachThreadOneDeadline());
   }
 
   @Test
