@@ -1,9 +1,11 @@
 package io.lockstep.tools.cluster;
 
+import io.lockstep.core.DurableFiles;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.Entries;
 import io.lockstep.wire.HostPort;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -42,7 +44,7 @@ public record MetricsPorts(ClusterDirectory directory) {
       throw UserError.misuse("--metrics: port is %d, expected 1 to %d", address.port(), FIRST_MAX);
     }
     Files.createDirectories(directory.top());
-    Files.writeString(file(), address + "\n");
+    DurableFiles.replace(file(), (address + "\n").getBytes(StandardCharsets.UTF_8));
   }
 
   /** The arguments that make the process of this role serve metrics; none if it shall not. */

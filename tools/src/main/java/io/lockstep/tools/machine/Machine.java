@@ -248,6 +248,7 @@ public final class Machine {
   private void describe(MachineFile self, List<String> masters) throws IOException {
     self.write(directory.machineFile());
     Files.write(directory.mastersFile(), masters);
+    DurableFiles.sync(directory.mastersFile());
   }
 
   /**

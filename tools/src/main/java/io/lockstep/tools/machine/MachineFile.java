@@ -1,5 +1,6 @@
 package io.lockstep.tools.machine;
 
+import io.lockstep.core.DurableFiles;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.DiskList;
 import io.lockstep.tools.config.Entries;
@@ -7,7 +8,7 @@ import io.lockstep.tools.config.YamlFile;
 import io.lockstep.tools.config.ZoneName;
 import io.lockstep.wire.HostPort;
 import java.io.IOException;
-import java.nio.file.Files;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.regex.Pattern;
 
@@ -80,9 +81,10 @@ public record MachineFile(String name, String listen, int port, String zone) {
   public void write(Path file) throws IOException {
     // Versions before 0.3 refuse the key.
     String zoneLine = zone.isEmpty() ? "" : String.format("zone: \"%s\"%n", zone);
-    Files.writeString(
+    DurableFiles.replace(
         file,
-        String.format("name: \"%s\"%nlisten: \"%s\"%nport: %d%n%s", name, listen, port, zoneLine));
+        String.format("name: \"%s\"%nlisten: \"%s\"%nport: %d%n%s", name, listen, port, zoneLine)
+            .getBytes(StandardCharsets.UTF_8));
   }
 
   /** host:port of its master. */
