@@ -13,7 +13,6 @@ import io.lockstep.tools.process.Lifetime;
 import io.lockstep.tools.process.MountFlags;
 import io.lockstep.tools.process.MountPoint;
 import io.lockstep.tools.process.MountProcess;
-import io.lockstep.tools.quickstart.BackgroundMount;
 import io.lockstep.tools.quickstart.LateMount;
 import io.lockstep.tools.quickstart.LocalCluster;
 import io.lockstep.tools.records.StoppedMount;
@@ -110,7 +109,7 @@ final class MountCommand implements Callable<Integer> {
       if (waitMs > 0) {
         refuseIfUnknown(settings);
       }
-      BackgroundMount.start(LocalCluster.launcher(), settings, ClusterDirectory.state());
+      late.start(LocalCluster.launcher(), ClusterDirectory.state());
       return 0;
     }
     Lifetime.run(

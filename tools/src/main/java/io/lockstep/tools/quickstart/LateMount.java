@@ -20,6 +20,7 @@ import java.util.concurrent.locks.LockSupport;
 public record LateMount(MountSettings settings) {
   private static final long ASK_NS = TimeUnit.SECONDS.toNanos(5);
   private static final long PAUSE_NS = TimeUnit.SECONDS.toNanos(1);
+  private static final int TRIES_MAX = 3;
 
   /** Waits for a leading master, with {@code fg} without end. Returns false if none has come. */
   public boolean awaitLeader() throws UserError {
@@ -33,6 +34,23 @@ public record LateMount(MountSettings settings) {
         LockSupport.parkNanos(PAUSE_NS);
       }
       return true;
+    }
+  }
+
+  /**
+   * Mounts. With {@code bg}, it tries again: while machines boot, the leader may leave before the
+   * mount's process has reached it.
+   */
+  public void start(Path launcher, Path state) throws IOException, UserError {
+    for (int tries = 1; ; tries++) {
+      try {
+        BackgroundMount.start(launcher, settings, state);
+        return;
+      } catch (UserError e) {
+        if (!settings.options().contains("bg") || tries == TRIES_MAX || !awaitLeader()) {
+          throw e;
+        }
+      }
     }
   }
 
