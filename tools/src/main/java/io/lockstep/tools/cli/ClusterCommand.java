@@ -48,6 +48,7 @@ import picocli.CommandLine.Mixin;
       MachineCommands.Invitation.class,
       MachineCommands.Start.class,
       MachineCommands.Restart.class,
+      MachineCommands.Enable.class,
       MachineCommands.Run.class,
       MachineCommands.Stop.class,
       MachineCommands.Leave.class

@@ -18,6 +18,7 @@ import io.lockstep.tools.config.ZoneName;
 import io.lockstep.tools.machine.Machine;
 import io.lockstep.tools.machine.MachineFile;
 import io.lockstep.tools.machine.MachineMounts;
+import io.lockstep.tools.machine.SystemdUnits;
 import io.lockstep.tools.quickstart.LocalCluster;
 import io.lockstep.tools.quickstart.LocalProcesses;
 import io.lockstep.wire.HostPort;
@@ -97,6 +98,11 @@ final class MachineCommands {
       return new MachineMounts(cluster(of), progress());
     }
 
+    void maybeAdviseBoot() throws IOException, UserError {
+      SystemdUnits.advice(directory().top()).ifPresent(command.commandLine().getErr()::println);
+      command.commandLine().getErr().flush();
+    }
+
     Consumer<String> progress() {
       return Steps.printedTo(command.commandLine().getErr());
     }
@@ -163,6 +169,7 @@ final class MachineCommands {
       Machine machine = where.machine(where.directory());
       metrics.keepIfNew(where.directory());
       machine.init(self.file(listen), self.disks);
+      where.maybeAdviseBoot();
       print(spec, machine.token(2, Duration.ofDays(1)));
       return 0;
     }
@@ -274,6 +281,7 @@ final class MachineCommands {
         output.err().flush();
         return 0;
       }
+      where.maybeAdviseBoot();
       return ProcessTable.print(
           output, new LocalProcesses(where.cluster(directory), step -> {}).status());
     }
@@ -357,6 +365,30 @@ final class MachineCommands {
       machine.start();
       where.mounts(directory).start();
       return ProcessTable.print(output, new LocalProcesses(cluster, step -> {}).status());
+    }
+  }
+
+  /** {@code lockstep cluster enable}. Confined to the main thread. */
+  @Command(
+      name = "enable",
+      description = {
+        "Lets systemd run the daemons of this machine, now and at each boot.",
+        "It needs root and the package. The daemons restart once, and mounts stay."
+      },
+      mixinStandardHelpOptions = true,
+      footer = {"", "Example: lockstep cluster enable"})
+  static final class Enable implements Callable<Integer> {
+    @Mixin private MachineOption where;
+
+    @Override
+    public Integer call() throws UserError, IOException, InterruptedException {
+      ClusterDirectory directory = where.joined();
+      if (where.machine(directory).isClient()) {
+        throw UserError.failed(
+            "this machine is a client and has no daemons; to mount at boot, use /etc/fstab");
+      }
+      new SystemdUnits(where.cluster(directory), where.progress()).enable();
+      return 0;
     }
   }
 

@@ -5,7 +5,6 @@ import io.lockstep.core.Outcome;
 import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
-import io.lockstep.tools.cluster.DiskList;
 import io.lockstep.tools.process.PrivateDirectory;
 import io.lockstep.tools.quickstart.LocalCluster;
 import io.lockstep.wire.Convert;
@@ -122,9 +121,7 @@ public record DiskDaemons(LocalCluster cluster, Consumer<String> progress) {
   }
 
   private void systemctl(String verb, String role) throws UserError, InterruptedException {
-    int number = DiskList.number(role);
-    List<String> command =
-        List.of("systemctl", verb, "--now", "lockstep-storage" + (number == 1 ? "" : "@" + number));
+    List<String> command = List.of("systemctl", verb, "--now", SystemdUnits.ofStorage(role));
     String text = String.join(" ", command);
     progress.accept(text);
     String failure;

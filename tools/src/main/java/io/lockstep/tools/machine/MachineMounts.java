@@ -21,10 +21,16 @@ import java.util.function.Consumer;
  * programs would go on saving to the local disk below. Internal. Confined to its caller.
  */
 public final class MachineMounts {
-  /** A line of fstab may have options that only mount(8) knows. The mount has its own deadline. */
+  /**
+   * A line of fstab may have options that only mount(8) knows. If systemd knows the line, it may be
+   * mounting it just now, and has to own the process. The mount has its own deadline.
+   */
   private static final String SCRIPT =
 """
-if ((EUID == 0)) && findmnt --fstab -t lockstep,fuse.lockstep -M "$2" >/dev/null; then exec mount "$2"; fi
+if ((EUID == 0)) && findmnt --fstab -t lockstep,fuse.lockstep -M "$2" >/dev/null; then
+        [[ $(systemctl show -P SourcePath "$2") != /etc/fstab ]] || exec systemctl start "$2"
+        exec mount "$2"
+      fi
 exec "$0" mount --dir "$1" --wait 60s\s""";
 
   private final LocalCluster cluster;
